@@ -23,7 +23,8 @@ fn shipped(program: &str) -> PathBuf {
     folder.canonicalize().unwrap().join(program)
 }
 
-const KILLS: &str = "-w pn-counter --nemesis kill --nemesis-interval 0.5";
+/// The counter only grows, because lost additions and subtractions could cancel each other.
+const KILLS: &str = "-w g-counter --nemesis kill --nemesis-interval 0.5";
 
 #[test]
 fn python_programs_pass_without_their_mistakes() {
@@ -33,9 +34,9 @@ fn python_programs_pass_without_their_mistakes() {
     for (program, options, mistake, words) in [
         ("unique_ids", "-w unique-ids --nemesis kill", "--without-start", "duplicate identifier"),
         ("broadcast", "-w broadcast --nemesis partition", "--without-retries", "is lost on n"),
-        ("counter", "-w g-counter --node-count 3", "--without-cas", "and the sum is exactly"),
+        ("counter", "-w g-counter --node-count 3", "--without-cas", "wrong sum"),
         // Each kill loses what the node has not told others yet.
-        ("gossip_counter", KILLS, "--in-memory", "and the sum is exactly"),
+        ("gossip_counter", KILLS, "--in-memory", "wrong sum"),
         ("kafka", "-w kafka --concurrency 2n --key-count 1", "--without-cas", "FAIL  stream"),
     ] {
         put_on_trial(&shipped(&format!("python/{program}.py")), options, mistake, words);

@@ -33,11 +33,25 @@ pub struct RuleExpectation {
 pub fn faults(history: &History) -> Vec<FaultReport> {
     let [done, ended] = [Stage::Done, Stage::End].map(|stage| by_fault(history, stage));
     let planned = history.nemesis().iter().filter(|event| event.stage == Some(Stage::Plan));
+    let nodes_talked = nodes_talked(history);
     let report = |plan: &Event| {
         let id = plan.fault.as_deref();
-        fault(plan, done.get(&id).copied(), ended.get(&id).copied())
+        let end = ended.get(&id).copied();
+        let mut report = fault(plan, done.get(&id).copied(), end);
+        // A cut that stopped nothing counts only for a program that never needs its links.
+        if nodes_talked && end.is_some_and(|end| end.value["protocol"] == "silence") {
+            report.effective = false;
+            report.effect = "it ended before the nodes began to send each other messages".into();
+        }
+        report
     };
     planned.map(report).collect()
+}
+
+/// Whether the run counted any message between nodes.
+fn nodes_talked(history: &History) -> bool {
+    let counted = history.nemesis().iter().rfind(|event| event.f == "messages");
+    counted.and_then(|event| event.value["nodes"].as_u64()).is_some_and(|count| count > 0)
 }
 
 /// The first line of each fault that says this of it.
@@ -322,6 +336,18 @@ pub(crate) mod tests {
             let report = check_end(bad);
             assert_eq!(report.verdict, Verdict::Unknown);
             assert!(report.detail.contains(words), "{}", report.detail);
+        }
+    }
+
+    #[test]
+    fn cut_between_silent_nodes_counts_only_if_they_stay_silent() {
+        for (messages, verdict) in [(0, Verdict::Valid), (1, Verdict::Unknown)] {
+            let events = vec![
+                stage(Stage::Plan, r#"{"partition":{"isolate":"n1"}}"#),
+                stage(Stage::End, r#"{"effective":true,"healed":true,"protocol":"silence"}"#),
+                nemesis("messages", &format!(r#"{{"nodes":{messages}}}"#)),
+            ];
+            assert_eq!(check(&of_nemesis(events), &[]).verdict, verdict);
         }
     }
 

@@ -22,7 +22,7 @@ use crate::yaml::{schema, suggest};
 
 /// Every name that templates and expressions can use somewhere, so that a misspelt one is an error
 /// of the file.
-const NAMES: [&str; 45] = [
+const NAMES: [&str; 46] = [
     // Everywhere.
     "node",
     "nodes",
@@ -48,6 +48,7 @@ const NAMES: [&str; 45] = [
     "key",
     "value",
     "old",
+    "revision",
     "new",
     "owner",
     "delivery",

@@ -6,13 +6,13 @@ clients: { count: 12, rate: 400/s, routing: pinned, read_after_write: 95%, timeo
 workload:
   kind: register
   keys: 100
-  mix: { read: 2, write: 1 }
+  mix: { read: 4, write: 2, cas: 1 }
 duration: 18s
 faults:
   - { at: 1s, for: 4s, all_of: [partition: { isolate: leader }] }
   - { at: 8s, for: 1s, all_of: [kill: { node: leader }] }
   - { at: 13s, for: 2s, all_of: [pause: { node: leader }] }
 expect:
-  ok: { read: 100, write: 100 }
+  ok: { read: 100, write: 100, cas: 10 }
   copies: majority
   recovers_within: 10s

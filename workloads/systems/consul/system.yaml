@@ -41,8 +41,6 @@ leader:
   http: { url: "http://{{ node.address }}:8500/v1/status/leader" }
   leads: status == 200 and body == node.address ~ ":8300"
 
-
-
 # All keys with their values and indexes, as the server itself has them.
 digest:
   http: { url: "http://{{ node.address }}:8500/v1/kv/?recurse&stale" }
@@ -52,15 +50,19 @@ links: { read: hashicorp-raft }
 
 logs: { convict: ['^panic: '] }
 
-# Consul compares the index of a key, not its value, so there is no `cas`.
 clients:
   register:
     read:
       http: { url: "http://{{ node.address }}:8500/v1/kv/{{ key }}?{{ with.consistency }}" }
       ok: status == 200 or status == 404 and not text
       value: body[0].Value | unbase64 | int if status == 200 else none
+      revision: body[0].ModifyIndex if status == 200 else 0
       fail: status >= 400
     write:
       http: { method: PUT, url: "http://{{ node.address }}:8500/v1/kv/{{ key }}", text: "{{ value }}" }
       ok: status == 200 and body == true
+    cas:
+      http: { method: PUT, url: "http://{{ node.address }}:8500/v1/kv/{{ key }}?cas={{ revision }}", text: "{{ new }}" }
+      ok: status == 200 and body == true
+      fail: status == 200 and body == false
   lock: { stdio: { program: python3, arguments: ["{{ here }}/locks.py"] } }

@@ -25,10 +25,9 @@ use serde::de::{DeserializeSeed, Error, IntoDeserializer, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, json};
 
-use self::answer::with_operation;
 use self::postgres::{PostgresSession, PostgresSpec};
 use self::redis::{RedisSession, RedisSpec};
-use self::requests::{RequestClient, Rules};
+use self::requests::{RequestClient, Rules, example_scope};
 use self::session::SessionClient;
 use self::stdio::{BridgeClient, BridgeSpec};
 use super::program::Launcher;
@@ -180,7 +179,8 @@ impl ClientSpec {
                 let examples = answer::examples(kind).into_iter();
                 let tried = examples.filter_map(|example| {
                     let request = &operations.get(example.f())?.request;
-                    Some((example.f(), try_request(request, &with_operation(scope, &example))))
+                    let scope = example_scope(operations, scope, &example);
+                    Some((example.f(), try_request(request, &scope)))
                 });
                 tried.collect()
             }
@@ -210,7 +210,8 @@ impl ClientSpec {
     pub(crate) fn requests(&self, kind: ObjectKind, scope: &Scope) -> Vec<(&'static str, String)> {
         let shown = |example: &Operation| match self {
             Self::Requests(operations) => {
-                shown(&operations.get(example.f())?.request, &with_operation(scope, example))
+                let scope = example_scope(operations, scope, example);
+                shown(&operations.get(example.f())?.request, &scope)
             }
             Self::Redis(_) => Some(redis::shown(example)),
             Self::Bridge(_) | Self::Postgres(_) => None,
@@ -341,9 +342,7 @@ impl<'de> Visitor<'de> for SpecOf {
                 "postgres" => adapter = Some(ClientSpec::Postgres(map.next_value()?)),
                 name => {
                     let asked: Asked<Rules> = map.next_value()?;
-                    if !is_described {
-                        asked.rules.check(self.0, name).map_err(A::Error::custom)?;
-                    }
+                    asked.rules.check(self.0, name).map_err(A::Error::custom)?;
                     operations.insert(name, asked);
                 }
             }

@@ -1,4 +1,4 @@
-//! A client that performs each operation by one request.
+//! A client that performs each operation by one request, and a `cas` by revision by two.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,11 +9,13 @@ use checker::history::EventType;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
+use tokio::time::Instant;
 
+use super::super::request::Asked;
 use super::super::requester::{Requester, Unanswered};
 use super::answer::{forbidden, returns_value, succeeded, with_operation};
 use super::{ClientContext, Operations, asked};
-use crate::plan::Operation;
+use crate::plan::{Action, Operation};
 use crate::systems::{Client, Outcome};
 use crate::template::{Expression, Scope};
 use crate::workload::ObjectKind;
@@ -26,6 +28,8 @@ pub(crate) struct Rules {
     ok: Expression,
     /// What it returned.
     value: Option<Expression>,
+    /// For the `read` of a register: the revision of the value, which a `cas` then knows.
+    revision: Option<Expression>,
     /// The state of the object forbids it: a cas found another value, a lock is held.
     mismatch: Option<Expression>,
     /// The node did not do it, and never will.
@@ -41,7 +45,12 @@ impl Rules {
     }
 
     pub(super) fn check(&self, kind: ObjectKind, operation: &str) -> Result<(), String> {
-        match returns_value(kind, operation) && !self.tells_value() {
+        if self.revision.is_some() && (kind, operation) != (ObjectKind::Register, "read") {
+            return Err("only the `read` of a `register` has a `revision`".into());
+        }
+        // The file of a described object says which of its operations have results.
+        let is_built_in = !matches!(kind, ObjectKind::Described(_));
+        match is_built_in && returns_value(kind, operation) && !self.tells_value() {
             true => Err(format!("`{operation}` needs `value`, its result")),
             false => Ok(()),
         }
@@ -70,6 +79,57 @@ impl Rules {
         let told = self.error.as_ref().and_then(|error| error.evaluate(scope).ok());
         let told = told.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
         told.unwrap_or_else(|| scope.answer())
+    }
+}
+
+/// Returns the names for the request of an example, with a made-up revision where it has one.
+pub(super) fn example_scope(operations: &Operations, scope: &Scope, example: &Operation) -> Scope {
+    let scope = with_operation(scope, example);
+    match RevisionRead::before(example, operations) {
+        Some(_) => scope.with("revision", 1),
+        None => scope,
+    }
+}
+
+/// The read that begins a `cas` in a system that compares revisions, not values.
+struct RevisionRead<'a> {
+    cas: &'a Operation,
+    expected: Option<i64>,
+    read: &'a Asked<Rules>,
+    revision: &'a Expression,
+}
+
+impl<'a> RevisionRead<'a> {
+    /// Returns none if the operation needs no revision.
+    fn before(cas: &'a Operation, operations: &'a Operations) -> Option<Self> {
+        let Action::Cas { old: expected, .. } = cas.action else { return None };
+        let read = operations.get("read")?;
+        Some(Self { cas, expected, read, revision: read.rules.revision.as_ref()? })
+    }
+
+    /// Returns the revision of the expected value. Otherwise the `cas` has failed, as it is not
+    /// sent.
+    async fn perform(
+        &self,
+        requester: &mut Requester,
+        scope: &Scope,
+        limit: Duration,
+    ) -> Result<Value, Outcome> {
+        let not_sent = |why: String| {
+            Outcome::unanswered(EventType::Fail, self.cas, format!("no revision: {why}"))
+        };
+        let answer = requester.ask(&self.read.request, scope, limit).await;
+        let answer = answer.map_err(|error| not_sent(error.to_string()))?;
+        let action = Action::Read { missing: Value::Null };
+        let read = Operation { key: self.cas.key.clone(), action };
+        let outcome = self.read.rules.classify(&read, &answer);
+        match outcome.register_value(&read) {
+            None => Err(not_sent(outcome.error.unwrap_or_default())),
+            Some(found) if found != self.expected => {
+                Err(forbidden(self.cas, "it has another value"))
+            }
+            Some(_) => self.revision.evaluate(&answer).map_err(not_sent),
+        }
     }
 }
 
@@ -106,7 +166,15 @@ impl Client for RequestClient {
         let Some(asked) = asked(&self.operations, operation.f()) else {
             return Outcome::refused(operation, "the system file does not say how");
         };
-        let scope = with_operation(&self.scopes[node], operation);
+        let deadline = Instant::now() + limit;
+        let mut scope = with_operation(&self.scopes[node], operation);
+        if let Some(read) = RevisionRead::before(operation, &self.operations) {
+            match read.perform(&mut self.requester, &scope, limit).await {
+                Ok(revision) => scope = scope.with("revision", revision),
+                Err(outcome) => return outcome,
+            }
+        }
+        let limit = deadline.saturating_duration_since(Instant::now());
         let event_type = match self.requester.ask(&asked.request, &scope, limit).await {
             Ok(scope) => return asked.rules.classify(operation, &scope),
             Err(ref error @ Unanswered::NotSent(_)) => (EventType::Fail, error.to_string()),

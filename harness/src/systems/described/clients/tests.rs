@@ -3,6 +3,7 @@
 mod bridges;
 mod ready_made;
 pub(super) mod real_server;
+mod revisions;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};

@@ -1,0 +1,54 @@
+//! A `cas` in a system that compares revisions.
+
+use super::*;
+
+const BY_REVISION: &str = r"
+read:
+  http: { url: 'http://{{ node.address }}:{{ with.port }}/{{ key }}' }
+  ok: status == 200
+  value: body.value
+  revision: body.index
+cas:
+  http: { method: PUT, url: 'http://{{ node.address }}:{{ with.port }}/{{ key }}?at={{ revision }}' }
+  ok: status == 200
+  fail: status == 409
+";
+
+/// Tries to replace 1 by 2. Returns the outcome, and the requests that the server got.
+async fn cas(replies: &[Reply]) -> (Outcome, Vec<String>) {
+    let (port, requests) = server(replies).await;
+    let cas = Action::Cas { old: Some(1), new: 2 };
+    let outcome = Bed::new(BY_REVISION, port).perform(cas, LONG).await;
+    (outcome, requests.lock().unwrap().clone())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cas_names_the_revision_of_the_value_that_it_expects() {
+    let found = Reply::Answer(200, r#"{"value": 1, "index": 17}"#);
+    for (status, expected) in [(200, Success), (409, Fail), (500, Info)] {
+        let (outcome, requests) = cas(&[found, Reply::Answer(status, "")]).await;
+        assert_eq!((outcome.event_type, outcome.value), (expected, json!([1, 2])));
+        assert!(requests[1].starts_with("PUT /k1?at=17 "), "{requests:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cas_is_not_sent_without_the_revision_of_that_value() {
+    for (reply, ending) in [
+        (Reply::Answer(200, r#"{"value": 5, "index": 17}"#), Ending::Answered),
+        (Reply::Answer(200, r#"{"value": null, "index": 0}"#), Ending::Answered),
+        (Reply::Answer(200, r#"{"value": 1}"#), Ending::Unanswered),
+        (Reply::Answer(500, ""), Ending::Unanswered),
+        (Reply::Reset, Ending::Unanswered),
+    ] {
+        let (outcome, requests) = cas(&[reply]).await;
+        assert_eq!((outcome.event_type, outcome.ending, requests.len()), (Fail, ending, 1));
+    }
+}
+
+#[test]
+fn only_a_read_tells_a_revision() {
+    let misplaced = format!("{BY_REVISION}  revision: body.index");
+    let error = serde_yaml::from_str::<ClientSpec>(&misplaced).unwrap_err().to_string();
+    assert!(error.contains("only the `read` of a `register`"), "{error}");
+}

@@ -56,9 +56,9 @@ ready:
 # While it is under way, the Sentinel in charge tells the new epoch with the address of the old
 # master.
 leader:
-  command: ["{{ with.name }}-cli", -h, "{{ node.address }}", -p, "26379", SENTINEL, MASTER, main]
-  leads: ("\nip\n" ~ node.address ~ "\n") in output and "failover_in_progress" not in output
-  term: (output | split("\nconfig-epoch\n") | last | split("\n") | first) | int
+  tcp: { port: 26379, send: "SENTINEL MASTER main\r\n*\r\n" }   # it has no QUIT, and hangs up on nonsense
+  leads: ("\r\n" ~ node.address ~ "\r\n") in output and "failover_in_progress" not in output
+  term: (output | split("config-epoch\r\n") | last | split("\r\n"))[1] | int
 
 clients:
   register: { redis: { port: 6379, wait: "{{ with.wait }}" } }

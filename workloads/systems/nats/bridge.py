@@ -1,21 +1,22 @@
 """Speaks for one client to one node of NATS. A write adds a message to a stream. A read asks the
 leader of the stream for the last one, or any replica with `--direct`. A poll gets the messages from
-a sequence number on. If anything goes wrong, this program ends, and the outcome of the operation is
-unknown."""
+a sequence number on. The first argument is the number of replicas. If the connection fails, this
+program ends, and the outcome of the operation is unknown."""
 
 import base64
 import json
+import os
 import socket
 import sys
-import uuid
 
-ANSWERS = f"answers.{uuid.uuid4()}"  # Other clients must not get them.
+ANSWERS = f"answers.{os.urandom(16).hex()}"  # Other clients must not get them.
 NO_MESSAGE = 10037  # The other errors with the status 404 say that the stream is missing.
 requests = 0
-STREAM = {"name": "KV", "subjects": ["kv.*"], "num_replicas": 3, "allow_direct": True,
+STREAM = {"name": "KV", "subjects": ["kv.*"], "num_replicas": int(sys.argv[1]), "allow_direct": True,
           "max_msgs_per_subject": -1 if "--log" in sys.argv else 1,  # A log keeps all of them.
           "storage": "file", "retention": "limits", "discard": "old"}
 POLL_MAX = 50  # messages
+UNKNOWN = 13  # the error code of an unknown outcome
 
 
 def ask(subject, payload):
@@ -62,6 +63,15 @@ def poll(key, first):
     return entries
 
 
+def perform(request: dict) -> dict:
+    if request["type"] == "read":
+        return {"value": read(request["key"])}
+    if request["type"] == "poll":
+        return {"msgs": {key: poll(key, first) for key, first in request["offsets"].items()}}
+    value = request["msg" if request["type"] == "send" else "value"]
+    return {"offset": json.loads(ask(f"kv.{request['key']}", str(value))[1])["seq"]}
+
+
 for line in sys.stdin:
     request = json.loads(line)["body"]
     answer = {"type": request["type"] + "_ok", "in_reply_to": request["msg_id"]}
@@ -72,12 +82,9 @@ for line in sys.stdin:
         node.write(f"CONNECT {options}\r\nSUB {ANSWERS}.* 1\r\n".encode())
         while b'"config"' not in ask("$JS.API.STREAM.INFO.KV", "")[1]:
             ask("$JS.API.STREAM.CREATE.KV", json.dumps(STREAM))
-    elif request["type"] == "read":
-        answer["value"] = read(request["key"])
-    elif request["type"] == "send":
-        answer["offset"] = json.loads(ask(f"kv.{request['key']}", str(request["msg"]))[1])["seq"]
-    elif request["type"] == "poll":
-        answer["msgs"] = {key: poll(key, first) for key, first in request["offsets"].items()}
     else:
-        json.loads(ask(f"kv.{request['key']}", str(request["value"]))[1])["seq"]
+        try:
+            answer |= perform(request)
+        except (KeyError, ValueError):  # An error of JetStream, or nobody was there to answer.
+            answer |= {"type": "error", "code": UNKNOWN, "text": "JetStream gave no result"}
     print(json.dumps({"body": answer}), flush=True)

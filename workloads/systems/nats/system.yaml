@@ -7,13 +7,15 @@ with:
   program: nats-server   # on PATH, or a path
   direct: false          # true: any replica answers reads, not only the leader of the stream
   sync: ''               # `always`, from 2.10 on: sync before each acknowledgement
+  replicas: 3            # of the stream with registers and logs
+  new_name: true         # whether a replaced server gets another name, as NATS demands
   ack_wait: 2            # seconds in which a consumer must acknowledge a message
 node:
   program: "{{ with.program }}"
   version: [--version]
   working_directory: "{{ node.data }}"
   arguments:
-    - "--server_name={{ node.name }}"
+    - "--server_name={{ node.name }}{{ '-new' if node.joins and with.new_name else '' }}"
     - "--addr={{ node.address }}"
     - --port=4222
     - --http_port=8222
@@ -27,16 +29,22 @@ node:
         store_dir: "{{ node.data }}"
         {{ 'sync_interval: ' ~ with.sync if with.sync else '' }}
       }
+      accounts { $SYS { users: [{ user: operator, password: trial }] } }
 ready: { http: { url: "http://{{ node.address }}:8222/healthz" }, when: status == 200 }
 leader:   # of the stream; before the first client has created that, of all metadata
   http: { url: "http://{{ node.address }}:8222/jsz?streams=1" }
   leads: >-
     node.name == (body.account_details[0].stream_detail[0].cluster.leader if body.streams
-    else body.meta_cluster.leader)
-clients:
+    else body.meta_cluster.leader) | replace("-new", "")
+members:   # a run can replace each node once, because there is one new name for it
+  remove:
+    command: [python3, "{{ here }}/remove.py", "{{ node.address }}", "{{ member.name }}"]
+    when: exit == 0
+  add: { tcp: { port: 4222 } }   # a new server joins by itself
+clients:   # Python starts faster with -S, and a bridge starts again after each time-out
   register:
     stdio:
       program: python3
-      arguments: ["{{ here }}/bridge.py", "{{ '--direct' if with.direct else '' }}"]
-  stream: { stdio: { program: python3, arguments: ["{{ here }}/bridge.py", --log] } }
+      arguments: [-S, "{{ here }}/bridge.py", "{{ with.replicas }}", "{{ '--direct' if with.direct else '' }}"]
+  stream: { stdio: { program: python3, arguments: [-S, "{{ here }}/bridge.py", "{{ with.replicas }}", --log] } }
   broker: { stdio: { program: python3, arguments: ["{{ here }}/broker.py", "{{ with.ack_wait }}"] } }

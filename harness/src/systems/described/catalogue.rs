@@ -30,9 +30,10 @@ macro_rules! ready_made {
 /// All ready-made systems.
 pub(crate) const READY_MADE: &[ReadyMade] = &[
     ready_made!("consul", "locks.py"),
-    ready_made!("etcd"),
+    ready_made!("etcd", "leases.py", "watch.py"),
     ready_made!("mongodb", "bridge.py"),
-    ready_made!("nats", "bridge.py", "broker.py"),
+    ready_made!("nats", "bridge.py", "broker.py", "remove.py"),
+    ready_made!("nomad"),
     ready_made!("patroni"),
     ready_made!("postgres"),
     ready_made!("rabbitmq", "bridge.py"),
@@ -51,5 +52,20 @@ impl ReadyMade {
     pub(super) fn of_shipped_file(path: &Path) -> Option<&'static Self> {
         let text = shipped::text(path)?;
         READY_MADE.iter().find(|system| system.text == text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn system_brings_every_file_that_it_names() {
+        for ReadyMade { name, text, assets } in READY_MADE {
+            for named in text.split("{{ here }}/").skip(1) {
+                let file = named.split('"').next().unwrap();
+                assert!(assets.iter().any(|(asset, _)| *asset == file), "{name} lacks {file}");
+            }
+        }
     }
 }

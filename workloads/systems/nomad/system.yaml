@@ -1,0 +1,87 @@
+# yaml-language-server: $schema=../../../docs/schema/system.json
+# The variables of Nomad's servers, over HTTP. Tried with 1.11.3.
+name: nomad
+install: "micromamba create -p DIR -c conda-forge nomad, or <https://developer.hashicorp.com/nomad/install>"
+
+with:
+  program: nomad
+
+node:
+  program: "{{ with.program }}"
+  version: [version]
+  working_directory: "{{ node.data }}"
+  arguments: [agent, "-config={{ node.files }}/config.hcl"]
+  files:
+    config.hcl: |
+      name = "{{ node.name }}"
+      data_dir = "{{ node.data }}"
+      bind_addr = "{{ node.address }}"
+      disable_update_check = true
+      server {
+        enabled = true
+        bootstrap_expect = {{ nodes | length }}
+        server_join {
+          retry_join = {{ peers | map(attribute='address') | list | tojson }}
+          retry_interval = "200ms"
+        }
+      }
+      consul {
+        auto_advertise = false
+        server_auto_join = false
+      }
+      # All clients have one address.
+      limits { http_max_conns_per_client = 0 }
+
+# Variables are encrypted, by a key that the first leader makes.
+ready:
+  http: { url: "http://{{ node.address }}:4646/v1/operator/keyring/keys?stale" }
+  when: status == 200 and body
+
+leader:
+  http: { url: "http://{{ node.address }}:4646/v1/status/leader?stale" }
+  leads: status == 200 and body == node.address ~ ":4647"
+
+# All variables with the indexes of their last changes, as the server itself has them.
+digest:
+  http: { url: "http://{{ node.address }}:4646/v1/vars?stale" }
+  value: text
+
+links: { read: hashicorp-raft, port: 4647 }
+
+logs: { convict: ['^panic: '] }
+
+clients:
+  register:
+    read:
+      http: { url: "http://{{ node.address }}:4646/v1/var/{{ key }}" }
+      ok: status == 200 or status == 404 and "variable not found" in text
+      value: body.Items.value | int if status == 200 else none
+      revision: body.ModifyIndex if status == 200 else 0
+      fail: status >= 400
+    write:
+      http:
+        method: PUT
+        url: "http://{{ node.address }}:4646/v1/var/{{ key }}"
+        json: { Items: { value: "{{ value | string }}" } }
+      ok: status == 200
+    cas:
+      http:
+        method: PUT
+        url: "http://{{ node.address }}:4646/v1/var/{{ key }}?cas={{ revision }}"
+        json: { Items: { value: "{{ new | string }}" } }
+      ok: status == 200
+      fail: status == 409
+
+  # Each element is a variable of its own under the name of the set.
+  set-full:
+    add:
+      http:
+        method: PUT
+        url: "http://{{ node.address }}:4646/v1/var/{{ key }}/{{ value }}"
+        json: { Items: { value: "{{ value | string }}" } }
+      ok: status == 200
+    read:
+      http: { url: "http://{{ node.address }}:4646/v1/vars?prefix={{ key }}/" }
+      ok: status == 200
+      value: body | map(attribute="Path") | map("split", "/") | map("last") | map("int") | list
+      fail: status >= 400

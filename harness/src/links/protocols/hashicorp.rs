@@ -150,7 +150,8 @@ impl Hashicorp {
                 let before = number(&request, "PrevLogEntry");
                 let last = entries.last().map_or(before, |entry| entry.index);
                 let commit = number(&request, "LeaderCommitIndex");
-                let kind = match entries.is_empty() {
+                // The library handles heartbeats apart from all other requests, even empty ones.
+                let kind = match entries.is_empty() && before == 0 && commit == 0 {
                     true => MessageKind::HEARTBEAT,
                     false => MessageKind::APPEND_ENTRIES,
                 };
@@ -309,6 +310,18 @@ mod tests {
         let said: Vec<_> = said.into_iter().map(|message| (message.term, message.says)).collect();
         let nothing = || (0, Says::Nothing);
         assert_eq!(said, [(4, Says::Votes), nothing(), (4, Says::Has(7)), nothing()]);
+    }
+
+    #[test]
+    fn empty_request_that_names_the_log_is_no_heartbeat() {
+        for (name, kind) in [
+            ("Term", MessageKind::HEARTBEAT),
+            ("PrevLogEntry", MessageKind::APPEND_ENTRIES),
+            ("LeaderCommitIndex", MessageKind::APPEND_ENTRIES),
+        ] {
+            let sent = request(APPEND_ENTRIES, &[(name, 4.into())]);
+            assert_eq!(read(&mut Hashicorp::default(), End::Dialer, &sent)[0].kind, Some(kind));
+        }
     }
 
     #[test]

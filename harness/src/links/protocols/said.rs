@@ -103,7 +103,8 @@ impl Said {
             true => self.nodes.keys().cloned().collect(),
             false => Box::default(),
         };
-        for (name, node) in self.nodes {
+        for (name, mut node) in self.nodes {
+            node.forget_withdrawn_votes(&name);
             let mut file = BufWriter::new(File::create(folder.join(format!("{name}.1.jsonl")))?);
             let started = Event::Started { voters: voters.clone() };
             let started = Line { time: 0, term: 0, event: started };
@@ -144,6 +145,20 @@ impl Node {
                 event: Event::Committed { at: position(commit, *entry) },
             });
         }
+    }
+
+    /// Forgets its own vote in terms in which it voted for another node, unless it led them. A
+    /// candidate may ask for votes before it stores its own, and give up if that fails.
+    fn forget_withdrawn_votes(&mut self, name: &str) {
+        let for_others = self.votes.iter().filter(|(_, candidate)| candidate != name);
+        let terms = for_others.map(|(term, _)| *term);
+        let withdrawn: BTreeSet<_> = terms.filter(|term| !self.leads.contains(term)).collect();
+        self.lines.retain(|line| match &line.event {
+            Event::VoteGranted { candidate } if **candidate == *name => {
+                !withdrawn.contains(&line.term)
+            }
+            _ => true,
+        });
     }
 
     fn in_order(mut self) -> Vec<Line> {

@@ -186,6 +186,15 @@ fn each_broken_rule_is_found() {
 }
 
 #[test]
+fn candidate_may_vote_for_another_one_unless_it_wins() {
+    let gave_up = (2, 3, message(VOTE, 2, 0, 0, None));
+    let reports = judged(&[vec![gave_up], sound()].concat());
+    assert!(invalid(&reports).is_empty(), "{reports:#?}");
+    let of_leader = (1, 3, message(VOTED, 2, 0, 0, None));
+    assert_eq!(invalid(&judged(&[sound(), vec![of_leader]].concat())), ["vote-once"]);
+}
+
+#[test]
 fn rules_are_judged_among_the_messages_of_a_real_cluster() {
     let reports = judged_bytes(recorded());
     let names: Vec<_> = reports.iter().map(|report| report.name.as_str()).collect();

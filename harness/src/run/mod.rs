@@ -220,7 +220,9 @@ fn deadline(workload: &Workload) -> Duration {
         + PREPARE_LIMIT
         + workload.system.described.as_ref().map_or(Duration::ZERO, |file| {
             let faults = workload.faults.len() as u32 + 1;
-            file.start_limit(workload.system.nodes) + faults * file.hooks_limit()
+            let digests =
+                if file.tells_digests() { catch_up_limit(workload) } else { Duration::ZERO };
+            file.start_limit(workload.system.nodes) + faults * file.hooks_limit() + digests
         })
         + workload.duration
         + recovery
@@ -245,11 +247,16 @@ fn recovery_limit(workload: &Workload) -> Duration {
     workload.expect.recovers_within.unwrap_or(RECOVERY_LIMIT)
 }
 
+/// Returns how long nodes may take after the heal until all know every change.
+fn catch_up_limit(workload: &Workload) -> Duration {
+    recovery_limit(workload).max(FINAL_READS_LIMIT)
+}
+
 /// Returns how long the final reads may take. Where changes spread in the background, a system has
 /// recovered when every node knows them.
 fn final_reads_limit(workload: &Workload) -> Duration {
     match workload.workload.is_eventual() {
-        true => recovery_limit(workload).max(FINAL_READS_LIMIT),
+        true => catch_up_limit(workload),
         false => FINAL_READS_LIMIT,
     }
 }

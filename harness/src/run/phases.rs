@@ -13,8 +13,8 @@ use super::description::required_successes;
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
 use super::{
-    FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, final_reads_limit, recovery_limit,
-    settle_limit,
+    FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, catch_up_limit, final_reads_limit,
+    recovery_limit, settle_limit,
 };
 use crate::links::LinkName;
 use crate::plan::{CLIENTS, Schedule};
@@ -112,7 +112,9 @@ impl TestBed {
             false => self.read_every_object(workload, stop).await,
         }
         match &workload.system.described {
-            Some(system) if system.tells_digests() => self.record_digests(FINAL_READS_LIMIT).await,
+            Some(system) if system.tells_digests() => {
+                self.record_digests(catch_up_limit(workload), stop).await;
+            }
             Some(_) => {}
             None if !workload.system.is_reference() => {}
             None => {
@@ -157,12 +159,15 @@ impl TestBed {
 
     /// Records a digest of every node's state, for the check `state-digests`. Waits until all have
     /// answered the same, because replicas may be a little behind.
-    async fn record_digests(&self, limit: Duration) {
+    async fn record_digests(&self, limit: Duration, stop: &CancellationToken) {
         let deadline = Instant::now() + limit;
         let mut digests = self.digests().await;
         // Others may differ for as long as a fault touches them.
         let untouched = self.injector.untouched_majority();
         while !are_equal(&digests, &untouched) && Instant::now() < deadline {
+            if stop.is_cancelled() {
+                return; // Nodes have not had their time, so a difference proves nothing.
+            }
             tokio::time::sleep(DIGEST_PAUSE).await;
             digests = self.digests().await;
         }

@@ -237,13 +237,30 @@ fn replaced_node_is_removed_and_joins_with_an_empty_disk() {
     assert!(refused.contains("not added again: it is still a member"), "{refused}");
 }
 
+#[test]
+fn node_has_the_time_of_the_workload_to_reach_the_state_of_the_others() {
+    let Some(place) = toy() else { return };
+    // n1 is behind in its first 60 answers, which take more than the default of ten seconds.
+    let lags = "#!/bin/sh\necho >> \"$0.$1\"\n\
+                if [ $1 = n1 ] && [ $(wc -l < \"$0.$1\") -le 60 ]; then echo old; else echo new; fi\n";
+    place.script("lags", lags);
+    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let digest = "digest: { command: ['{{ here }}/lags', '{{ node.name }}'], value: output }\n";
+    place.file("system.yaml", &(system + digest));
+    let run = ["run", "toy.yaml", "--set", "checks=[state-digests]"];
+    check(&place, &run, 1, &["FAIL  state-digests"]);
+    std::fs::remove_file(place.path().join("lags.n1")).unwrap();
+    let patient = [&run[..], &["--set", "expect={recovers_within: 2m}"]].concat();
+    check(&place, &patient, 0, &["3 digests of 3 nodes"]);
+}
+
 /// Runs three nodes of a ready-made system, and expects that the fault had its effect and broke no
 /// promise. Returns the history.
 fn struck(kind: &str, rule: &str) -> String {
     let place = Place::new();
     let text = format!(
         "system: {{ kind: {kind}, nodes: 3 }}\nclients: {{ count: 3, rate: 60/s, timeout: 1s }}\n\
-         workload: {{ kind: register, keys: 3, mix: {{ read: 1, write: 1 }} }}\nduration: 8s\n\
+         workload: {{ kind: register, keys: 3, mix: {{ read: 1, write: 1 }} }}\nduration: 15s\n\
          faults:\n  - {rule}\n"
     );
     place.file("messages.yaml", &text);
@@ -258,7 +275,7 @@ fn entries_between_members_of_etcd_are_held() {
     if !installed("etcd") {
         return;
     }
-    let rule = "{ at: 1s, for: 1s, all_of: [messages: { type: append_entries, hold: true }] }";
+    let rule = "{ at: 1s, for: 3s, all_of: [messages: { type: append_entries, hold: true }] }";
     let history = struck("etcd", rule);
     let end = history.lines().find(|line| line.contains("stop-messages")).unwrap();
     assert!(end.contains(r#""touched":{"append_entries":"#) && end.contains(r#""held":"#), "{end}");
@@ -270,7 +287,7 @@ fn fault_waits_for_the_request_for_votes_of_a_consul_server() {
         return;
     }
     let rule = "{ at: 1s, for: 2s, all_of: [kill: { node: leader }] }\n  \
-                - { on: { message: { type: request_vote } }, for: 2s, all_of: [messages: { \
+                - { on: { message: { type: request_vote } }, for: 7s, all_of: [messages: { \
                 type: append_reply, delay: 100ms }] }";
     let history = struck("consul", rule);
     let end = history.lines().find(|line| line.contains("stop-messages")).unwrap();

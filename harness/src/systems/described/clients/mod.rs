@@ -27,12 +27,12 @@ use serde_json::{Map, json};
 
 use self::postgres::{PostgresSession, PostgresSpec};
 use self::redis::{RedisSession, RedisSpec};
-use self::requests::{RequestClient, Rules, example_scope};
+use self::requests::{RequestClient, Rules, example_scope, try_example};
 use self::session::SessionClient;
 use self::stdio::{BridgeClient, BridgeSpec};
 use super::program::Launcher;
 use super::request::{Asked, Request};
-use super::requester::{shown, try_request};
+use super::requester::shown;
 use crate::objects::{ObjectFile, lasting};
 use crate::plan::Operation;
 use crate::systems::Client;
@@ -178,9 +178,7 @@ impl ClientSpec {
             Self::Requests(operations) => {
                 let examples = answer::examples(kind).into_iter();
                 let tried = examples.filter_map(|example| {
-                    let request = &operations.get(example.f())?.request;
-                    let scope = example_scope(operations, scope, &example);
-                    Some((example.f(), try_request(request, &scope)))
+                    Some((example.f(), try_example(operations, scope, &example)?))
                 });
                 tried.collect()
             }

@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::super::request::Asked;
-use super::super::requester::{Requester, Unanswered};
+use super::super::requester::{Requester, Unanswered, try_request};
 use super::answer::{forbidden, returns_value, succeeded, with_operation};
 use super::{ClientContext, Operations, asked};
 use crate::plan::{Action, Operation};
@@ -46,7 +46,9 @@ impl Rules {
 
     pub(super) fn check(&self, kind: ObjectKind, operation: &str) -> Result<(), String> {
         if self.revision.is_some() && (kind, operation) != (ObjectKind::Register, "read") {
-            return Err("only the `read` of a `register` has a `revision`".into());
+            return Err(format!(
+                "`{operation}` cannot tell a `revision`: only the `read` of a `register` does"
+            ));
         }
         // The file of a described object says which of its operations have results.
         let is_built_in = !matches!(kind, ObjectKind::Described(_));
@@ -91,6 +93,22 @@ pub(super) fn example_scope(operations: &Operations, scope: &Scope, example: &Op
     }
 }
 
+/// Fills in the request of an example, to find mistakes. None if it has no request.
+pub(super) fn try_example(
+    operations: &Operations,
+    scope: &Scope,
+    example: &Operation,
+) -> Option<Result<(), String>> {
+    let request = &operations.get(example.f())?.request;
+    // Such a cas would always succeed, and convict a sound system.
+    if RevisionRead::before(example, operations).is_some_and(|read| read.expected.is_some())
+        && try_request(request, &with_operation(scope, example)).is_ok()
+    {
+        return Some(Err("`read` has a `revision`, and `cas` never uses `{{ revision }}`".into()));
+    }
+    Some(try_request(request, &example_scope(operations, scope, example)))
+}
+
 /// The read that begins a `cas` in a system that compares revisions, not values.
 struct RevisionRead<'a> {
     cas: &'a Operation,
@@ -125,8 +143,9 @@ impl<'a> RevisionRead<'a> {
         let outcome = self.read.rules.classify(&read, &answer);
         match outcome.register_value(&read) {
             None => Err(not_sent(outcome.error.unwrap_or_default())),
+            // No mismatch: the system may promise less of reads than of a cas.
             Some(found) if found != self.expected => {
-                Err(forbidden(self.cas, "it has another value"))
+                Err(Outcome::refused(self.cas, "not sent: a read found another value"))
             }
             Some(_) => self.revision.evaluate(&answer).map_err(not_sent),
         }

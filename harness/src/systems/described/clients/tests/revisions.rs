@@ -43,6 +43,7 @@ async fn cas_is_not_sent_without_the_revision_of_that_value() {
     ] {
         let (outcome, requests) = cas(&[reply]).await;
         assert_eq!((outcome.event_type, outcome.ending, requests.len()), (Fail, ending, 1));
+        assert_ne!(outcome.error.unwrap(), "mismatch", "the read may have been stale");
     }
 }
 
@@ -51,4 +52,18 @@ fn only_a_read_tells_a_revision() {
     let misplaced = format!("{BY_REVISION}  revision: body.index");
     let error = serde_yaml::from_str::<ClientSpec>(&misplaced).unwrap_err().to_string();
     assert!(error.contains("only the `read` of a `register`"), "{error}");
+}
+
+#[test]
+fn cas_must_use_the_revision() {
+    let scope = Scope::default().with("node", json!({ "address": "127.0.0.1" }));
+    let scope = scope.with("with", json!({ "port": 1 }));
+    let mistake = |yaml: &str| {
+        let spec: ClientSpec = serde_yaml::from_str(yaml).unwrap();
+        let tried = spec.try_operations(ObjectKind::Register, &scope);
+        tried.into_iter().find_map(|(_, result)| result.err())
+    };
+    assert_eq!(mistake(BY_REVISION), None);
+    let unused = mistake(&BY_REVISION.replace("{{ revision }}", "0")).unwrap();
+    assert!(unused.contains("never uses"), "{unused}");
 }

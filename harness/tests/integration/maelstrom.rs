@@ -15,7 +15,7 @@ fn run(objects: &str, mistake: &str, faults: &str, code: i32, words: &[&str]) {
         "system: {{ kind: maelstrom, program: {PROGRAM}, arguments: [--mistake, {mistake}], nodes: 3 }}\n\
          clients: {{ count: 6, rate: 100/s, routing: pinned }}\n\
          workload: {{ kind: {objects} }}\n\
-         duration: 4s\n\
+         duration: 8s\n\
          faults: {faults}\n"
     );
     place.file("w.yaml", &text);
@@ -23,9 +23,9 @@ fn run(objects: &str, mistake: &str, faults: &str, code: i32, words: &[&str]) {
 }
 
 const FAULTS: &str = "\n\
-    - { at: 500ms, for: 500ms, all_of: [partition: { shape: halves }] }\n\
-    - { at: 1500ms, for: 500ms, all_of: [kill: { node: n0 }] }\n\
-    - { at: 3s, for: 500ms, all_of: [messages: { type: done, drop: 100% }] }";
+    - { at: 500ms, for: 1s, all_of: [partition: { shape: halves }] }\n\
+    - { at: 2s, for: 1500ms, all_of: [messages: { type: done, drop: 100% }] }\n\
+    - { at: 4500ms, for: 500ms, all_of: [kill: { node: n0 }] }";
 
 #[test]
 fn program_keeps_its_promises_and_finds_its_data_again() {

@@ -6,11 +6,11 @@ use std::process::Command;
 use crate::installed::installed;
 use crate::support::{Place, check};
 
-/// Runs a program for four seconds, which must pass, and then with the argument by which it makes a
+/// Runs a program for six seconds, which must pass, and then with the argument by which it makes a
 /// mistake.
 fn put_on_trial(program: &Path, options: &str, mistake: &str, words: &str) {
     let place = Place::new();
-    let fixed = ["maelstrom", "--time-limit", "4", "--rate", "100", "--seed", "1", "--bin"];
+    let fixed = ["maelstrom", "--time-limit", "6", "--rate", "100", "--seed", "1", "--bin"];
     let program = [program.to_str().unwrap()];
     let options: Vec<_> = options.split_whitespace().collect();
     let sound = [&fixed[..], &program, &options].concat();
@@ -24,7 +24,8 @@ fn shipped(program: &str) -> PathBuf {
 }
 
 /// The counter only grows, because lost additions and subtractions could cancel each other.
-const KILLS: &str = "-w g-counter --nemesis kill --nemesis-interval 0.5";
+const KILLS: &str = "-w g-counter --node-count 3 --nemesis kill --nemesis-interval 0.5";
+const ONE_LOG: &str = "-w kafka --node-count 2 --concurrency 2n --key-count 1 --latency 10";
 
 #[test]
 fn python_programs_pass_without_their_mistakes() {
@@ -34,12 +35,20 @@ fn python_programs_pass_without_their_mistakes() {
     for (program, options, mistake, words) in [
         ("unique_ids", "-w unique-ids --nemesis kill", "--without-start", "duplicate identifier"),
         ("broadcast", "-w broadcast --nemesis partition", "--without-retries", "is lost on n"),
-        ("counter", "-w g-counter --node-count 3", "--without-cas", "wrong sum"),
+        ("counter", "-w g-counter --node-count 3 --latency 10", "--without-cas", "wrong sum"),
         // Each kill loses what the node has not told others yet.
         ("gossip_counter", KILLS, "--in-memory", "wrong sum"),
-        ("kafka", "-w kafka --concurrency 2n --key-count 1", "--without-cas", "FAIL  stream"),
+        ("kafka", ONE_LOG, "--without-cas", "FAIL  stream"),
     ] {
         put_on_trial(&shipped(&format!("python/{program}.py")), options, mistake, words);
+    }
+}
+
+#[test]
+fn raft_that_answers_reads_locally_is_convicted() {
+    if installed("python3") {
+        let options = "-w lin-kv --node-count 3 --concurrency 2n --key-count 1 --latency 20";
+        put_on_trial(&shipped("python/raft.py"), options, "--local-reads", "FAIL  linearizable");
     }
 }
 

@@ -31,7 +31,7 @@ fn fault_waits_until_the_nodes_that_it_strikes_have_started() {
     let server = server.replace(listens, &format!("note('ready')\n{listens}"));
     place.file("server.py", &format!("{NOTE}{server}"));
     let kill = |at| format!("{{ at: {at}, for: 500ms, all_of: [kill: {{ node: all }}] }}");
-    let faults = format!("duration: 10s\nfaults: [{}, {}]\n", kill("500ms"), kill("1200ms"));
+    let faults = format!("duration: 15s\nfaults: [{}, {}]\n", kill("500ms"), kill("1200ms"));
     place.file("toy.yaml", &(WORKLOAD.to_string() + &faults));
     // The counters are in memory, so the kills lose additions. That is not the point here.
     let output = text(&place.output(&["run", "toy.yaml", "--seed", "1"]));
@@ -45,17 +45,17 @@ fn fault_waits_until_the_nodes_that_it_strikes_have_started() {
 
 #[test]
 fn run_shows_what_a_node_answers_that_is_not_ready() {
-    let never = "ready: { tcp: { port: 8001 }, within: 7s }";
+    let never = "ready: { tcp: { port: 8001 }, within: 12s }";
     let Some(place) = changed("ready: { tcp: { port: 8000 } }", never) else { return };
     place.file("toy.yaml", &(WORKLOAD.to_string() + "duration: 1s\nfaults: none\n"));
-    let words = ["waiting until all nodes are ready; n", ":8001: ", "not ready within 7 s"];
+    let words = ["waiting until all nodes are ready; n", ":8001: ", "not ready within 12 s"];
     check(&place, &["run", "toy.yaml"], 4, &words);
 }
 
 #[test]
 fn end_of_a_long_answer_is_shown_because_exceptions_stand_there() {
     let program = "printf 'Traceback%0900d no quorum' 0 >&2; exit 1";
-    let ask = format!("command: [sh, -c, \"{program}\"], when: exit == 0, within: 2s");
+    let ask = format!("command: [sh, -c, \"{program}\"], when: exit == 0, within: 6s");
     let old = "ready: { tcp: { port: 8000 } }";
     let Some(place) = changed(old, &format!("ready: {{ {ask} }}")) else { return };
     place.file("toy.yaml", &(WORKLOAD.to_string() + "duration: 1s\nfaults: none\n"));

@@ -62,7 +62,7 @@ for line in sys.stdin:
     served += 1
     if mistake == "nonsense" and served == 5:
         print("Hello!", flush=True)
-    if mistake == "exits" and served == 50:
+    if mistake == "exits" and served == 10:
         sys.exit("no more")
     if "forwarded_for" in body:  # n0 answers a request that another node got.
         client, number = body.pop("forwarded_for")

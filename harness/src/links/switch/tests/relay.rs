@@ -89,6 +89,11 @@ fn requests_wait_for_a_held_one_and_end_with_a_lost_one() {
         let hold = Messages { hold: true, ..only(MessageKind::REQUEST_VOTE) };
         pair.begin("held", ("n1", "n2"), &hold);
         n1.write_all(&[VOTE, HEARTBEAT].concat()).unwrap();
+        let begun = Instant::now();
+        while pair.messages.arrived(&[link("n1", "n2")])[&MessageKind::REQUEST_VOTE] < 2 {
+            assert!(begun.elapsed() < PATIENCE, "the relay never read the second request");
+            std::thread::yield_now();
+        }
         // Other connections do not wait.
         let (mut beside, mut arrives) = pair.connect();
         beside.write_all(HEARTBEAT).unwrap();

@@ -1,7 +1,7 @@
 """Speaks for one client to one node of NATS. A write adds a message to a stream. A read asks the
 leader of the stream for the last one, or any replica with `--direct`. A poll gets the messages from
-a sequence number on. The first argument is the number of replicas. If the connection fails, this
-program ends, and the outcome of the operation is unknown."""
+a sequence number on. If the connection fails, this program ends, and the outcome of the operation
+is unknown."""
 
 import base64
 import json
@@ -11,8 +11,9 @@ import sys
 
 ANSWERS = f"answers.{os.urandom(16).hex()}"  # Other clients must not get them.
 NO_MESSAGE = 10037  # The other errors with the status 404 say that the stream is missing.
+REPLICAS = int(sys.argv[sys.argv.index("--replicas") + 1]) if "--replicas" in sys.argv else 3
 requests = 0
-STREAM = {"name": "KV", "subjects": ["kv.*"], "num_replicas": int(sys.argv[1]), "allow_direct": True,
+STREAM = {"name": "KV", "subjects": ["kv.*"], "num_replicas": REPLICAS, "allow_direct": True,
           "max_msgs_per_subject": -1 if "--log" in sys.argv else 1,  # A log keeps all of them.
           "storage": "file", "retention": "limits", "discard": "old"}
 POLL_MAX = 50  # messages

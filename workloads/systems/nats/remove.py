@@ -1,5 +1,5 @@
-"""Removes a server from JetStream: remove.py ADDRESS NAME. Prints the answer of the node at the
-address, and fails unless the server is no member now."""
+"""Removes a server from JetStream: remove.py ADDRESS NAME. Asks the node at the address, and fails
+unless the server is no member afterwards, under its first name or its new one."""
 
 import hashlib
 import json
@@ -7,21 +7,29 @@ import socket
 import string
 import sys
 
-NO_MEMBER = 10044  # An earlier request, whose answer was lost, has removed it.
+NO_MEMBER = 10044  # Also if an earlier request, whose answer was lost, has removed it.
 DIGITS = string.digits + string.ascii_uppercase + string.ascii_lowercase
 
+
+def remove(server: str) -> str:
+    # A node that has restarted knows a dead server by the hash of its name only.
+    digest = hashlib.sha256(server.encode()).digest()[:8]
+    request = json.dumps({"peer_id": "".join(DIGITS[byte % len(DIGITS)] for byte in digest)})
+    node.write(f"SUB gone.{server} {server}\r\n".encode())
+    node.write(f"PUB $JS.API.SERVER.REMOVE gone.{server} {len(request)}\r\n{request}\r\n".encode())
+    node.flush()
+    if not any(line.startswith(f"MSG gone.{server} ".encode()) for line in node):
+        sys.exit("no answer")
+    error = json.loads(node.readline()).get("error")
+    if error and error["err_code"] != NO_MEMBER:
+        sys.exit(error["description"])
+    return f"{server} is no member" if error else f"{server} removed"
+
+
 address, name = sys.argv[1:]
-# A node that has restarted knows a dead server by the hash of its name only.
-peer = "".join(DIGITS[byte % len(DIGITS)] for byte in hashlib.sha256(name.encode()).digest()[:8])
-login = json.dumps({"verbose": False, "user": "operator", "pass": "trial"})
-request = json.dumps({"peer_id": peer})
-node = socket.create_connection((address, 4222)).makefile("rwb")
-node.write(f"CONNECT {login}\r\nSUB removed.{name} 1\r\n".encode())
-node.write(f"PUB $JS.API.SERVER.REMOVE removed.{name} {len(request)}\r\n{request}\r\n".encode())
-node.flush()
-for line in node:
-    if line.startswith(b"MSG"):
-        answer = json.loads(node.readline())
-        print(answer.get("error", "removed"))
-        sys.exit(0 if answer.get("success") or answer["error"]["err_code"] == NO_MEMBER else 1)
-sys.exit("no answer")
+try:
+    node = socket.create_connection((address, 4222)).makefile("rwb")
+    node.write(b'CONNECT {"verbose":false,"user":"operator","pass":"trial"}\r\n')
+    print(remove(name), remove(name + "-new"), sep=", ")
+except OSError as failure:
+    sys.exit(str(failure))

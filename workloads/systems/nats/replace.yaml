@@ -1,9 +1,16 @@
+# yaml-language-server: $schema=../../../docs/schema/workload.json
+# One node of five is cut off, three are killed, and another one is removed, in quick succession
+# (nats-server#7545). That one joins again with an empty disk. Every message is synced before it is
+# acknowledged, which needs 2.10 or later. Expected verdict: valid; undecided if NATS finds no
+# leader for the removal within ten seconds.
 system: { file: system.yaml, nodes: 5, with: { sync: always, replicas: 5 } }
 clients: { count: 5, rate: 50/s, routing: pinned, timeout: 2s }
 workload: { kind: stream, keys: 1, mix: { send: 1 } }   # nothing is read before the end
 duration: 25s
 faults:
-  - { at: 2s, for: 2s, all_of: [partition: { grudge: { n1: [n2, n3, n4], n5: [n2, n3, n4] }, direction: both, mode: reject }] }
-  - { at: 3800ms, for: 18s, all_of: [kill: { node: [n2, n3] }] }
-  - { at: 3900ms, for: 500ms, all_of: [replace: { node: n4 }] }
+  - at: 2s
+    sequence:
+      - { for: 6s, next: { draw: 100ms..3000ms }, all_of: [partition: { isolate: n1 }] }
+      - { for: { draw: 200ms..1000ms }, next: 50ms, all_of: [kill: { node: [n1, n2, n3] }] }
+      - { for: 500ms, all_of: [replace: { node: n4 }] }
 expect: { progress: off, recovers_within: 30s }

@@ -45,6 +45,6 @@ clients:   # Python starts faster with -S, and a bridge starts again after each 
   register:
     stdio:
       program: python3
-      arguments: [-S, "{{ here }}/bridge.py", "{{ with.replicas }}", "{{ '--direct' if with.direct else '' }}"]
-  stream: { stdio: { program: python3, arguments: [-S, "{{ here }}/bridge.py", "{{ with.replicas }}", --log] } }
+      arguments: [-S, "{{ here }}/bridge.py", --replicas, "{{ with.replicas }}", "{{ '--direct' if with.direct else '' }}"]
+  stream: { stdio: { program: python3, arguments: [-S, "{{ here }}/bridge.py", --replicas, "{{ with.replicas }}", --log] } }
   broker: { stdio: { program: python3, arguments: ["{{ here }}/broker.py", "{{ with.ack_wait }}"] } }

@@ -22,8 +22,8 @@ use crate::systems::{MemberChange, System};
 use crate::workload::fault::{EndedBy, Replace};
 
 /// How long to repeat a request. etcd, for one, adds nobody while a node was seen to be away in the
-/// last five seconds.
-const INSIST_LIMIT: Duration = Duration::from_secs(10);
+/// last five seconds, and an election of NATS alone takes up to nine.
+const INSIST_LIMIT: Duration = Duration::from_secs(30);
 const PAUSE: Duration = Duration::from_millis(200);
 
 /// The answer of the system, or why it has not changed its members.

@@ -6,13 +6,16 @@ use std::collections::VecDeque;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use rmpv::ValueRef;
-use rmpv::decode::{Error, read_value_ref};
+use rmpv::decode::read_value_ref;
 
+use super::message_pack::Pairs;
 use super::{Decoder, End, Entry, Message, Piece, Says, Unreadable};
 use crate::workload::MessageKind;
 
 /// The most bytes that wait for the rest of a request or an answer.
 const WAITING_MAX: usize = 16 << 20;
+/// The most requests that wait for their answers.
+const UNANSWERED_MAX: usize = 1 << 16;
 /// The type of an entry that changes the members.
 const CONFIGURATION: u64 = 5;
 
@@ -58,8 +61,8 @@ enum Asked {
 pub(super) struct Hashicorp {
     has_begun: bool,
     is_unreadable: bool,
-    requests: Vec<u8>,
-    answers: Vec<u8>,
+    requests: Pairs,
+    answers: Pairs,
     asked: VecDeque<Asked>,
     /// How much of a snapshot is still to come.
     snapshot: u64,
@@ -68,29 +71,31 @@ pub(super) struct Hashicorp {
 impl Decoder for Hashicorp {
     fn read(&mut self, from: End, bytes: &[u8]) -> Vec<Piece> {
         let mut pieces = Vec::new();
-        self.waiting(from).extend(bytes);
+        self.waiting(from).push(bytes);
         if !self.is_unreadable {
             let read = match from {
                 End::Dialer => self.requests(&mut pieces),
                 End::Listener => self.answers(&mut pieces),
             };
-            self.is_unreadable = read.is_err() || self.waiting(from).len() > WAITING_MAX;
+            self.is_unreadable = read.is_err()
+                || self.waiting(from).bytes().len() > WAITING_MAX
+                || self.asked.len() > UNANSWERED_MAX;
             pieces.extend(self.is_unreadable.then_some(Piece::Unreadable));
         }
         if self.is_unreadable {
-            pieces.push(Piece::Bytes(std::mem::take(self.waiting(from))));
+            pieces.push(Piece::Bytes(self.rest(from)));
         }
         pieces
     }
 
     fn rest(&mut self, from: End) -> Vec<u8> {
-        std::mem::take(self.waiting(from))
+        self.waiting(from).take(usize::MAX)
     }
 }
 
 impl Hashicorp {
     /// Returns what an end sent, as far as it was not read.
-    fn waiting(&mut self, end: End) -> &mut Vec<u8> {
+    fn waiting(&mut self, end: End) -> &mut Pairs {
         match end {
             End::Dialer => &mut self.requests,
             End::Listener => &mut self.answers,
@@ -98,21 +103,22 @@ impl Hashicorp {
     }
 
     fn requests(&mut self, pieces: &mut Vec<Piece>) -> Result<(), Unreadable> {
-        while self.begins(pieces)? {
-            if self.snapshot > 0 && !self.requests.is_empty() {
-                let length = self.snapshot.min(self.requests.len() as u64);
-                pieces.push(Piece::Bytes(self.requests.drain(..length as usize).collect()));
-                self.snapshot -= length;
+        while self.begins(pieces)? && !self.requests.bytes().is_empty() {
+            if self.snapshot > 0 {
+                let part = self.requests.take(self.snapshot.try_into().unwrap_or(usize::MAX));
+                self.snapshot -= part.len() as u64;
+                pieces.push(Piece::Bytes(part));
+                continue;
             }
-            let Some(message) = self.request()? else { break };
-            pieces.push(message);
+            let Some(bytes) = self.requests.take_pair() else { break };
+            pass_on(self.request(&bytes), bytes, pieces)?;
         }
         Ok(())
     }
 
     fn answers(&mut self, pieces: &mut Vec<Piece>) -> Result<(), Unreadable> {
-        while let Some(message) = self.answer()? {
-            pieces.push(message);
+        while let Some(bytes) = self.answers.take_pair() {
+            pass_on(self.answer(&bytes), bytes, pieces)?;
         }
         Ok(())
     }
@@ -124,26 +130,24 @@ impl Hashicorp {
             bytes[0] <= REQUEST_PRE_VOTE && matches!(bytes[1], 0x80..=0x8f | 0xde | 0xdf)
         };
         if !self.has_begun {
-            if self.requests.len() < 3 {
+            let first = self.requests.bytes();
+            if first.len() < 3 {
                 return Ok(false);
             }
-            let before = usize::from(!is_request(&self.requests));
-            if !is_request(&self.requests[before..]) {
+            let before = usize::from(!is_request(first));
+            if !is_request(&first[before..]) {
                 return Err(Unreadable);
             }
-            pieces.push(Piece::Bytes(self.requests.drain(..before).collect()));
+            pieces.push(Piece::Bytes(self.requests.take(before)));
             self.has_begun = true;
         }
         Ok(true)
     }
 
-    fn request(&mut self) -> Result<Option<Piece>, Unreadable> {
-        let Some((kind, mut rest)) = self.requests.split_first().filter(|_| self.snapshot == 0)
-        else {
-            return Ok(None);
-        };
-        let Some(request) = value(&mut rest)? else { return Ok(None) };
-        let (length, term) = (self.requests.len() - rest.len(), number(&request, "Term"));
+    fn request(&mut self, bytes: &[u8]) -> Result<Message, Unreadable> {
+        let (kind, mut rest) = bytes.split_first().ok_or(Unreadable)?;
+        let request = value(&mut rest)?;
+        let term = number(&request, "Term");
         let (kind, asked, says) = match *kind {
             APPEND_ENTRIES => {
                 let entries = entries(&request);
@@ -170,14 +174,11 @@ impl Hashicorp {
         // A pre-vote names a term to come.
         let term = if says == Says::Nothing { 0 } else { term };
         self.asked.push_back(asked);
-        let bytes = self.requests.drain(..length).collect();
-        Ok(Some(Piece::Message(Message { kind: Some(kind), term, says, in_turn: true }, bytes)))
+        Ok(Message { kind: Some(kind), term, says, in_turn: true })
     }
 
-    fn answer(&mut self) -> Result<Option<Piece>, Unreadable> {
-        let mut rest = self.answers.as_slice();
-        let Some(_error) = value(&mut rest)? else { return Ok(None) };
-        let Some(answer) = value(&mut rest)? else { return Ok(None) };
+    fn answer(&mut self, mut bytes: &[u8]) -> Result<Message, Unreadable> {
+        let (_error, answer) = (value(&mut bytes)?, value(&mut bytes)?);
         let agrees = |name| field(&answer, name) == Some(&ValueRef::Boolean(true));
         let (kind, term, says) = match self.asked.pop_front().ok_or(Unreadable)? {
             Asked::Append { term, last } if agrees("Success") => {
@@ -192,23 +193,29 @@ impl Hashicorp {
             Asked::Snapshot => (Some(MessageKind::SNAPSHOT_REPLY), 0, Says::Nothing),
             Asked::TimeoutNow => (None, 0, Says::Nothing),
         };
-        let length = self.answers.len() - rest.len();
-        let bytes = self.answers.drain(..length).collect();
-        Ok(Some(Piece::Message(Message { kind, term, says, in_turn: true }, bytes)))
+        Ok(Message { kind, term, says, in_turn: true })
     }
 }
 
-/// Takes a value from the beginning. None until it is there as a whole.
-fn value<'a>(bytes: &mut &'a [u8]) -> Result<Option<ValueRef<'a>>, Unreadable> {
-    match read_value_ref(bytes) {
-        Ok(value) => Ok(Some(value)),
-        Err(Error::InvalidMarkerRead(error) | Error::InvalidDataRead(error))
-            if error.kind() == std::io::ErrorKind::UnexpectedEof =>
-        {
-            Ok(None)
+/// Passes on the bytes of a message, whether it could be read or not.
+fn pass_on(
+    message: Result<Message, Unreadable>,
+    bytes: Vec<u8>,
+    pieces: &mut Vec<Piece>,
+) -> Result<(), Unreadable> {
+    match message {
+        Ok(message) => pieces.push(Piece::Message(message, bytes)),
+        Err(Unreadable) => {
+            pieces.push(Piece::Bytes(bytes));
+            return Err(Unreadable);
         }
-        Err(_) => Err(Unreadable),
     }
+    Ok(())
+}
+
+/// Takes a value from the beginning.
+fn value<'a>(bytes: &mut &'a [u8]) -> Result<ValueRef<'a>, Unreadable> {
+    read_value_ref(bytes).map_err(|_| Unreadable)
 }
 
 fn field<'v, 'a>(map: &'v ValueRef<'a>, name: &str) -> Option<&'v ValueRef<'a>> {
@@ -322,6 +329,20 @@ mod tests {
             let sent = request(APPEND_ENTRIES, &[(name, 4.into())]);
             assert_eq!(read(&mut Hashicorp::default(), End::Dialer, &sent)[0].kind, Some(kind));
         }
+    }
+
+    #[test]
+    fn unknown_request_ends_the_reading_and_is_passed_on() {
+        let (known, unknown) = (request(REQUEST_VOTE, &[]), request(9, &[]));
+        let sent = [known.clone(), unknown.clone(), known.clone()].concat();
+        let pieces = Hashicorp::default().read(End::Dialer, &sent);
+        assert_eq!(pieces[2..], [Piece::Bytes(unknown), Piece::Unreadable, Piece::Bytes(known)]);
+    }
+
+    #[test]
+    fn endless_requests_without_answers_end_the_reading() {
+        let sent = request(REQUEST_VOTE, &[]).repeat(UNANSWERED_MAX + 1);
+        assert!(Hashicorp::default().read(End::Dialer, &sent).contains(&Piece::Unreadable));
     }
 
     #[test]

@@ -10,6 +10,7 @@
 mod etcd;
 mod hashicorp;
 mod http;
+mod message_pack;
 mod protobuf;
 mod reader;
 mod relay;

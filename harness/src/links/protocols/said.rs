@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use checker::trace::{Event, Hash, Line, Position, TraceLine};
 
-use super::{Entry, Message, Says};
+use super::{Entry, Message, Protocol, Says};
 use crate::links::LinkName;
 
 /// The most lines for each node. What it says afterwards is not taken down.
@@ -20,6 +20,7 @@ const LINES_MAX: usize = 1_000_000;
 /// What all nodes said.
 #[derive(Debug)]
 pub(super) struct Said {
+    protocol: Protocol,
     nodes: BTreeMap<String, Node>,
     /// Whether the voters are not all nodes, or something that they said is not taken down.
     hides_voters: bool,
@@ -42,9 +43,9 @@ struct Node {
 }
 
 impl Said {
-    pub(super) fn new(nodes: impl Iterator<Item = String>) -> Self {
+    pub(super) fn new(protocol: Protocol, nodes: impl Iterator<Item = String>) -> Self {
         let nodes = nodes.map(|name| (name, Node::default())).collect();
-        Self { nodes, hides_voters: false }
+        Self { protocol, nodes, hides_voters: false }
     }
 
     /// Takes down a message.
@@ -104,7 +105,9 @@ impl Said {
             false => Box::default(),
         };
         for (name, mut node) in self.nodes {
-            node.forget_withdrawn_votes(&name);
+            if self.protocol == Protocol::HashicorpRaft {
+                node.forget_withdrawn_votes(&name);
+            }
             let mut file = BufWriter::new(File::create(folder.join(format!("{name}.1.jsonl")))?);
             let started = Event::Started { voters: voters.clone() };
             let started = Line { time: 0, term: 0, event: started };
@@ -148,7 +151,8 @@ impl Node {
     }
 
     /// Forgets its own vote in terms in which it voted for another node, unless it led them. A
-    /// candidate may ask for votes before it stores its own, and give up if that fails.
+    /// candidate of hashicorp/raft asks for votes before it stores its own, and gives up if that
+    /// fails.
     fn forget_withdrawn_votes(&mut self, name: &str) {
         let for_others = self.votes.iter().filter(|(_, candidate)| candidate != name);
         let terms = for_others.map(|(term, _)| *term);
@@ -171,4 +175,29 @@ impl Node {
 /// The content of an entry stands for the log up to it: that is all that a message shows.
 fn position(index: u64, (entry_term, content): (u64, u64)) -> Position {
     Position { index, entry_term, hash: Hash(content) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Lets n1 say these things to n2 in one term, and counts the votes in its trace.
+    fn votes(protocol: Protocol, all: &[Says]) -> usize {
+        let mut said = Said::new(protocol, ["n1", "n2"].map(String::from).into_iter());
+        for says in all.iter().cloned() {
+            let message = Message { kind: None, term: 2, says, in_turn: true };
+            said.take(&("n1".into(), "n2".into()), Duration::ZERO, &message);
+        }
+        let folder = tempfile::tempdir().unwrap();
+        said.write(folder.path(), true).unwrap();
+        let trace = std::fs::read_to_string(folder.path().join("n1.1.jsonl")).unwrap();
+        trace.matches("\"candidate\"").count()
+    }
+
+    #[test]
+    fn candidate_of_hashicorp_may_vote_for_another_one_unless_it_wins() {
+        assert_eq!(votes(Protocol::HashicorpRaft, &[Says::Stands, Says::Votes]), 1);
+        let leads = Says::Leads { entries: vec![], commit: 0 };
+        assert_eq!(votes(Protocol::HashicorpRaft, &[Says::Stands, Says::Votes, leads]), 2);
+    }
 }

@@ -186,10 +186,9 @@ fn each_broken_rule_is_found() {
 }
 
 #[test]
-fn candidate_may_vote_for_another_one_unless_it_wins() {
-    let gave_up = (2, 3, message(VOTE, 2, 0, 0, None));
-    let reports = judged(&[vec![gave_up], sound()].concat());
-    assert!(invalid(&reports).is_empty(), "{reports:#?}");
+fn candidate_of_etcd_has_voted_for_itself() {
+    let of_voter = (2, 3, message(VOTE, 2, 0, 0, None));
+    assert_eq!(invalid(&judged(&[vec![of_voter], sound()].concat())), ["vote-once"]);
     let of_leader = (1, 3, message(VOTED, 2, 0, 0, None));
     assert_eq!(invalid(&judged(&[sound(), vec![of_leader]].concat())), ["vote-once"]);
 }

@@ -34,7 +34,7 @@ pub(super) struct Transcript {
 
 impl Transcript {
     pub(super) fn new(reading: Reading) -> Self {
-        let said = Said::new(reading.nodes.values().cloned());
+        let said = Said::new(reading.protocol, reading.nodes.values().cloned());
         Self { reading, said, is_complete: true }
     }
 

@@ -63,6 +63,16 @@ fn end_of_a_long_answer_is_shown_because_exceptions_stand_there() {
 }
 
 #[test]
+fn nodes_can_agree_on_what_only_ready_knows() {
+    let ready = "ready: { tcp: { port: 8000 }, agree: node.incarnation }";
+    let Some(place) = changed("ready: { tcp: { port: 8000 } }", ready) else { return };
+    place.file("toy.yaml", &(WORKLOAD.to_string() + "duration: 1s\nfaults: none\n"));
+    // Whatever the verdict, the nodes were put on trial.
+    let output = text(&place.output(&["run", "toy.yaml", "--seed", "1"]));
+    assert!(place.history().contains("\"drive\""), "{output}");
+}
+
+#[test]
 fn field_that_a_node_lacks_is_an_error_of_the_file() {
     let old = "ready: { tcp: { port: 8000 } }";
     let ask = |when: &str| format!("ready: {{ command: [echo], when: exit == 0 and {when} }}");

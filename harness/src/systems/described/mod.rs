@@ -104,8 +104,9 @@ impl SystemFromFile {
         let mut requester = self.requester();
         loop {
             let mut answers: Vec<Option<Value>> = Vec::new();
-            for scope in self.context.scopes.values() {
-                let answer = requester.ask(&self.file.ready.request, scope, ANSWER_LIMIT).await;
+            for node in self.context.scopes.keys() {
+                let scope = self.nodes.ready_scope(node, 1);
+                let answer = requester.ask(&self.file.ready.request, &scope, ANSWER_LIMIT).await;
                 answers.push(answer.ok().and_then(|answer| agree.evaluate(&answer).ok()));
             }
             if answers[0].is_some() && answers.iter().all(|answer| *answer == answers[0]) {

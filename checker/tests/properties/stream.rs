@@ -238,7 +238,7 @@ fn change_feed_has_null_for_what_was_deleted() {
 }
 
 #[test]
-fn committed_offset_is_not_higher_than_what_was_committed() {
+fn committed_offset_skips_no_entry_that_was_not_committed() {
     let commit = |offset: &str| done(3, "commit", offset, offset, "k");
     let committed = |answer: &str| done(4, "committed", "null", answer, "k");
     let text = sent() + &poll(3, "0", "[[3,10],[5,11],[9,12]]") + &committed("null") + &commit("5");
@@ -248,6 +248,9 @@ fn committed_offset_is_not_higher_than_what_was_committed() {
     check_valid(Model::Stream, &open);
     // Programs say 0 if nothing was committed, and consumers begin at the beginning.
     check_valid(Model::Stream, &(committed("0") + &text));
-    let culprits = ["4 committed -> 9 ok"];
-    invalid(&(text + &committed("9")), "nobody had committed the offset 9", &culprits);
+    // Or they name the next entry, as Kafka does.
+    check_valid(Model::Stream, &(committed("3") + &text + &committed("6") + &committed("9")));
+    let culprits = ["4 committed -> 10 ok"];
+    invalid(&(text.clone() + &committed("10")), "and nobody had committed 9", &culprits);
+    invalid(&(committed("10") + &text), "and nobody had committed 3", &culprits);
 }

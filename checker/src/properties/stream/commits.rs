@@ -10,11 +10,14 @@ use crate::text::{describe_interval, describe_process};
 
 /// The kind of violation.
 pub(super) const KIND: &str = "committed offset too high";
-/// The first offset of any log. Programs answer with it if nothing was committed.
-const FIRST: Offset = Offset(0, Some(0));
 
-/// Finds committed offsets behind those that anybody had committed.
-pub(super) fn check(history: &History, findings: &mut Findings) {
+/// Finds committed offsets behind an entry that nobody had committed. `offsets_of` returns those of
+/// the known entries of a key, in order.
+pub(super) fn check<'a>(
+    history: &History,
+    offsets_of: impl Fn(ValueId) -> &'a [Offset],
+    findings: &mut Findings,
+) {
     let Some(committed) = history.function("committed") else { return };
     let commit = history.function("commit");
     let offset = |value: ValueId| Offset::of(history.values(), value);
@@ -33,11 +36,15 @@ pub(super) fn check(history: &History, findings: &mut Findings) {
         let Some(offset) = offset(operation.value).filter(|_| is_answer) else { continue };
         let of_log = commits.get(&operation.key).map_or(&[][..], Vec::as_slice);
         let before = of_log.partition_point(|(begun, _)| *begun < operation.completed);
-        let highest = of_log[..before].last().map_or(FIRST, |(_, highest)| *highest);
-        if offset > highest.max(FIRST) {
+        let highest = of_log[..before].last().map(|(_, highest)| *highest);
+        let known = offsets_of(operation.key);
+        let next = known.get(known.partition_point(|entry| Some(*entry) <= highest));
+        if let Some(skipped) = next.filter(|next| **next < offset) {
             findings.add(KIND, || {
                 let view = history.view(place);
-                let summary = format!("nobody had committed the offset {offset}, or a higher one");
+                let summary = format!(
+                    "consumers begin at offset {offset}, and nobody had committed {skipped}"
+                );
                 let (process, interval) = (describe_process(view), describe_interval(view));
                 violation(view, &summary, vec![format!("{process} got it, {interval}.")], vec![])
             });

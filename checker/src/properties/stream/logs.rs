@@ -19,8 +19,9 @@ pub(super) struct Logs<'a> {
     pub(super) values: Elements<'a>,
     /// Answers that could not be read.
     pub(super) doubts: Vec<String>,
+    /// The number of each log by its key.
+    pub(super) by_key: FxHashMap<ValueId, usize>,
     history: &'a History,
-    by_key: FxHashMap<ValueId, usize>,
     /// Keys are texts in a map, and may be numbers elsewhere.
     by_name: FxHashMap<String, usize>,
     /// The values of invocations, where completions have others.

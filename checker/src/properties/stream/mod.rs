@@ -43,8 +43,9 @@ pub(super) fn check_so_far(history: &History, linearizable: bool) -> CheckReport
 }
 
 fn report(history: &History, linearizable: bool, end: bool) -> CheckReport {
-    let Logs { logs, values, doubts, .. } = Logs::of(history);
+    let Logs { logs, values, doubts, by_key, .. } = Logs::of(history);
     let mut totals = Totals { doubts, ..Totals::default() };
+    let mut offsets = Vec::new();
     for log in &logs {
         let entries = Entries::of(history, log);
         let judge = Judge { history, values: &values, log, entries, linearizable, end };
@@ -52,8 +53,10 @@ fn report(history: &History, linearizable: bool, end: bool) -> CheckReport {
         judge.check_senders(&mut totals);
         judge.check_order_of_sends(&mut totals);
         judge.check_consumers(&mut totals);
+        offsets.push(judge.entries.offsets);
     }
-    commits::check(history, &mut totals.findings);
+    let offsets_of = |key| by_key.get(&key).map_or(&[][..], |log| &offsets[*log]);
+    commits::check(history, offsets_of, &mut totals.findings);
     totals.report(logs.len())
 }
 

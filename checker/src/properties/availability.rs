@@ -18,6 +18,7 @@ use serde_json::{Map, Value, json};
 
 use super::findings::{Findings, evidence};
 use super::host::{Excuse, Host};
+use super::last_reads::before_final_reads;
 use super::quantiles::duration;
 use super::{Options, counted, faults_effective};
 use crate::history::{History, NEVER, Operation, Outcome};
@@ -74,7 +75,7 @@ fn scope(gaps: &Gaps<'_>, recoveries: &[Recovery], options: &Options) -> String 
 
 /// Returns the share of operations that succeeded. All of none did.
 fn successes(history: &History) -> f64 {
-    let operations = history.operations();
+    let operations = before_final_reads(history);
     let succeeded = operations.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
     if operations.is_empty() { 1.0 } else { succeeded as f64 / operations.len() as f64 }
 }
@@ -109,12 +110,14 @@ impl Limits {
         if share >= least {
             return;
         }
-        let failed = || history.views().filter(|view| view.outcome() != Outcome::Ok);
+        let operations = before_final_reads(history).len();
+        let failed =
+            || history.views().take(operations).filter(|view| view.outcome() != Outcome::Ok);
         self.findings.add("too few successes", || Violation {
             summary: format!(
                 "{} of {} succeeded, which is {:.2} %; the limit is {} %",
-                history.operations().len() - failed().count(),
-                counted(history.operations().len(), "operation"),
+                operations - failed().count(),
+                counted(operations, "operation"),
                 100.0 * share,
                 100.0 * least
             ),

@@ -11,7 +11,7 @@
 use std::collections::BTreeMap;
 
 use super::host::Host;
-use crate::history::{History, NEVER, Outcome, ValueId, View};
+use crate::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use crate::linearizability::Object;
 
 /// How long nothing may have changed before a read that proves a loss, in nanoseconds.
@@ -56,9 +56,7 @@ impl QuietTime {
     pub(super) fn of(history: &History, slow_host: Option<u64>) -> Self {
         let (operations, host) = (history.operations(), Host::of(history, slow_host));
         if let Some(phase) = history.phase("final-reads") {
-            let is_before = |time: u64| time < phase.time;
-            let first = operations
-                .partition_point(|operation| is_before(history.time(operation.invoked as usize)));
+            let first = before_final_reads(history).len();
             let since = operations.get(first).map_or(NEVER, |operation| operation.invoked);
             return Self { since, begin: phase.time, host };
         }
@@ -122,6 +120,16 @@ impl QuietTime {
         waited >= LEARNING_MAX
             && waited.saturating_sub(self.host.slow(changed, read)) >= LEARNING_MAX
     }
+}
+
+/// Returns the operations of the workload. A run repeats its final reads as often as it must, so
+/// these would flatter every figure that is divided by the number of operations.
+pub(super) fn before_final_reads(history: &History) -> &[Operation] {
+    let (operations, phase) = (history.operations(), history.phase("final-reads"));
+    let is_before = |operation: &Operation| {
+        phase.is_none_or(|phase| history.time(operation.invoked as usize) < phase.time)
+    };
+    &operations[..operations.partition_point(is_before)]
 }
 
 /// The value of a read. Sets have no order.

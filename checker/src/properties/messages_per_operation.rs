@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::findings::Findings;
+use super::last_reads::before_final_reads;
 use crate::history::History;
 use crate::verdict::{CheckReport, Violation};
 
@@ -20,16 +21,17 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
     let counted = history.nemesis().iter().rfind(|event| event.f == "messages");
     let count = |of| counted.and_then(|event| event.value[of].as_u64()).unwrap_or_default();
     let (clients, servers) = (count("clients"), count("nodes") + count("services"));
-    let operations = history.operations().len();
+    let operations = before_final_reads(history).len();
     if counted.is_none() && limit.is_none() {
         return None;
     }
     let each = |messages: u64| messages as f64 / operations.max(1) as f64;
+    // The links also count the messages of the final reads.
+    let with_clients = clients as f64 / history.operations().len().max(1) as f64;
     let scope = format!(
-        "{:.2} messages for each of {operations} operations: {:.2} with clients, {:.2} between \
-         servers{}",
-        each(clients + servers),
-        each(clients),
+        "{:.2} messages for each of {operations} operations: {with_clients:.2} with clients, \
+         {:.2} between servers{}",
+        with_clients + each(servers),
         each(servers),
         limit.map_or_else(String::new, |limit| format!(", of which at most {limit} are allowed"))
     );
@@ -43,8 +45,8 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
         _ => {}
     }
     let figures = BTreeMap::from([
-        ("messages_per_operation".to_string(), json!(each(clients + servers))),
-        ("messages_per_operation_with_clients".to_string(), json!(each(clients))),
+        ("messages_per_operation".to_string(), json!(with_clients + each(servers))),
+        ("messages_per_operation_with_clients".to_string(), json!(with_clients)),
         ("messages_per_operation_between_servers".to_string(), json!(each(servers))),
     ]);
     Some(findings.report(NAME, scope, &doubts, figures))
@@ -78,7 +80,10 @@ mod tests {
             (2, "0 ok read 1"),
             (3, "0 invoke read null"),
             (4, "0 ok read 1"),
-            (5, r#"nemesis info messages {"clients":4,"nodes":20,"services":2}"#),
+            (5, r#"nemesis info phase {"phase":"final-reads"}"#),
+            (6, "0 invoke read null"),
+            (7, "0 ok read 1"),
+            (8, r#"nemesis info messages {"clients":6,"nodes":20,"services":2}"#),
         ];
         let history = history(&lines);
         let verdict = |limit| check(&history, limit).unwrap().verdict;

@@ -30,6 +30,7 @@ pub use self::initial::InitialValues;
 pub(crate) use self::meaning::{meant, named};
 
 /// The model by which a history is judged.
+// New ones stand at the end, so that the numbers of the others stay the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumMessage)]
 pub enum Model {
     /// A register: `read` and `write`.
@@ -67,36 +68,36 @@ pub enum Model {
     TotalQueue,
     /// A counter whose reads must lie between what certainly was and what may have been added.
     CounterBounds,
-    /// A counter whose reads may be old until the end. Then each node must return the sum.
-    EventualCounter,
     /// Transfers between accounts: the total must not change.
     Bank,
     /// Generated identifiers: none may repeat.
     UniqueIds,
-    /// Messages that are sent back: `echo` returns what was sent.
-    Echo,
-    /// Logs whose entries have offsets, and their consumers: streams, change feeds, watches.
-    Stream,
-    /// A message broker with acknowledgements: lost, repeated and unexpected messages.
-    Delivery,
     /// Writes that two readers observe in opposite orders.
     LongFork,
     /// Reads of a process never return an older value than before.
     MonotonicReads,
     /// Read your writes, monotonic reads, monotonic writes, writes follow reads.
     SessionGuarantees,
-    /// A lock that expires: one client at a time may rely on it, and its fencing tokens grow.
-    Lease,
-    /// Identifiers and timestamps: each is greater than those that were received before.
-    MonotonicIds,
-    /// A register whose reads may be old, but not too old.
-    BoundedStaleness,
     /// How long no operation succeeded, for any operations.
     Availability,
     /// How long operations took, for any operations.
     Latency,
     /// Whether the states of nodes agree when they are quiescent, for any operations.
     StateDigests,
+    /// Logs whose entries have offsets, and their consumers: streams, change feeds, watches.
+    Stream,
+    /// A message broker with acknowledgements: lost, repeated and unexpected messages.
+    Delivery,
+    /// A lock that expires: one client at a time may rely on it, and its fencing tokens grow.
+    Lease,
+    /// Identifiers and timestamps: each is greater than those that were received before.
+    MonotonicIds,
+    /// A register whose reads may be old, but not too old.
+    BoundedStaleness,
+    /// A counter whose reads may be old until the end. Then each node must return the sum.
+    EventualCounter,
+    /// Messages that are sent back: `echo` returns what was sent.
+    Echo,
     /// An object that a file describes
     /// ([`DescribedObject`](crate::specification::DescribedObject)).
     Described,

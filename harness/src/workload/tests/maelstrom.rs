@@ -47,3 +47,11 @@ fn faults_that_programs_cannot_have_are_refused() {
     check_fault("partition: { shape: halves, mode: reject }", message);
     check_fault("connections: { reset: true }", "programs for Maelstrom have no connections");
 }
+
+#[test]
+fn eventually_consistent_objects_need_an_end_of_every_fault() {
+    let endless = GOOD.replace("for: 1s", "for: ever");
+    assert!(read(&endless).is_ok());
+    let error = read(&endless.replace("register, keys: 2", "pn-counter, keys: 1")).unwrap_err();
+    assert!(error.to_string().starts_with("w.yaml:6:20: eventually consistent"), "{error}");
+}

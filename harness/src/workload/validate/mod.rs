@@ -293,6 +293,10 @@ impl Validation<'_> {
         let length_key = if waits { key("wait") } else { key("for") };
         let zero = step.lasts == Lasts::For(Duration::ZERO);
         self.require(!zero, &length_key, "a fault of length zero does nothing");
+        let stays = step.lasts == Lasts::Ever && self.workload.workload.is_eventual();
+        let message = "eventually consistent objects are judged when all nodes are back, because \
+                       a node that stays away may be the only one to know of a change";
+        self.require(!stays, &length_key, message);
         let choice = step.choice.key();
         let chosen: u64 = step.faults.iter().map(|each| u64::from(each.weight)).sum();
         self.require(chosen > 0 || waits, &key(choice), "at least one fault is needed");

@@ -70,6 +70,12 @@ pub(super) struct MaelstromArguments {
     /// Without effect: the standard error of every node is in `logs/` of the run directory
     #[arg(long, hide = true)]
     log_stderr: bool,
+    /// Without effect: the messages are in `messages.jsonl` of the run directory
+    #[arg(long, hide = true)]
+    log_net_send: bool,
+    /// Without effect, as well
+    #[arg(long, hide = true)]
+    log_net_recv: bool,
     /// Write the workload to this file, too; `faultline run FILE` runs it again
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,

@@ -10,12 +10,15 @@ use serde_json::{Value, json};
 use crate::objects::ObjectFile;
 use crate::plan::{Action, Operation};
 use crate::systems::Outcome;
+use crate::workload::Workload;
 
 /// What a client remembers, by object.
 #[derive(Debug, Default)]
 pub(super) struct Memory {
     /// The last known value of each register, which a cas expects.
     registers: BTreeMap<String, Option<i64>>,
+    /// What a cas expects of a register without a known value.
+    unknown: Option<i64>,
     /// The offset after the last entry that it got from each stream, where a poll goes on.
     offsets: BTreeMap<String, Value>,
     /// The file that describes the objects, if one does.
@@ -25,15 +28,19 @@ pub(super) struct Memory {
 }
 
 impl Memory {
-    pub(super) fn new(object: Option<Arc<ObjectFile>>) -> Self {
-        Self { object, ..Self::default() }
+    pub(super) fn new(workload: &Workload) -> Self {
+        // Maelstrom's clients never send null, and typed programs rely on that. Nobody writes 0.
+        let unknown = workload.system.maelstrom.as_ref().map(|_| 0);
+        Self { unknown, object: workload.workload.described.clone(), ..Self::default() }
     }
 
     /// Completes an operation by what the client knows.
     pub(super) fn fill_in(&self, operation: &mut Operation) {
         let Some(key) = &operation.key else { return };
         match &mut operation.action {
-            Action::Cas { old, .. } => *old = self.registers.get(key).copied().flatten(),
+            Action::Cas { old, .. } => {
+                *old = self.registers.get(key).copied().flatten().or(self.unknown)
+            }
             Action::Poll { from } => {
                 if let Some(next) = self.offsets.get(key) {
                     *from = next.clone();

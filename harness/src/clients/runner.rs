@@ -79,7 +79,7 @@ impl ClientProcess {
             process: pool.next_process.fetch_add(1, Ordering::Relaxed),
             next_process: pool.next_process.clone(),
             follows: None,
-            memory: Memory::new(workload.workload.described.clone()),
+            memory: Memory::new(workload),
             leases: Leases::default(),
             next_number: 0,
         }

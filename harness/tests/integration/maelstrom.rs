@@ -47,6 +47,12 @@ fn cut_proves_something_of_nodes_that_never_talk() {
 }
 
 #[test]
+fn loss_of_no_message_proves_nothing() {
+    let loss = "\n  - { at: 1s, for: 1s, all_of: [packets: { loss: 50% }] }";
+    run("unique-ids, keys: 1", "none", loss, 3, &["faults-effective", "UNDECIDED"]);
+}
+
+#[test]
 fn line_that_is_no_message_is_named() {
     let words = ["no message", "`Hello!`", "UNDECIDED"];
     run("unique-ids, keys: 1", "nonsense", "none", 3, &words);
@@ -60,8 +66,25 @@ fn line_that_is_no_message_is_named() {
 }
 
 #[test]
+fn messages_without_room_leave_a_run_undecided() {
+    run("unique-ids, keys: 1", "floods", "none", 3, &["messages to n0 were lost without a fault"]);
+}
+
+#[test]
 fn end_of_a_program_convicts_it() {
     run("unique-ids, keys: 1", "exits", "none", 1, &["FAIL  nodes-alive", "exit status: 1"]);
+}
+
+#[test]
+fn node_that_starts_again_learns_its_neighbours_before_it_hears_from_them() {
+    if !installed("python3") {
+        return;
+    }
+    let program = PROGRAM.replace("maelstrom.py", "gossip.py");
+    let test = "maelstrom -w broadcast --time-limit 6 --rate 20 --node-count 3 --nemesis kill \
+                --seed 1 --bin";
+    let words: Vec<_> = test.split(' ').chain([program.as_str()]).collect();
+    check(&Place::new(), &words, 0, &["PASS  every check holds"]);
 }
 
 #[test]

@@ -2,7 +2,8 @@
 """A node for Maelstrom that the tests run: echo, identifiers, and a store that n0 keeps on disk.
 
 `--mistake` plants one: `nonsense` prints to standard output, `same-ids` repeats identifiers,
-`forgetful` keeps nothing on disk, and `exits` ends after some requests.
+`forgetful` keeps nothing on disk, `exits` ends after some requests, and `floods` sends itself more
+than may wait.
 """
 import json
 import os
@@ -40,6 +41,7 @@ def answer(body):
         change(key, body["value"])
         return {"type": "write_ok"}
     if kind == "cas":
+        assert isinstance(body["from"], int), "typed programs cannot read anything else"
         if key not in store:
             return {"type": "error", "code": 20}
         if store[key] != body["from"]:
@@ -64,6 +66,11 @@ for line in sys.stdin:
         print("Hello!", flush=True)
     if mistake == "exits" and served == 10:
         sys.exit("no more")
+    if mistake == "floods" and served == 5 and me == nodes[0]:
+        for _ in range(9):
+            send(me, {"type": "flood", "text": "x" * (8 << 20)})
+    if body["type"] == "flood":
+        continue
     if "forwarded_for" in body:  # n0 answers a request that another node got.
         client, number = body.pop("forwarded_for")
         send(source, {"type": "done", "to": client, "body": answer(body) | {"in_reply_to": number}})

@@ -76,6 +76,10 @@ impl Bodies {
                 }
             }
             ObjectKind::Stream => {
+                // Go writes null for an empty map.
+                if let Some(logs @ Value::Null) = answer.get_mut("msgs") {
+                    *logs = json!({});
+                }
                 for field in ["msgs", "offsets"] {
                     rename(&mut answer, field, |key| format!("k{key}"));
                 }
@@ -197,6 +201,12 @@ mod tests {
             json!({ "type": "list_committed_offsets_ok", "offsets": { "3": 4 } }),
             json!(4),
         );
+        for logs in [json!({}), json!({ "3": null }), Value::Null] {
+            let poll = Operation::on("k3", Action::Poll { from: json!(4) });
+            let answer = json!({ "type": "poll_ok", "msgs": logs });
+            let outcome = of(ObjectKind::Stream).outcome(&poll, answer);
+            assert_eq!((outcome.event_type, outcome.value), (EventType::Ok, json!([])));
+        }
         let insert = || Action::Insert { element: 9, tells: false };
         check(
             of(ObjectKind::SetFull),

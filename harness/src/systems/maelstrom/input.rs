@@ -9,16 +9,12 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::unix::pipe;
 use tokio::sync::mpsc;
 
-use super::message::Message;
-
-/// The most bytes that wait for a node that reads nothing, such as a paused one. Further messages
-/// are lost.
-const WAITING_BYTES_MAX: usize = 64 * 1024 * 1024;
+use super::message::{Message, WAITING_BYTES_MAX};
 
 /// The harness's end of a standard input. The node reads an end of file once this is dropped.
 #[derive(Debug)]
 pub(super) struct NodeInput {
-    messages: mpsc::UnboundedSender<Arc<Message>>,
+    lines: mpsc::UnboundedSender<String>,
     waiting_bytes: Arc<AtomicUsize>,
 }
 
@@ -27,33 +23,35 @@ impl NodeInput {
     pub(super) fn open() -> io::Result<(Self, OwnedFd)> {
         let (theirs, ours) = io::pipe()?;
         let pipe = pipe::Sender::from_owned_fd(ours.into())?;
-        let (messages, queue) = mpsc::unbounded_channel();
+        let (lines, queue) = mpsc::unbounded_channel();
         let waiting_bytes = Arc::new(AtomicUsize::new(0));
         tokio::spawn(write_all(queue, pipe, waiting_bytes.clone()));
-        Ok((Self { messages, waiting_bytes }, theirs.into()))
+        Ok((Self { lines, waiting_bytes }, theirs.into()))
     }
 
-    /// Writes a message as soon as the node reads it.
-    pub(super) fn write(&self, message: &Arc<Message>) {
+    /// Writes a message as soon as the node reads it. Returns false if too many wait already.
+    pub(super) fn write(&self, message: &Message) -> bool {
         let bytes = message.line().len();
-        if self.waiting_bytes.load(Ordering::Relaxed) + bytes <= WAITING_BYTES_MAX {
+        let has_room = self.waiting_bytes.load(Ordering::Relaxed) + bytes <= WAITING_BYTES_MAX;
+        if has_room {
             self.waiting_bytes.fetch_add(bytes, Ordering::Relaxed);
             // A node that has ended reads nothing.
-            let _ = self.messages.send(message.clone());
+            let _ = self.lines.send(message.line().into());
         }
+        has_room
     }
 }
 
 /// Writes messages until there are no more, or the node has ended.
 async fn write_all(
-    mut queue: mpsc::UnboundedReceiver<Arc<Message>>,
+    mut queue: mpsc::UnboundedReceiver<String>,
     mut pipe: pipe::Sender,
     waiting_bytes: Arc<AtomicUsize>,
 ) {
-    while let Some(message) = queue.recv().await {
-        if pipe.write_all(message.line().as_bytes()).await.is_err() {
+    while let Some(line) = queue.recv().await {
+        if pipe.write_all(line.as_bytes()).await.is_err() {
             return;
         }
-        waiting_bytes.fetch_sub(message.line().len(), Ordering::Relaxed);
+        waiting_bytes.fetch_sub(line.len(), Ordering::Relaxed);
     }
 }

@@ -11,7 +11,7 @@ use tokio::sync::{Notify, oneshot};
 
 use super::description::MessageKinds;
 use super::input::NodeInput;
-use super::message::Message;
+use super::message::{Message, WAITING_BYTES_MAX};
 use super::network::{self, Latency, MessageCounts, Network};
 use super::services::{self, Services};
 use crate::links::{Journal, LinkName, Links, MessageLinks, Rule, Tally};
@@ -45,11 +45,15 @@ struct State {
     inputs: BTreeMap<String, NodeInput>,
     /// Those that clients may use. The others still learn who they are.
     ready: BTreeSet<String>,
+    /// Those that take no requests of other nodes yet.
+    secluded: BTreeSet<String>,
     /// The clients that have sent something. Nobody else can get an answer.
     clients: BTreeSet<String>,
     /// The requests that wait for an answer, by number.
     calls: BTreeMap<u64, Call>,
     last_call: u64,
+    /// The receiver of the first message for which there was no room.
+    overflow: Option<String>,
 }
 
 /// A request of a client.
@@ -85,9 +89,11 @@ impl MaelstromLinks {
             services: Services::new(seed),
             inputs: BTreeMap::new(),
             ready: BTreeSet::new(),
+            secluded: BTreeSet::new(),
             clients: BTreeSet::new(),
             calls: BTreeMap::new(),
             last_call: 0,
+            overflow: None,
         };
         Ok(Self(Arc::new(Shared {
             recorder: recorder.clone(),
@@ -124,13 +130,20 @@ impl MaelstromLinks {
     fn instruct_by(&self, state: &mut State, input: &NodeInput, node: &str, body: Value) -> Sent {
         let (sent, message) = self.request(state, STARTER, node, body);
         state.record(&self.0.messages, &message);
-        input.write(&Arc::new(message));
+        input.write(&message);
         sent
     }
 
-    /// Lets clients use a node.
+    /// Keeps the requests of other nodes from a node until it is ready, as if it were still down.
+    pub(super) fn seclude(&self, node: &str) {
+        self.lock().secluded.insert(node.into());
+    }
+
+    /// Lets clients and other nodes use a node.
     pub(super) fn is_ready(&self, node: &str) {
-        self.lock().ready.insert(node.into());
+        let mut state = self.lock();
+        state.secluded.remove(node);
+        state.ready.insert(node.into());
     }
 
     /// Disconnects a node that has ended. Nobody waits for its answers any longer.
@@ -145,7 +158,7 @@ impl MaelstromLinks {
     pub(super) fn send(&self, node: &str, message: Message) -> Result<(), String> {
         let mut state = self.lock();
         // A node may pass on what a client has sent it.
-        if message.from != node && !network::is_client(&message.from) {
+        if message.from != node && !state.clients.contains(&message.from) {
             return Err(format!("its `src` is {}, and the node is {node}", message.from));
         }
         if network::is_client(&message.to) && message.reply_to().is_none() {
@@ -155,7 +168,7 @@ impl MaelstromLinks {
         }
         if message.to == STARTER {
             state.record(&self.0.messages, &message);
-            state.receive(&Arc::new(message), self.0.recorder.now());
+            state.receive(&message, self.0.recorder.now());
             return Ok(());
         }
         let is_known = match network::is_client(&message.to) {
@@ -200,7 +213,7 @@ impl MaelstromLinks {
 
     fn post(&self, state: &mut State, message: Message) {
         let now = self.0.recorder.now();
-        state.network.send(message, now);
+        state.send(message, now);
         state.deliver(&self.0.messages, now);
         self.0.changed.notify_one();
     }
@@ -226,7 +239,7 @@ impl MaelstromLinks {
     pub(super) async fn deliver_late(self) {
         let pass_on = |_, line: Vec<u8>| {
             let message = Message::parse(&String::from_utf8_lossy(&line));
-            let message = Arc::new(message.expect("it was parsed before"));
+            let message = message.expect("it was parsed before");
             self.lock().receive(&message, self.0.recorder.now());
         };
         self.0.messages.deliver(pass_on).await;
@@ -238,6 +251,13 @@ impl MaelstromLinks {
 }
 
 impl State {
+    fn send(&mut self, message: Message, now: Duration) {
+        let to = message.to.clone();
+        if !self.network.send(message, now) {
+            self.overflow.get_or_insert(to);
+        }
+    }
+
     /// Delivers what has arrived by now, and what services answer at once.
     fn deliver(&mut self, messages: &MessageLinks, now: Duration) {
         loop {
@@ -276,14 +296,20 @@ impl State {
         messages.note(None, &link, &self.kinds.describe(message), None);
     }
 
-    fn receive(&mut self, message: &Arc<Message>, now: Duration) {
-        let Message { from, to, body, .. } = &**message;
+    fn receive(&mut self, message: &Message, now: Duration) {
+        let Message { from, to, body, .. } = message;
         if services::NAMES.contains(&to.as_str()) {
             let answer = self.services.answer(to, from, body);
-            return self.network.send(Message::new(to, from, answer), now);
+            return self.send(Message::new(to, from, answer), now);
+        }
+        if self.secluded.contains(to) && from != to && message.reply_to().is_none() {
+            return;
         }
         if let Some(input) = self.inputs.get(to) {
-            return input.write(message);
+            if !input.write(message) {
+                self.overflow.get_or_insert_with(|| to.clone());
+            }
+            return;
         }
         // A late answer meets nobody.
         let is_awaited =
@@ -346,10 +372,18 @@ impl Links for MaelstromLinks {
         self.lock().network.counts().nodes == 0
     }
 
-    /// Records how many messages the run took.
+    /// Records how many messages the run took, and whether there was room for all.
     fn finish(&self) {
         let MessageCounts { clients, nodes, services } = self.lock().network.counts();
         let value = json!({ "clients": clients, "nodes": nodes, "services": services });
         self.0.recorder.record(Line::nemesis("messages", value));
+        if let Some(receiver) = self.lock().overflow.take() {
+            let what = format!(
+                "messages to {receiver} were lost without a fault, because {} MiB were waiting: \
+                 the nodes send more than they read",
+                WAITING_BYTES_MAX >> 20
+            );
+            self.0.recorder.record(Line::nemesis("problem", json!({ "what": what })));
+        }
     }
 }

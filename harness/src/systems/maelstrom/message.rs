@@ -1,10 +1,17 @@
 //! Messages of Maelstrom's protocol: one JSON object a line, with source, destination and body.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 
 use crate::sanitize::shortened;
+
+/// The most bytes of messages that wait at one place: in the network, or for a node to read them.
+pub(super) const WAITING_BYTES_MAX: usize = 64 << 20;
+/// The fields of a body that the harness reads in messages between nodes.
+const HEAD: [&str; 4] = ["type", "msg_id", "in_reply_to", "term"];
 
 /// A message between nodes, clients and services.
 #[derive(Clone, Debug, PartialEq)]
@@ -37,11 +44,23 @@ impl Message {
             None => Err(format!("it has no `{key}`")),
         };
         let (from, to) = (end("src")?, end("dest")?);
-        let Some(Value::Object(body)) = fields.remove("body") else {
+        let Some(Value::Object(mut body)) = fields.remove("body") else {
             return Err("its `body` is no object".into());
         };
+        if let Some(id) = body.get_mut("id").filter(|id| has_float(id))
+            && let Some(written) = written_id(line)
+        {
+            *id = written.into();
+        }
         let line = line.trim().to_string() + "\n";
         Ok(Self { from, to, body, sent: Duration::ZERO, line })
+    }
+
+    /// Frees the parsed content, which takes many times the memory of the line.
+    pub(super) fn keep_only_head(&mut self) {
+        let head = |name: &str| self.body.remove_entry(name);
+        let is_plain = |(_, value): &(String, Value)| value.is_string() || value.is_number();
+        self.body = HEAD.into_iter().filter_map(head).filter(is_plain).collect();
     }
 
     /// Returns the message as a line, with its end.
@@ -53,6 +72,24 @@ impl Message {
     pub(super) fn reply_to(&self) -> Option<u64> {
         self.body.get("in_reply_to")?.as_u64()
     }
+}
+
+/// Whether parsing may have rounded a value: integers beyond 64 bits become floats.
+fn has_float(value: &Value) -> bool {
+    match value {
+        Value::Array(values) => values.iter().any(has_float),
+        Value::Object(fields) => fields.values().any(has_float),
+        plain => plain.is_f64(),
+    }
+}
+
+/// Returns the identifier in a message as the node wrote it.
+fn written_id(line: &str) -> Option<&str> {
+    let field = |object, name| {
+        let fields: BTreeMap<String, &RawValue> = serde_json::from_str(object).ok()?;
+        fields.get(name).map(|value| value.get())
+    };
+    field(field(line, "body")?, "id")
 }
 
 /// Quotes what a node wrote, for a message to the user.
@@ -70,6 +107,14 @@ mod tests {
         let message = Message::parse(&format!("{line}\r\n")).unwrap();
         assert_eq!((message.from.as_str(), message.to.as_str()), ("n1", "n2"));
         assert_eq!(message.line(), format!("{line}\n"));
+    }
+
+    #[test]
+    fn identifiers_keep_all_their_digits() {
+        for id in ["1234567890123456789012345", "[1234567890123456789012345,\"n1\"]"] {
+            let line = format!(r#"{{"id":7,"src":"n1","dest":"c1","body":{{"id": {id}}}}}"#);
+            assert_eq!(Message::parse(&line).unwrap().body["id"], id);
+        }
     }
 
     #[test]

@@ -117,6 +117,10 @@ impl System for Maelstrom {
         let data = std::path::absolute(self.directory.data(start.node))?;
         std::fs::create_dir_all(&data)
             .with_context(|| format!("cannot write {}", data.display()))?;
+        // Maelstrom's programs know their neighbours before they get the first broadcast.
+        if self.bodies.broadcasts() && start.incarnation > 1 {
+            self.links.seclude(start.node);
+        }
         let init = json!({ "type": "init", "node_id": start.node, "node_ids": self.nodes });
         let (input, init) = self.links.connect(start.node, init).context("cannot open a pipe")?;
         self.outputs.begin(start.node, init);

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::message::Message;
+use super::message::{Message, WAITING_BYTES_MAX};
 use super::services;
 use crate::links::{Gone, Item, Mesh};
 use crate::plan::{CLIENTS, Random, stream};
@@ -42,6 +42,7 @@ pub(super) struct Network {
     mesh: Mesh<Option<Arc<Message>>>,
     /// Messages by the time at which they arrive, and their number.
     travelling: BTreeMap<(Duration, u64), Arc<Message>>,
+    travelling_bytes: usize,
     latency: Latency,
     random: Random,
     sent: u64,
@@ -56,6 +57,7 @@ impl Network {
         Self {
             mesh: Mesh::new(ends, seed),
             travelling: BTreeMap::new(),
+            travelling_bytes: 0,
             latency,
             random: stream(seed, "latency"),
             sent: 0,
@@ -69,8 +71,15 @@ impl Network {
         self.end(name).is_some() || services::NAMES.contains(&name)
     }
 
-    /// Sends a message between two ends that the network knows.
-    pub(super) fn send(&mut self, mut message: Message, now: Duration) {
+    /// Sends a message between two ends that the network knows. Returns false if it is full.
+    pub(super) fn send(&mut self, mut message: Message, now: Duration) -> bool {
+        if self.travelling_bytes + message.line().len() > WAITING_BYTES_MAX {
+            return false;
+        }
+        self.travelling_bytes += message.line().len();
+        if self.is_between_nodes(&message) {
+            message.keep_only_head();
+        }
         message.sent = now;
         let has_client = is_client(&message.from) || is_client(&message.to);
         // Clients are beside the nodes: a slow answer would hide what is wrong with it.
@@ -86,6 +95,7 @@ impl Network {
         }
         self.sent += 1;
         self.travelling.insert((now + travels, self.sent), Arc::new(message));
+        true
     }
 
     /// Returns the messages that have arrived by now, in order.
@@ -95,6 +105,7 @@ impl Network {
             && travelling.key().0 <= now
         {
             let message = travelling.remove();
+            self.travelling_bytes -= message.line().len();
             let times = self.arrives(&message, now);
             arrived.extend((0..times).map(|_| message.clone()));
         }
@@ -206,12 +217,12 @@ mod tests {
     }
 
     fn send(network: &mut Network, (from, to): (&str, &str), number: u64, now: Duration) {
-        network.send(Message::new(from, to, json!({ "number": number })), now);
+        assert!(network.send(Message::new(from, to, json!({ "msg_id": number })), now));
     }
 
     fn numbers(network: &mut Network, now: Duration) -> Vec<u64> {
         let arrived = network.arrivals(now);
-        arrived.iter().filter_map(|message| message.body["number"].as_u64()).collect()
+        arrived.iter().filter_map(|message| message.body["msg_id"].as_u64()).collect()
     }
 
     #[test]
@@ -241,6 +252,16 @@ mod tests {
         assert_eq!(numbers(&mut network, 20 * MS), [2, 2]);
         let tally = &network.mesh().end("cut", 20 * MS)[&link];
         assert_eq!((tally.counters.dropped, messages(&tally.by_class)), (2, 1));
+    }
+
+    #[test]
+    fn full_network_takes_no_message_until_others_have_arrived() {
+        let mut network = network(LatencyDistribution::Constant);
+        let large = Message::new("n1", "n2", json!({ "text": "x".repeat(WAITING_BYTES_MAX / 8) }));
+        let taken = (0..9).filter(|_| network.send(large.clone(), MS)).count();
+        let arrived = network.arrivals(11 * MS);
+        assert_eq!((taken, arrived.len(), arrived[0].line()), (7, 7, large.line()));
+        assert!(network.send(large, 11 * MS));
     }
 
     #[test]

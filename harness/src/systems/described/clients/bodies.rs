@@ -83,10 +83,10 @@ pub(crate) fn classify(operation: &Operation, answer: &Value) -> Outcome {
         }
         Action::Send(_) => "offset",
         Action::Poll { .. } => {
-            // A log without entries may be left out.
+            // A log without entries may be left out. Go writes null for an empty list.
             let entries = answer["msgs"].as_object().map(|logs| {
-                let key = operation.key.as_deref().unwrap_or_default();
-                logs.get(key).cloned().unwrap_or_else(|| json!([]))
+                let entries = logs.get(operation.key.as_deref().unwrap_or_default());
+                entries.filter(|entries| !entries.is_null()).cloned().unwrap_or_else(|| json!([]))
             });
             return succeeded(operation, entries.unwrap_or_default());
         }

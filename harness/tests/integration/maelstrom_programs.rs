@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::installed::installed;
-use crate::support::{Place, check};
+use crate::support::{Place, check, text};
 
 /// Runs a program for six seconds, which must pass, and then with the argument by which it makes a
 /// mistake.
@@ -15,7 +15,16 @@ fn put_on_trial(program: &Path, options: &str, mistake: &str, words: &str) {
     let options: Vec<_> = options.split_whitespace().collect();
     let sound = [&fixed[..], &program, &options].concat();
     check(&place, &sound, 0, &["PASS  every check holds"]);
-    check(&place, &[&sound[..], &["--", mistake]].concat(), 1, &[words]);
+    let mistaken = [&sound[..], &["--", mistake]].concat();
+    // A slow host excuses a node that is behind in the end. Such a run is repeated.
+    for _ in 0..2 {
+        let output = place.output(&mistaken);
+        if output.status.code() != Some(3) || !text(&output).contains("the host was slow") {
+            assert_eq!(output.status.code(), Some(1), "{mistaken:?}: {}", text(&output));
+            return assert!(text(&output).contains(words), "{mistaken:?}: {}", text(&output));
+        }
+    }
+    check(&place, &mistaken, 1, &[words]);
 }
 
 fn shipped(program: &str) -> PathBuf {
@@ -41,6 +50,20 @@ fn python_programs_pass_without_their_mistakes() {
         ("kafka", ONE_LOG, "--without-cas", "FAIL  stream"),
     ] {
         put_on_trial(&shipped(&format!("python/{program}.py")), options, mistake, words);
+    }
+}
+
+#[test]
+fn lock_and_transactions_that_overwrite_each_other_are_convicted() {
+    if !installed("python3") {
+        return;
+    }
+    for (program, workload, words) in [
+        ("mutex", "lin-mutex", "FAIL  linearizable"),
+        ("list_append", "txn-list-append", "FAIL  strict-serializable"),
+    ] {
+        let options = format!("-w {workload} --node-count 2 --concurrency 2n --latency 10");
+        put_on_trial(&shipped(&format!("python/{program}.py")), &options, "--without-cas", words);
     }
 }
 

@@ -5,8 +5,8 @@
 system: { file: system.yaml, nodes: 3, with: { synchronous: false } }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end
-duration: 25s
+duration: 20s
 faults:
-  - { at: 3s, for: 12s, all_of: [partition: { isolate: leader }] }
+  - { at: 3s, for: ever, all_of: [partition: { isolate: leader }] }
 checks: [set-full]
 expect: { ok: { add: 100 }, recovers_within: 30s }

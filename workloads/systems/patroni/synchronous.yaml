@@ -1,11 +1,12 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # The schedule of asynchronous.yaml with synchronous_mode: a commit waits for a replica, and only
-# that one is promoted. Expected verdict: valid.
+# that one is promoted. The old primary stays away: returning-primary.yaml shows what its return can
+# do. Expected verdict: valid.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end
-duration: 25s
+duration: 20s
 faults:
-  - { at: 3s, for: 12s, all_of: [partition: { isolate: leader }] }
+  - { at: 3s, for: ever, all_of: [partition: { isolate: leader }] }
 checks: [set-full]
 expect: { ok: { add: 100 }, recovers_within: 30s }

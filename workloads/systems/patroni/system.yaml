@@ -26,11 +26,24 @@ node:
     - --mount-proc
     - --fork
     - --kill-child
+    - python3
+    - "{{ node.files }}/after_etcd.py"
     - "{{ with.program }}"
     - "{{ node.files }}/patroni.yml"
   version: ["{{ with.program }}", --version]
   initialize: [["{{ with.program }}", --version]]   # so that it is missed before anything starts
   files:
+    # Patroni ends if etcd does not answer at its start.
+    after_etcd.py: |
+      import os, sys, time, urllib.request
+      while True:
+          try:
+              urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+                  "http://{{ node.address }}:2379/health", timeout=2)
+              break
+          except OSError:
+              time.sleep(0.2)
+      os.execvp(sys.argv[1], sys.argv[1:])
     patroni.yml: |
       scope: trial
       name: {{ node.name }}
@@ -73,9 +86,13 @@ node:
   user: postgres   # PostgreSQL refuses to run as root
   stop: { grace: 20s }
 
+# A new cluster is asynchronous until its primary has chosen a synchronous replica.
 ready:
-  http: { url: "http://{{ node.address }}:8008/readiness" }
-  when: status == 200
+  http: { url: "http://{{ node.address }}:8008/{{ 'cluster' if node.incarnation == 1 else 'readiness' }}" }
+  when: >-
+    status == 200 and (node.incarnation > 1 or (
+      body.members | selectattr('state', 'in', ['running', 'streaming']) | list | length == nodes | length
+      and (not with.synchronous or 'sync_standby' in body.members | map(attribute='role'))))
   within: 60s
 
 leader:

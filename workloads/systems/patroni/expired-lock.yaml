@@ -1,0 +1,17 @@
+# yaml-language-server: $schema=../../../docs/schema/workload.json
+# Patroni and etcd of the primary stand still, and its successor is killed soon after it took over.
+# The old primary takes the expired lock again, and the commits of the successor are lost despite
+# synchronous_mode. Five nodes, so that etcd keeps a majority. Expected verdict: invalid (set-full:
+# elements lost), also with Patroni 4.1.5.
+system: { file: system.yaml, nodes: 5, with: { ttl: 20 } }
+clients: { count: 6, rate: 50/s, routing: leader, timeout: 1s }
+workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end
+duration: 85s
+faults:
+  - { at: 2s, for: 60s, all_of: [pause: { node: leader }] }
+  - on: { leader: elected }
+    sequence:
+      - { wait: 1s }
+      - { for: 45s, all_of: [kill: { node: leader }] }
+checks: [set-full]
+expect: { ok: { add: 100 }, recovers_within: 60s }

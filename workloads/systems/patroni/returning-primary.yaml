@@ -1,0 +1,12 @@
+# yaml-language-server: $schema=../../../docs/schema/workload.json
+# Patroni and etcd of the primary stand still until a replica has taken over. Patroni 3.0.2 then
+# overwrites the lock of the new primary, whose commits are lost despite synchronous_mode. Expected
+# verdict: invalid (set-full: elements lost) in about half of the runs; 3.0.3 mends this.
+system: { file: system.yaml, nodes: 3 }
+clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
+workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end
+duration: 25s
+faults:
+  - { at: 2s, for: 15s, all_of: [pause: { node: leader }] }
+checks: [set-full]
+expect: { ok: { add: 100 }, recovers_within: 30s }

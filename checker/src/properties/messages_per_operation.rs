@@ -14,6 +14,8 @@ use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "messages-per-operation";
+/// More messages for each operation are hardly what a program means to send.
+const STORM: f64 = 1_000.0;
 
 /// Compares the messages between servers with the limit for each operation. None if nobody counted
 /// them, and none is demanded.
@@ -28,13 +30,16 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
     let each = |messages: u64| messages as f64 / operations.max(1) as f64;
     // The links also count the messages of the final reads.
     let with_clients = clients as f64 / history.operations().len().max(1) as f64;
-    let scope = format!(
+    let mut scope = format!(
         "{:.2} messages for each of {operations} operations: {with_clients:.2} with clients, \
          {:.2} between servers{}",
         with_clients + each(servers),
         each(servers),
         limit.map_or_else(String::new, |limit| format!(", of which at most {limit} are allowed"))
     );
+    if each(servers) > STORM {
+        scope += "; do the nodes pass on the same messages without end?";
+    }
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     match limit {
         Some(_) if counted.is_none() => doubts.push("nobody counted the messages".to_string()),
@@ -96,5 +101,15 @@ mod tests {
         assert!(told.detail.starts_with(words), "{}", told.detail);
         assert_eq!(check(&History::default(), None), None);
         assert_eq!(check(&History::default(), Some(1.0)).unwrap().verdict, Verdict::Unknown);
+    }
+
+    #[test]
+    fn storm_of_messages_is_named() {
+        let is_storm = |count: u32| {
+            let counted = format!(r#"nemesis info messages {{"nodes":{count}}}"#);
+            let history = history(&[(1, "0 invoke read null"), (2, &counted)]);
+            check(&history, None).unwrap().detail.contains("without end")
+        };
+        assert_eq!([600, 15_000].map(is_storm), [false, true]);
     }
 }

@@ -9,9 +9,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
       - uses: Swatinem/rust-cache@v2
-      - uses: taiki-e/install-action@v2 # the finished program; `.ci/run` would compile it
-        with: { tool: cargo-deny@0.20.2 }
-      - uses: mamba-org/setup-micromamba@v2 # MongoDB comes from conda-forge
+      - uses: mamba-org/setup-micromamba@v2 # for programs that Debian does not have
       # As root, for it installs packages and tries what only root may do.
       - run: sudo -E env "PATH=$PATH" "HOME=$HOME" bash .ci/run
   deny:

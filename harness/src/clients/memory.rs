@@ -17,7 +17,7 @@ use crate::workload::Workload;
 pub(super) struct Memory {
     /// The last known value of each register, which a cas expects.
     registers: BTreeMap<String, Option<i64>>,
-    /// What a cas expects of a register without a known value.
+    /// The expected value of a cas on a register without a known value.
     unknown: Option<i64>,
     /// The offset after the last entry that it got from each stream, where a poll goes on.
     offsets: BTreeMap<String, Value>,

@@ -5,7 +5,7 @@ use rmp::Marker;
 use rmp::decode::{read_array_len, read_map_len};
 use rmpv::decode::read_value_ref;
 
-/// What one end of a connection sent, as far as nobody has taken it.
+/// Buffers the bytes of one direction of a connection.
 #[derive(Debug, Default)]
 pub(super) struct Pairs {
     bytes: BytesMut,

@@ -203,9 +203,9 @@ mod tests {
 
     #[test]
     fn too_many_sockets_are_reported() {
-        let nodes = 10_000;
+        let nodes = 100_000;
         let why =
             ProbeSettings { nodes, ..probes(&[]) }.of(Capability::Descriptors).outcome.unwrap_err();
-        assert!(why.contains("sockets for 10000 nodes could be opened"), "{why}");
+        assert!(why.contains("sockets for 100000 nodes could be opened: the limit is"), "{why}");
     }
 }

@@ -179,6 +179,14 @@ pub(super) fn batches() -> Result<String, String> {
 /// Checks that all sockets of a run can be open at once.
 pub(super) fn descriptors(nodes: u32) -> Result<String, String> {
     let wanted = SOCKETS_A_LINK * (nodes as usize).pow(2) + OTHERS;
+    // To try it would leave no descriptor for other threads.
+    let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile).current;
+    if let Some(limit) = limit.filter(|limit| *limit < wanted as u64) {
+        return Err(format!(
+            "not all of the {wanted} sockets for {nodes} nodes could be opened: the limit is \
+             {limit} open files"
+        ));
+    }
     let mut open = Vec::with_capacity(wanted);
     while open.len() < wanted {
         match UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)) {

@@ -62,6 +62,14 @@ fn share_of_successes_is_limited() {
 }
 
 #[test]
+fn final_reads_do_not_raise_the_share_of_successes() {
+    let text = outage() + r#"nemesis x phase {"phase":"final-reads"};"# + &read(1, "2").repeat(5);
+    let options = Options { success_share_min: Some(0.7), ..Options::default() };
+    let report = properties::check(&history(&text), Model::Availability, &options);
+    is_invalid(&report, "3 of 5 operations succeeded", &["1 read fail", "2 read info"]);
+}
+
+#[test]
 fn an_operation_that_hangs_keeps_somebody_waiting() {
     let text = "2 invoke read;".to_string()
         + &read(1, "1")

@@ -212,7 +212,7 @@ fn run(dir: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
     results.checks.extend(wire_leaders::check(&history, &traces));
     if !is_running {
         let said = self::read_traces(&dir.join("wire"), &settings.input_limits)?;
-        results.checks.extend(raft::check_said(&said));
+        results.check_said(&said);
     }
     let host = Host::of(&history, plan.options.slow_host);
     // Nobody saw the processes of nodes that somebody else started.
@@ -386,6 +386,20 @@ impl<'a> Results<'a> {
         if self.model == Model::Queue {
             let total = || properties::total_queue::check(&self.meant).verdict;
             redelivery::advise(&mut self.checks, || total() == Verdict::Invalid);
+        }
+    }
+
+    /// Judges the rules of Raft by the messages between nodes. A rule that the run names was
+    /// undecided without traces, and stays so if the messages do not decide it either.
+    fn check_said(&mut self, said: &[Trace]) {
+        for report in raft::check_said(said) {
+            let is_open = |check: &CheckReport| {
+                check.name == report.name && check.verdict == Verdict::Unknown
+            };
+            match self.checks.iter().position(is_open) {
+                Some(named) => self.checks[named] = report,
+                None => self.checks.push(report),
+            }
         }
     }
 

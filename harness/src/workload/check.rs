@@ -104,7 +104,7 @@ impl Check {
         election_safety.into_iter().chain(tells_digests.then_some(Self::StateDigests)).collect()
     }
 
-    /// Whether the check needs the traces that only our own node writes.
+    /// Whether the check judges traces, which only our own node writes in full.
     pub(super) fn needs_traces(self) -> bool {
         Self::DEFAULT.contains(&self) && !matches!(self, Self::ElectionSafety | Self::StateDigests)
             || Self::OPTIONAL.contains(&self)

@@ -64,20 +64,20 @@ pub fn check(name: &str, traces: &[Trace]) -> Option<CheckReport> {
     Some(check(traces))
 }
 
-/// The rules that messages alone can show to be broken.
-const OF_MESSAGES: [Check; 5] = [
-    election_quorum::check,
-    vote_once::check,
-    term_monotone::check,
-    log_matching::check,
-    commit_quorum::check,
+/// The names of the rules that messages alone can show to be broken.
+pub const OF_MESSAGES: [&str; 5] = [
+    election_quorum::NAME,
+    vote_once::NAME,
+    term_monotone::NAME,
+    log_matching::NAME,
+    commit_quorum::NAME,
 ];
 
 /// Judges what nodes said to each other on their links, where that can be read. It has the form of
 /// traces, and lacks what a node does without telling the others. Checks that it cannot decide are
 /// left out.
 pub fn check_said(said: &[Trace]) -> impl Iterator<Item = CheckReport> {
-    let reports = OF_MESSAGES.into_iter().map(|check| check(said));
+    let reports = OF_MESSAGES.into_iter().filter_map(|name| check(name, said));
     reports.filter(|report| report.verdict != Verdict::Unknown).map(|report| {
         let detail = format!("{}, by what the nodes sent", report.detail);
         CheckReport { detail, ..report }

@@ -300,3 +300,18 @@ fn port_above_the_last_one_is_refused_wherever_it_stands() {
     assert!(error.contains("system.yaml:1:29: "), "{error}");
     assert!(error.contains("expected a whole number up to 65535"), "{error}");
 }
+
+#[test]
+fn rules_of_raft_can_be_named_where_messages_show_them() {
+    let told = |system: &str, check: &str| {
+        let text = format!(
+            "system: {{ nodes: 3, {system} }}\nclients: {{ count: 3, rate: 10/s }}\n\
+             workload: {{ kind: register, keys: 1 }}\nduration: 9s\nfaults: none\n\
+             checks: [{check}]\n"
+        );
+        read(&text).map_or_else(|error| error.to_string(), |_| String::new())
+    };
+    assert_eq!(told("kind: etcd", "vote-once, log-matching"), "");
+    assert!(told("kind: etcd", "index-order").contains("only our own node writes"));
+    assert!(told("kind: redis", "vote-once").contains("nobody reads the messages"));
+}

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use checker::properties::raft;
 use serde::Deserialize;
 use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
@@ -277,7 +278,12 @@ impl Validation<'_> {
             let message = format!("`{name}` needs more than programs for Maelstrom tell");
             return self.require(!is_blind, path, message);
         };
-        let message = if check.needs_traces() {
+        let message = if raft::OF_MESSAGES.contains(&name) {
+            if self.workload.system.protocol().is_some() {
+                return;
+            }
+            format!("`{name}` cannot be judged, because {}", unreadable(file))
+        } else if check.needs_traces() {
             format!("`{name}` needs the traces that only our own node writes")
         } else if check == Check::ElectionSafety && !file.tells_terms() {
             format!("`{name}` needs terms: tell them by `leader` in the file of {}", file.name)

@@ -18,6 +18,7 @@ mod objects;
 mod old_formats;
 mod planted;
 mod processes;
+mod protocols;
 mod recordings;
 mod regressions;
 mod running_clusters;

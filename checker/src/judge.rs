@@ -389,15 +389,20 @@ impl<'a> Results<'a> {
         }
     }
 
-    /// Judges the rules of Raft by the messages between nodes. A rule that the run names was
-    /// undecided without traces, and stays so if the messages do not decide it either.
+    /// Judges the rules of Raft by the messages between nodes, if they were read. A rule that they
+    /// do not decide is left out, unless the run names it.
     fn check_said(&mut self, said: &[Trace]) {
+        if said.is_empty() {
+            return;
+        }
         for report in raft::check_said(said) {
-            let is_open = |check: &CheckReport| {
+            // A named rule has been judged by the traces, which such nodes do not write.
+            let is_named = |check: &CheckReport| {
                 check.name == report.name && check.verdict == Verdict::Unknown
             };
-            match self.checks.iter().position(is_open) {
+            match self.checks.iter().position(is_named) {
                 Some(named) => self.checks[named] = report,
+                None if report.verdict == Verdict::Unknown => {}
                 None => self.checks.push(report),
             }
         }

@@ -45,7 +45,7 @@ fn fault_waits_for_the_request_for_votes_of_a_consul_server() {
     assert!(end.contains(r#""touched":{"append_reply":"#), "{end}");
 }
 
-/// Returns a folder with a workload for etcd, whose members have a proxy before their peer ports.
+/// Returns a folder with a workload for etcd, whose members have a proxy at their peer ports.
 fn etcd_behind_proxies() -> Place {
     let place = Place::new();
     place.file("proxy.py", include_str!("../programs/etcd_proxy.py"));
@@ -81,8 +81,13 @@ fn each_rule_that_a_proxy_makes_etcd_break_is_found() {
     let run = ["run", "proxied.yaml", "--seed", "1"];
     check(&place, &run, 0, &[]);
     // A rule that the workload names is not left out if no message tells of it.
-    std::fs::remove_dir_all(place.path().join("runs/latest/wire")).unwrap();
-    check(&place, &["check", "runs/latest"], 3, &["UNDECIDED  election-quorum"]);
+    for file in std::fs::read_dir(place.path().join("runs/latest/wire")).unwrap() {
+        let path = file.unwrap().path();
+        let said = std::fs::read_to_string(&path).unwrap();
+        std::fs::write(path, said.split_inclusive('\n').next().unwrap()).unwrap();
+    }
+    let words = ["UNDECIDED  election-quorum", "nothing was proved, by what the nodes sent"];
+    check(&place, &["check", "runs/latest"], 3, &words);
 
     for (mistake, rule) in [
         ("second-leader", "election-quorum"),

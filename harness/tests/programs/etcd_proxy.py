@@ -1,7 +1,7 @@
-"""Stands before the peer port of a member of etcd, and makes it break one rule of Raft.
+"""Stands in front of the peer port of a member of etcd, and makes it break one rule of Raft.
 
 etcd_proxy.py ADDRESS MISTAKE listens at port 2380, and the member at 2381. A peer asks the member
-for a stream of messages. Behind each heartbeat or answer to one, the proxy adds a wrong message.
+for a stream of messages. After each heartbeat or answer to one, the proxy adds a wrong message.
 """
 
 import asyncio
@@ -11,7 +11,7 @@ import sys
 APPEND, VOTED, HEARTBEAT, ANSWER = 3, 6, 8, 9
 TYPE, TO, FROM, TERM, LOG_TERM, INDEX, ENTRIES, COMMIT = range(1, 9)
 ENTRY_TERM, ENTRY_INDEX, DATA = 2, 3, 4
-FAR = 1_000_000  # Behind the end of every log, so followers refuse the entry and go on.
+FAR = 1_000_000  # Beyond the end of every log, so followers refuse the entry and go on.
 
 
 def append(seen, data, commit):

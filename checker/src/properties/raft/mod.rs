@@ -74,11 +74,10 @@ pub const OF_MESSAGES: [&str; 5] = [
 ];
 
 /// Judges what nodes said to each other on their links, where that can be read. It has the form of
-/// traces, and lacks what a node does without telling the others. Checks that it cannot decide are
-/// left out.
+/// traces, and lacks what a node does without telling the others.
 pub fn check_said(said: &[Trace]) -> impl Iterator<Item = CheckReport> {
     let reports = OF_MESSAGES.into_iter().filter_map(|name| check(name, said));
-    reports.filter(|report| report.verdict != Verdict::Unknown).map(|report| {
+    reports.map(|report| {
         let detail = format!("{}, by what the nodes sent", report.detail);
         CheckReport { detail, ..report }
     })

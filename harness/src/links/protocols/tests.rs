@@ -112,7 +112,7 @@ pub(super) fn reading(place: &Path) -> (Reading, Arc<MessageLinks>) {
     (reading, Arc::new(messages))
 }
 
-/// Lets members send bytes. Returns what the checks say.
+/// Lets members send bytes. Returns the checks that decide something.
 fn judged_bytes(said: Vec<Sent>) -> Vec<CheckReport> {
     let place = tempfile::tempdir().unwrap();
     let (reading, messages) = reading(place.path());
@@ -137,7 +137,8 @@ fn judged_bytes(said: Vec<Sent>) -> Vec<CheckReport> {
     }
     segments.send(None).unwrap();
     Connections::new(reading, messages).read(&received, &AtomicBool::new(false));
-    raft::check_said(&checker::trace::read_dir(&folder).unwrap()).collect()
+    let said = checker::trace::read_dir(&folder).unwrap();
+    raft::check_said(&said).filter(|report| report.verdict != Verdict::Unknown).collect()
 }
 
 fn invalid(reports: &[CheckReport]) -> Vec<&str> {

@@ -313,5 +313,7 @@ fn rules_of_raft_can_be_named_where_messages_show_them() {
     };
     assert_eq!(told("kind: etcd", "vote-once, log-matching"), "");
     assert!(told("kind: etcd", "index-order").contains("only our own node writes"));
-    assert!(told("kind: redis", "vote-once").contains("nobody reads the messages"));
+    assert!(told("kind: redis", "vote-once").contains("its file names no protocol"));
+    assert!(told("kind: etcd, links: proxy", "vote-once").contains("not `links: proxy`"));
+    assert!(told("kind: etcd, links: relay", "vote-once").contains("`links: relay` is for"));
 }

@@ -158,7 +158,6 @@ impl Validation<'_> {
             ("system", "limits", system.limits.is_some()),
             ("system", "observe_messages", system.observe_messages && system.protocol().is_none()),
             ("system", "reads", system.reads.is_some()),
-            ("system", "links", system.links == Some(LinkKind::Relay)),
             ("clients", "follower_reads", clients.follower_reads),
             ("clients", "retry_for", clients.retry_for.is_some()),
             ("expect", "split_votes", expect.split_votes.is_some()),
@@ -166,6 +165,8 @@ impl Validation<'_> {
             let message = format!("`{key}` is for `kind: raft`, our own node, only");
             self.require(!is_given, &path![section, key], message);
         }
+        let message = "`links: relay` is for `kind: raft`, our own node, only";
+        self.require(system.links != Some(LinkKind::Relay), &path!["system", "links"], message);
     }
 
     /// Requires the system file to say how each operation of the workload is performed.
@@ -388,11 +389,12 @@ fn over_proxy(fault: &Fault) -> Option<String> {
 }
 
 fn unreadable(file: &SystemFile) -> String {
-    let name = &file.name;
-    format!(
-        "nobody reads the messages between nodes of {name}: say by `links: {{ read: … }}` in its \
-         file which protocol they have, and use the switch between them"
-    )
+    let reason = match file.links.read {
+        _ if file.runs_already() => "they run already",
+        Some(_) => "that needs the switch, not `links: proxy`",
+        None => "its file names no protocol (`links: { read: etcd-raft }` or `hashicorp-raft`)",
+    };
+    format!("nobody reads the messages between nodes of {}: {reason}", file.name)
 }
 
 fn no_leader(file: &SystemFile) -> String {

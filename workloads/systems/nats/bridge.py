@@ -29,7 +29,7 @@ def ask(subject, payload):
     node.write(f"PUB {subject} {answers} {len(payload)}\r\n{payload}\r\n".encode())
     node.flush()
     while True:
-        line = node.readline().split()
+        line = node.readline().split() or sys.exit("the server closed the connection")
         if line[0] in (b"MSG", b"HMSG"):
             answer = node.read(int(line[-1]) + 2)[:-2]
             headers = int(line[-2]) if line[0] == b"HMSG" else 0

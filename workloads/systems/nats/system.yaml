@@ -10,6 +10,7 @@ with:
   replicas: 3            # of the stream with registers and logs
   new_name: true         # whether a replaced server gets another name, as NATS demands
   ack_wait: 2            # seconds in which a consumer must acknowledge a message
+  debug: false           # true: the log also has the steps of Raft
 node:
   program: "{{ with.program }}"
   version: [--version]
@@ -25,6 +26,7 @@ node:
     - "--config={{ node.files }}/nats.conf"
   files:
     nats.conf: |
+      debug: {{ with.debug | tojson }}
       jetstream {
         store_dir: "{{ node.data }}"
         {{ 'sync_interval: ' ~ with.sync if with.sync else '' }}

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::operation::{History, NEVER, Operation, Outcome};
+use super::operation::{History, NEVER, Operation, Outcome, Recorded};
 use super::{ValueId, Values};
 
 /// Another end for an operation of an excerpt.
@@ -36,14 +36,21 @@ impl History {
         let mut events = Vec::with_capacity(2 * places.len());
         for place in places {
             let mut operation = self.operations[*place as usize];
-            match others.get(place) {
-                Some(other) => {
-                    operation.value = part.values.of(&other.value);
-                    (operation.outcome, operation.completed) = (other.outcome, other.completed);
-                    operation.error = part.errors.id_or_other("mismatch");
-                }
-                None => operation.value = part.values.copy(&self.values, operation.value),
+            let Recorded { argument, response } = self.recorded[*place as usize];
+            let value = operation.value;
+            operation.value = part.values.copy(&self.values, value);
+            let mut copy = |id| match id == value {
+                true => operation.value,
+                false => part.values.copy(&self.values, id),
+            };
+            let mut recorded = Recorded { argument: copy(argument), response: copy(response) };
+            if let Some(other) = others.get(place) {
+                operation.value = part.values.of(&other.value);
+                recorded.response = operation.value;
+                (operation.outcome, operation.completed) = (other.outcome, other.completed);
+                operation.error = part.errors.id_or_other("mismatch");
             }
+            part.recorded.push(recorded);
             operation.key = part.values.copy(&self.values, operation.key);
             events.push((operation.invoked, false, part.operations.len()));
             match operation.completed > until {
@@ -52,6 +59,11 @@ impl History {
                 false => events.push((operation.completed, true, part.operations.len())),
             }
             part.operations.push(Operation { completed: NEVER, ..operation });
+        }
+        for (place, fields) in &self.fields {
+            if let Ok(place) = places.binary_search(place) {
+                part.fields.push((place as u32, part.values.copy(&self.values, *fields)));
+            }
         }
         events.sort_unstable();
         for (position, (event, is_completion, place)) in events.into_iter().enumerate() {

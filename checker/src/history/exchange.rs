@@ -1,9 +1,6 @@
 //! What a client asked for, and what it was told. [`Operation::value`] has only one of the two.
 
-use rustc_hash::{FxHashMap, FxHashSet};
-
-use super::pairing::is_observer;
-use super::{History, Operation, Outcome, ValueId};
+use super::{History, Operation, Outcome, Recorded, ValueId};
 
 /// The error of an operation that the state of its object forbade, such as a cas that found another
 /// value. Any other operation that failed says nothing about the state.
@@ -33,36 +30,19 @@ pub(crate) enum Ending {
 /// Looks up what the operations of a history asked for and were told.
 pub(crate) struct Exchanges<'a> {
     history: &'a History,
-    arguments: FxHashMap<u32, ValueId>,
-    unanswered: FxHashSet<u32>,
-    /// Whether each function usually has no argument, by number.
-    observers: Vec<bool>,
     forbidden: Option<u8>,
 }
 
 impl<'a> Exchanges<'a> {
     pub(crate) fn of(history: &'a History) -> Self {
-        Self {
-            history,
-            arguments: history.arguments.iter().copied().collect(),
-            unanswered: history.unanswered.iter().copied().collect(),
-            observers: history.by_function(false, is_observer),
-            forbidden: history.error(FORBIDDEN),
-        }
+        Self { history, forbidden: history.error(FORBIDDEN) }
     }
 
     /// Returns what an operation, at this place in the history, asked for and was told.
     pub(crate) fn get(&self, place: u32, operation: &Operation) -> Exchange {
-        let has_argument =
-            operation.outcome != Outcome::Ok || !self.observers[operation.function as usize];
-        let argument = match self.arguments.get(&place) {
-            Some(argument) => *argument,
-            None if has_argument => operation.value,
-            None => ValueId::NIL,
-        };
+        let Recorded { argument, response } = self.history.recorded()[place as usize];
         let ending = match operation.outcome {
-            Outcome::Ok if self.unanswered.contains(&place) => Ending::Returned(ValueId::NIL),
-            Outcome::Ok => Ending::Returned(operation.value),
+            Outcome::Ok => Ending::Returned(response),
             Outcome::Fail if self.history.is_error(operation, self.forbidden) => Ending::Forbidden,
             Outcome::Fail => Ending::Failed,
             Outcome::Info | Outcome::Open => Ending::Unknown,

@@ -3,6 +3,7 @@
 mod event;
 mod excerpt;
 mod exchange;
+mod fields;
 mod names;
 mod number;
 mod operation;
@@ -18,8 +19,10 @@ mod write;
 pub use event::{Event, EventType, Process, Stage};
 pub(crate) use excerpt::OtherEnd;
 pub(crate) use exchange::{Ending, Exchange, Exchanges, FORBIDDEN};
+pub(crate) use fields::{Field, field_name};
 pub(crate) use number::parse_value;
 pub use operation::{History, Malformed, NEVER, Operation, Outcome, View};
+pub(crate) use operation::{Recorded, is_observer};
 pub(crate) use pairing::{HistoryBuilder, is_retired};
 pub use read::{Error, Tuples};
 pub(crate) use read::{lines, read_unpacked, reason};

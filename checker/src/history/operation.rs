@@ -63,6 +63,35 @@ pub struct Operation {
     pub(super) error: u8,
 }
 
+/// The values on the two lines of an operation. [`Operation::value`] has only one of them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Recorded {
+    /// The value of the invocation.
+    pub(crate) argument: ValueId,
+    /// The value of the completion, whatever its outcome. Nil if there is no completion.
+    pub(crate) response: ValueId,
+}
+
+/// Whether an operation has no argument: the value of its completion is its result.
+pub(crate) fn is_observer(f: &str) -> bool {
+    const NAMES: [&str; 13] = [
+        "read",
+        "get",
+        "dequeue",
+        "pop",
+        "peek",
+        "drain",
+        "generate",
+        "acquire",
+        "poll",
+        "committed",
+        "watch",
+        "consume",
+        "receive",
+    ];
+    NAMES.contains(&f)
+}
+
 /// A history: the operations of clients and the events of the fault injector.
 #[derive(Clone, Debug, Default)]
 pub struct History {
@@ -71,15 +100,13 @@ pub struct History {
     /// Operations that ended *info*: the index of each and the position of its completion, in the
     /// order of the completions.
     pub(super) infos: Vec<(u32, u32)>,
-    /// Operations that ended *ok* with another value than they began with, and those with an
-    /// argument that usually have none: the index of each and the value of its invocation, in the
-    /// order of the completions.
-    pub(super) arguments: Vec<(u32, ValueId)>,
-    /// Operations that began with a value and ended *ok* without one, in the order of the
-    /// completions.
-    pub(super) unanswered: Vec<u32>,
-    /// The recorded value of each operation, if they are judged by others.
-    pub(super) recorded: Vec<ValueId>,
+    /// The values on the two lines of each operation.
+    pub(super) recorded: Vec<Recorded>,
+    /// The other fields of lines, as a map for each line that has some, with the index of its
+    /// operation. In the order of the events.
+    pub(super) fields: Vec<(u32, ValueId)>,
+    /// The value that explanations show for each operation, if it is checked by another.
+    pub(super) shown: Vec<ValueId>,
     pub(super) values: Values,
     pub(super) functions: Names,
     pub(super) nodes: Names,
@@ -129,13 +156,28 @@ impl History {
     /// each, and the value of its invocation. Reads that began without a value are left out. Lists
     /// and maps are there even if they are equal ([`Values::same`]).
     pub fn arguments(&self) -> impl Iterator<Item = (usize, ValueId)> {
-        let all = self.arguments.iter().map(|(place, argument)| (*place as usize, *argument));
-        all.filter(|(place, argument)| self.operations[*place].value != *argument)
+        let observers = self.by_function(false, is_observer);
+        let operations = self.operations.iter().zip(&self.recorded).enumerate();
+        operations.filter_map(move |(place, (operation, Recorded { argument, .. }))| {
+            let value = self.shown.get(place).unwrap_or(&operation.value);
+            let is_read = *argument == ValueId::NIL && observers[operation.function as usize];
+            let differs = operation.outcome == Outcome::Ok && value != argument && !is_read;
+            differs.then_some((place, *argument))
+        })
     }
 
     /// Lists the operations that began with a value and ended *ok* without one.
     pub(crate) fn unanswered(&self) -> impl Iterator<Item = usize> {
-        self.unanswered.iter().map(|place| *place as usize)
+        (0..self.operations.len()).filter(|place| {
+            let Recorded { argument, response } = self.recorded[*place];
+            let is_ok = self.operations[*place].outcome == Outcome::Ok;
+            is_ok && argument != ValueId::NIL && response == ValueId::NIL
+        })
+    }
+
+    /// Returns the values of the invocation and of the completion of each operation.
+    pub(crate) fn recorded(&self) -> &[Recorded] {
+        &self.recorded
     }
 
     /// Returns the events of the fault injector in order.
@@ -210,12 +252,12 @@ impl History {
         failures
     }
 
-    fn recorded_value(&self, operation: &Operation) -> ValueId {
-        if self.recorded.is_empty() {
+    fn shown_value(&self, operation: &Operation) -> ValueId {
+        if self.shown.is_empty() {
             return operation.value;
         }
         let place = self.operations.partition_point(|other| other.invoked < operation.invoked);
-        self.recorded[place]
+        self.shown[place]
     }
 
     /// Returns the event that begins a phase of the run.
@@ -226,6 +268,11 @@ impl History {
     /// Returns the time of an event in nanoseconds.
     pub fn time(&self, event: usize) -> u64 {
         self.times.get(event)
+    }
+
+    /// Returns the times of all events, for checks that look up most of them.
+    pub(crate) fn times(&self) -> Vec<u64> {
+        self.times.all()
     }
 
     /// Returns the number of the last line if it is cut off. What it says is not in the history.
@@ -317,7 +364,7 @@ impl<'a> View<'a> {
 
     /// The value: the result of a read, the argument of a write, both values of a cas.
     pub fn value(&self) -> Value {
-        self.history.values.json(self.history.recorded_value(self.operation))
+        self.history.values.json(self.history.shown_value(self.operation))
     }
 
     /// How it ended.

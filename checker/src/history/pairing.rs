@@ -6,7 +6,7 @@ use rustc_hash::FxBuildHasher;
 use serde_json::Value;
 
 use super::names::NONE;
-use super::operation::{History, Malformed, NEVER, Operation, Outcome};
+use super::operation::{History, Malformed, NEVER, Operation, Outcome, Recorded};
 use super::{Event, EventType, Process, ValueId};
 
 /// An event of a client with interned names and values.
@@ -27,21 +27,29 @@ pub(super) struct ClientEvent {
 pub(super) struct Pairing {
     pub(super) history: History,
     processes: ProcessStates,
-    /// Whether each function only observes, by number.
-    observers: Vec<bool>,
     events: usize,
     last_time: u64,
 }
 
 impl Pairing {
-    /// Adds an event of a client. Its names and values are interned in `self.history`.
-    pub(super) fn take(&mut self, event: &ClientEvent, line: usize) -> Result<(), Malformed> {
+    /// Adds an event of a client, with the map of its other fields or nil. Its names and values are
+    /// interned in `self.history`.
+    pub(super) fn take(
+        &mut self,
+        event: &ClientEvent,
+        fields: ValueId,
+        line: usize,
+    ) -> Result<(), Malformed> {
         let position = self.position(event.time, line)?;
         let place = match event.event_type {
             EventType::Invoke => self.begin(event, position),
             _ => self.complete(event, position),
         };
-        place.map_err(|reason| Malformed { line, reason })
+        let place = place.map_err(|reason| Malformed { line, reason })?;
+        if fields != ValueId::NIL {
+            self.history.fields.push((place, fields));
+        }
+        Ok(())
     }
 
     /// Adds an event of the fault injector.
@@ -68,7 +76,7 @@ impl Pairing {
         Ok(position)
     }
 
-    fn begin(&mut self, event: &ClientEvent, position: u32) -> Result<(), String> {
+    fn begin(&mut self, event: &ClientEvent, position: u32) -> Result<u32, String> {
         let process = event.process;
         match self.processes.get(process) {
             ProcessState::Idle => {}
@@ -77,7 +85,9 @@ impl Pairing {
             }
             ProcessState::Retired => return Err(is_retired(process.into())),
         }
-        self.processes.set(process, ProcessState::Busy(self.history.operations.len() as u32));
+        let place = self.history.operations.len() as u32;
+        self.processes.set(process, ProcessState::Busy(place));
+        self.history.recorded.push(Recorded { argument: event.value, response: ValueId::NIL });
         self.history.operations.push(Operation {
             invoked: position,
             completed: NEVER,
@@ -89,10 +99,10 @@ impl Pairing {
             node: event.node,
             error: NONE,
         });
-        Ok(())
+        Ok(place)
     }
 
-    fn complete(&mut self, event: &ClientEvent, position: u32) -> Result<(), String> {
+    fn complete(&mut self, event: &ClientEvent, position: u32) -> Result<u32, String> {
         let process = event.process;
         let ProcessState::Busy(place) = self.processes.get(process) else {
             return Err(format!("process {process} completes an operation that it never began"));
@@ -102,24 +112,12 @@ impl Pairing {
             return Err(format!("process {process} completes another operation than it began"));
         }
         operation.error = event.error;
-        let answer = match (event.event_type, event.value) {
+        self.history.recorded[place as usize].response = event.value;
+        operation.value = match (event.event_type, event.value) {
             (EventType::Ok, ValueId::NIL) => self.history.values.without_reads(operation.value),
-            (EventType::Ok, answer) => answer,
+            (EventType::Ok, response) => response,
             _ => operation.value,
         };
-        let argument = std::mem::replace(&mut operation.value, answer);
-        if argument != ValueId::NIL && event.event_type == EventType::Ok {
-            if event.value == ValueId::NIL {
-                self.history.unanswered.push(place);
-            }
-            // What only observes usually has no argument.
-            if answer != argument || self.is_observer(event.function) {
-                self.history.arguments.push((place, argument));
-            }
-        } else if answer != argument && !self.is_observer(event.function) {
-            self.history.arguments.push((place, argument));
-        }
-        let operation = &mut self.history.operations[place as usize];
         operation.outcome = match event.event_type {
             EventType::Ok => Outcome::Ok,
             EventType::Fail => Outcome::Fail,
@@ -132,38 +130,8 @@ impl Pairing {
             operation.completed = position;
             self.processes.set(process, ProcessState::Idle);
         }
-        Ok(())
+        Ok(place)
     }
-}
-
-impl Pairing {
-    /// Whether a function has no argument, so that the value of its completion is a result.
-    fn is_observer(&mut self, function: u8) -> bool {
-        if self.observers.len() <= function as usize {
-            self.observers = self.history.by_function(false, is_observer);
-        }
-        self.observers[function as usize]
-    }
-}
-
-/// Whether an operation has no argument: the value of its completion is its result.
-pub(super) fn is_observer(f: &str) -> bool {
-    matches!(
-        f,
-        "read"
-            | "get"
-            | "dequeue"
-            | "pop"
-            | "peek"
-            | "drain"
-            | "generate"
-            | "acquire"
-            | "poll"
-            | "committed"
-            | "watch"
-            | "consume"
-            | "receive"
-    )
 }
 
 /// Explains why a process cannot be used again.
@@ -263,7 +231,7 @@ impl Pairing {
                 let history = &mut self.history;
                 let numbered = history.numbered(&event);
                 let event = numbered.map_err(|reason| Malformed { line, reason })?;
-                self.take(&event, line)
+                self.take(&event, ValueId::NIL, line)
             }
         }
     }

@@ -5,7 +5,7 @@ use serde_json::Value;
 use super::names::NONE;
 use super::operation::Lines;
 use super::times::Times;
-use super::{History, Operation, Outcome, ValueId, Values, View};
+use super::{History, Operation, Outcome, Recorded, ValueId, Values, View};
 use crate::verdict::OperationReport;
 
 /// The process of the operations that [`History::begin_with`] puts first.
@@ -35,7 +35,7 @@ impl History {
         mut change: impl FnMut(&mut Values, &Operation) -> Option<(&'static str, ValueId)>,
     ) -> Result<(), String> {
         let mut numbers: Vec<(&str, u8)> = Vec::new();
-        for operation in &mut self.operations {
+        for (operation, recorded) in self.operations.iter_mut().zip(&mut self.recorded) {
             let Some((f, value)) = change(&mut self.values, operation) else { continue };
             let known = numbers.iter().find(|(name, _)| *name == f).map(|(_, number)| *number);
             operation.function = match known {
@@ -47,7 +47,9 @@ impl History {
                     number
                 }
             };
-            operation.value = value;
+            if std::mem::replace(&mut operation.value, value) != value {
+                *recorded = Recorded { argument: value, response: value };
+            }
         }
         Ok(())
     }
@@ -56,9 +58,8 @@ impl History {
     /// ones.
     pub(crate) fn judge_by_values(&mut self, values: Vec<ValueId>) {
         let values = self.operations.iter_mut().zip(values);
-        let recorded =
-            values.map(|(operation, value)| std::mem::replace(&mut operation.value, value));
-        self.recorded = recorded.collect();
+        let shown = values.map(|(operation, value)| std::mem::replace(&mut operation.value, value));
+        self.shown = shown.collect();
     }
 
     /// Returns the same history with other ends. `end` returns the value and the outcome of an
@@ -67,11 +68,12 @@ impl History {
         &self,
         mut end: impl FnMut(&mut Values, usize, &Operation) -> Option<(ValueId, Outcome)>,
     ) -> Self {
-        let mut other = Self { recorded: Vec::new(), ..self.clone() };
+        let mut other = Self { shown: Vec::new(), ..self.clone() };
         let mismatch = other.errors.id_or_other("mismatch");
         for (place, operation) in other.operations.iter_mut().enumerate() {
             let Some((value, outcome)) = end(&mut other.values, place, operation) else { continue };
             (operation.value, operation.outcome) = (value, outcome);
+            other.recorded[place].response = value;
             operation.error = if outcome == Outcome::Fail { mismatch } else { NONE };
         }
         other
@@ -99,6 +101,10 @@ impl History {
                 error: NONE,
             });
         }
+        let first = operations
+            .iter()
+            .map(|first| Recorded { argument: first.value, response: first.value });
+        self.recorded.splice(0..0, first);
         let later = |event: u32| if event == super::NEVER { event } else { event + 2 * count };
         operations.extend(self.operations.iter().map(|operation| Operation {
             invoked: later(operation.invoked),
@@ -109,8 +115,7 @@ impl History {
         self.infos
             .iter_mut()
             .for_each(|(place, event)| (*place, *event) = (*place + count, later(*event)));
-        self.arguments.iter_mut().for_each(|(place, _)| *place += count);
-        self.unanswered.iter_mut().for_each(|place| *place += count);
+        self.fields.iter_mut().for_each(|(place, _)| *place += count);
         self.shift_events(events);
         Ok(())
     }

@@ -50,6 +50,19 @@ impl Times {
         let mut bytes = self.distances[place..].iter();
         (0..event % STRIDE).fold(time, |time, _| time + distance(&mut bytes))
     }
+
+    /// Returns the times of all events.
+    pub(super) fn all(&self) -> Vec<u64> {
+        let (mut bytes, mut time) = (self.distances.iter(), 0);
+        let next = |event: usize| {
+            time = match event % STRIDE {
+                0 => self.marks[event / STRIDE].time,
+                _ => time + distance(&mut bytes),
+            };
+            time
+        };
+        (0..self.events).map(next).collect()
+    }
 }
 
 /// Decodes the next difference.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::super::EventType;
-use super::super::pairing::is_observer;
+use super::super::is_observer;
 use super::fields::{Fields, Role};
 
 /// The end of an operation.

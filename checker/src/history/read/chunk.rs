@@ -6,11 +6,12 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
 use rayon::prelude::*;
+use serde_json::{Map, Value};
 
 use super::super::operation::Malformed;
 use super::super::pairing::{ClientEvent, Pairing, Tables, numbered};
 use super::super::sessions;
-use super::super::{Event, Process};
+use super::super::{Event, Process, ValueId};
 use super::error::reason;
 use super::line::{self, ChunkTables};
 use super::unpack::Input;
@@ -128,6 +129,8 @@ fn next_lines(
 pub(super) struct Chunk {
     /// Events of clients, in order.
     events: Vec<ClientEvent>,
+    /// The other fields of some of them: the index of the event, and a map.
+    fields: Vec<(usize, ValueId)>,
     /// Events of the fault injector, each with the number of client events before it.
     nemesis: Vec<(usize, Event)>,
     /// The numbers under which a process goes on, each with that process.
@@ -179,6 +182,9 @@ impl Chunk {
             match Event::parse(line) {
                 Ok(event) => {
                     self.continued.extend(sessions::of_line(&event, line));
+                    if event.process != Process::Nemesis {
+                        self.other_fields(line);
+                    }
                     self.event(event);
                 }
                 Err(_) if may_be_torn => self.is_cut_off = true,
@@ -186,6 +192,29 @@ impl Chunk {
                     self.wrong = Some((self.lines, LineError::NotAnEvent(reason(&error))))
                 }
             }
+        }
+    }
+
+    /// Keeps the fields of the next event that an [`Event`] does not have.
+    fn other_fields(&mut self, line: &[u8]) {
+        let mut fields: Map<String, Value> = super::super::number::parse(line).unwrap_or_default();
+        const KNOWN: [&str; 12] = [
+            "index",
+            "time",
+            "process",
+            "type",
+            "f",
+            "key",
+            "value",
+            "node",
+            "error",
+            "fault",
+            "stage",
+            "continues",
+        ];
+        fields.retain(|name, _| !KNOWN.contains(&name.as_str()));
+        if !fields.is_empty() {
+            self.fields.push((self.events.len(), self.tables.values.of(&fields.into())));
         }
     }
 
@@ -238,12 +267,15 @@ impl Chunk {
             line += 1;
             line
         };
+        let mut fields = self.fields.into_iter().peekable();
         let count = self.events.len();
         for (place, event) in self.events.into_iter().enumerate() {
             while let Some((_, event)) = nemesis.next_if(|(before, _)| *before <= place) {
                 pairing.take_nemesis(event, next_line())?;
             }
-            pairing.take(&rename.apply(event), next_line())?;
+            let fields = fields.next_if(|(of, _)| *of == place);
+            let fields = fields.map_or(ValueId::NIL, |(_, fields)| rename.values.id(fields));
+            pairing.take(&rename.apply(event), fields, next_line())?;
         }
         for (before, event) in nemesis {
             debug_assert!(before <= count);

@@ -1,5 +1,6 @@
 //! An event as a reader hands it over, before it has its place in the order.
 
+use super::super::ValueId;
 use super::super::names::NONE;
 use super::super::pairing::ClientEvent;
 use super::text::Place;
@@ -9,6 +10,8 @@ use super::text::Place;
 pub(super) struct Collected {
     /// An event of the fault injector has no function, and its number in place of the process.
     pub(super) event: ClientEvent,
+    /// The map of its other fields, or nil.
+    pub(super) fields: ValueId,
     pub(super) place: Place,
 }
 

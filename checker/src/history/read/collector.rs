@@ -11,6 +11,8 @@
 
 use std::path::Path;
 
+use serde_json::{Map, Value};
+
 use super::super::names::NONE;
 use super::super::operation::Malformed;
 use super::super::pairing::{ClientEvent, Pairing, Tables, numbered};
@@ -95,8 +97,17 @@ impl<'a> Collector<'a> {
         {
             self.order.continued.insert(number as u32, process);
         }
+        let fields = self.fields(std::mem::take(&mut partial.others));
         let event = partial.event(index).map_err(|reason| self.no_event(place, &reason))?;
-        self.add(&event, time, place)
+        self.add(&event, time, fields, place)
+    }
+
+    /// Interns the other fields of a line.
+    fn fields(&mut self, fields: Map<String, Value>) -> ValueId {
+        match fields.is_empty() {
+            true => ValueId::NIL,
+            false => self.pairing.history.values.of(&fields.into()),
+        }
     }
 
     /// Adds an operation: its begin, and its end if it has one.
@@ -106,7 +117,7 @@ impl<'a> Collector<'a> {
         self.may_be_tuples = false;
         for event in [Some(&events.0), events.1.as_ref()].into_iter().flatten() {
             if self.wrong.is_none() {
-                self.wrong = self.add(event, event.time, place).err();
+                self.wrong = self.add(event, event.time, ValueId::NIL, place).err();
             }
         }
     }
@@ -140,7 +151,13 @@ impl<'a> Collector<'a> {
         }
     }
 
-    fn add(&mut self, event: &Event, time: u64, place: Place) -> Result<(), Error> {
+    fn add(
+        &mut self,
+        event: &Event,
+        time: u64,
+        fields: ValueId,
+        place: Place,
+    ) -> Result<(), Error> {
         let mut collected = match event.process {
             Process::Nemesis => self.nemesis(event.clone()),
             Process::Client(_) => {
@@ -150,7 +167,7 @@ impl<'a> Collector<'a> {
             }
         };
         collected.time = time;
-        let collected = Collected { event: collected, place };
+        let collected = Collected { event: collected, fields, place };
         self.order.see(&collected);
         self.events.push(collected);
         Ok(())
@@ -197,14 +214,14 @@ impl<'a> Collector<'a> {
         let ordered = std::mem::take(&mut self.order).apply(events);
         let (events, continued) =
             ordered.map_err(|(place, reason)| self.malformed(place, &reason))?;
-        for Collected { event, place } in events {
+        for Collected { event, fields, place } in events {
             let line = place.line as usize;
             let nemesis = self.nemesis.get_mut(event.process as usize);
             let taken = match nemesis.filter(|_| event.function == NONE).and_then(Option::take) {
                 Some(nemesis) => {
                     self.pairing.take_nemesis(Event { time: event.time, ..nemesis }, line)
                 }
-                None => self.pairing.take(&event, line),
+                None => self.pairing.take(&event, fields, line),
             };
             taken.map_err(|wrong| self.malformed(place, &wrong.reason))?;
         }

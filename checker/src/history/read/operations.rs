@@ -5,7 +5,7 @@ use std::mem::{Discriminant, discriminant};
 
 use serde_json::{Map, Value};
 
-use super::super::pairing::is_observer;
+use super::super::is_observer;
 use super::super::{Event, EventType, Process};
 use super::answer::{Answer, Answers};
 use super::collector::Collector;

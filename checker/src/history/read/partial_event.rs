@@ -1,6 +1,6 @@
 //! Events that may lack fields, as Jepsen and people write them.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::super::{Event, EventType, Process, Stage, sessions};
 use super::edn::words;
@@ -32,6 +32,8 @@ pub(super) struct PartialEvent {
     pub(super) process: Option<Process>,
     /// The process that this one continues.
     pub(super) continues: Option<u32>,
+    /// Its other fields.
+    pub(super) others: Map<String, Value>,
     event_type: Option<EventType>,
     f: Option<String>,
     key: Option<Value>,
@@ -51,6 +53,7 @@ impl PartialEvent {
             time: None,
             process: None,
             continues: None,
+            others: Map::new(),
             event_type: None,
             f: None,
             key: None,
@@ -62,7 +65,7 @@ impl PartialEvent {
         }
     }
 
-    /// Sets a field. Fields that no check uses are ignored.
+    /// Sets a field.
     pub(super) fn set(&mut self, name: &str, value: Value) -> Result<(), String> {
         match name {
             "index" => self.index = whole(name, &value)?,
@@ -77,7 +80,8 @@ impl PartialEvent {
             "error" => self.error = text(value),
             "fault" => self.fault = text(value),
             "stage" => self.stage = serde_json::from_value(value).ok(),
-            _ => {}
+            _ if value.is_null() => {}
+            _ => _ = self.others.insert(name.into(), value),
         }
         Ok(())
     }

@@ -43,7 +43,7 @@ impl Operations {
         let mut open = HashMap::new();
         // The lines of one client are in order, so the usual rules hold for them.
         let mut rules = Pairing::default();
-        for collected @ Collected { event, place } in events {
+        for collected @ Collected { event, place, .. } in events {
             if !collected.is_client() {
                 operations.of_events.push(0);
                 continue;
@@ -57,7 +57,7 @@ impl Operations {
             operations.of_events.push(operation);
             let process = if are_whole { operation } else { event.process };
             let alone = ClientEvent { time: 0, process, value: ValueId::NIL, ..*event };
-            let taken = rules.take(&alone, place.line as usize);
+            let taken = rules.take(&alone, ValueId::NIL, place.line as usize);
             taken.map_err(|wrong| (*place, wrong.reason))?;
             let span = &mut operations.all[operation as usize];
             if event.time < span.begin {

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use rustc_hash::FxHashMap;
 use serde_json::Value;
 
-use super::super::pairing::is_observer;
+use super::super::is_observer;
 use super::super::{Event, EventType, History, NEVER, Outcome, Process, ValueId, View};
 
 /// An event as it is written.

@@ -1,8 +1,10 @@
 //! Judges a recording: runs all checks that it calls for, and merges them into one judgement.
 
+mod bare;
 mod named_check;
 mod plan;
 mod redelivery;
+mod settings;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,6 +14,7 @@ use std::time::Duration;
 
 use self::named_check::NamedCheck;
 pub use self::plan::{Expectations, JudgePlan, RUN_FORMAT};
+pub use self::settings::{Analysis, Settings};
 use crate::certificate::{Certificate, Fingerprint, ObjectProof, consistency_of};
 use crate::coverage;
 use crate::history::{self, History, Tuples, is_initial};
@@ -151,7 +154,15 @@ pub struct Judged {
 
 /// Judges a run directory or a bare history file.
 pub fn judge(path: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
-    if path.is_dir() { run(path, settings) } else { bare(path, settings) }
+    analyze(path, &settings.clone().into()).map(|analysis| analysis.judged)
+}
+
+/// Checks a run directory or a history file.
+pub fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {
+    match path.is_dir() {
+        true => Ok(Analysis { judged: run(path, settings)?, warnings: Vec::new() }),
+        false => bare::analyze(path, settings),
+    }
 }
 
 /// Judges a history as one model, within the limits of [`Limits::default`].
@@ -163,7 +174,7 @@ pub fn check(history: &History, model: Model) -> CheckReport {
         Ok(history) => history,
         Err(reason) => return unknown(reason),
     };
-    check_model(&history, model, &JudgeOptions::default()).map_or_else(
+    check_model(&history, model, &Settings::default()).map_or_else(
         |wrong| unknown(format!("line {}: {}", wrong.line, wrong.reason)),
         |found| found.report,
     )
@@ -176,9 +187,9 @@ pub fn check_object<S: Specification + Sync>(history: &History, specification: &
     linearizability::check_described(history, specification, consistency, &limits, false).0
 }
 
-fn run(dir: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
+fn run(dir: &Path, settings: &Settings) -> Result<Judged, Error> {
     let plan = JudgePlan::read(dir)?;
-    let settings = &JudgeOptions { options: plan.options.clone(), ..settings.clone() };
+    let settings = &Settings { options: plan.options.clone().into(), ..settings.clone() };
     let path = dir.join("history.jsonl");
     let history = History::read_within(&path, Tuples::Detect, &settings.input_limits)?;
     let model: Model =
@@ -286,14 +297,18 @@ fn confirmed(first: CheckReport, second: CheckReport) -> CheckReport {
     CheckReport::new(first.name, Verdict::Unknown, detail)
 }
 
-fn bare(path: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
-    let history = History::read_within(path, Tuples::Detect, &settings.input_limits)?;
-    let model = settings.model.unwrap_or_else(|| Model::guess(&history));
+/// Checks a history that is not part of a run.
+fn check_history(
+    history: &History,
+    path: &Path,
+    model: Model,
+    settings: &Settings,
+) -> Result<Judged, Error> {
     let initial = &settings.options.initial;
-    if let Some(reason) = initial.unknown_key(&history, model) {
+    if let Some(reason) = initial.unknown_key(history, model) {
         return Err(Error::Operation { path: path.into(), reason });
     }
-    let mut results = Results::new(&history, path, model, settings)?;
+    let mut results = Results::new(history, path, model, settings)?;
     results.check_model(settings.consistency)?;
     results.advise_on_queue();
     let is_violated = results.checks.iter().any(|check| check.verdict == Verdict::Invalid);
@@ -303,10 +318,10 @@ fn bare(path: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
     if settings.measure_power {
         results.measure_power((vec![model], settings.consistency), vec![], &BTreeMap::new());
     }
-    results.checks.push(operations::check(&history, &BTreeMap::new()));
+    results.checks.push(operations::check(history, &BTreeMap::new()));
     if history.phase("drive").is_some() || history.cut_off().is_some() {
         // An incomplete recording proves no pass.
-        results.checks.push(run_complete::check(&history));
+        results.checks.push(run_complete::check(history));
     }
     Ok(results.finish())
 }
@@ -318,7 +333,7 @@ struct Results<'a> {
     meant: Cow<'a, History>,
     path: &'a Path,
     model: Model,
-    settings: &'a JudgeOptions,
+    settings: &'a Settings,
     checks: Vec<CheckReport>,
     certificate: Option<Certificate>,
     drawings: Vec<Drawing>,
@@ -330,10 +345,10 @@ impl<'a> Results<'a> {
         history: &'a History,
         path: &'a Path,
         model: Model,
-        settings: &'a JudgeOptions,
+        settings: &'a Settings,
     ) -> Result<Self, Error> {
         let wrong = |reason| Error::Operation { path: path.into(), reason };
-        let meant = models::meant(history, model, &settings.options.initial).map_err(wrong)?;
+        let meant = models::prepare(history, model, &settings.options).map_err(wrong)?;
         if let Some(object) = settings.object.as_ref().filter(|_| model == Model::Described) {
             object.check_operations(history).map_err(wrong)?;
         }
@@ -356,7 +371,8 @@ impl<'a> Results<'a> {
     /// Judges the history by its model, with this consistency for transactions.
     fn check_model(&mut self, consistency: Consistency) -> Result<(), Error> {
         let Self { ref meant, path, model, settings, .. } = *self;
-        let settings = &JudgeOptions { consistency, ..settings.clone() };
+        let settings = &mut settings.clone();
+        settings.base.consistency = consistency;
         let found = check_model(meant, model, settings).map_err(|wrong| Error::Operation {
             path: path.to_path_buf(),
             reason: format!("line {}: {}", wrong.line, wrong.reason),
@@ -418,7 +434,7 @@ impl<'a> Results<'a> {
         if self.checks.iter().any(|check| check.verdict == Verdict::Invalid) {
             return;
         }
-        let options = self.settings.options.clone();
+        let options = properties::Options::clone(&self.settings.options);
         let checks = power::Checks { models, consistency, options };
         let judged_as = (self.model, consistency);
         let limits = &self.settings.limits;
@@ -482,7 +498,7 @@ pub(crate) struct ModelReport {
 pub(crate) fn check_model(
     history: &History,
     model: Model,
-    settings: &JudgeOptions,
+    settings: &Settings,
 ) -> Result<ModelReport, InvalidTransaction> {
     if history.lacks_operations {
         let reason = "the file is cut off, and others may have seen the operations that it lacks";
@@ -505,7 +521,9 @@ pub(crate) fn check_model(
             let drawings = transactions::drawings(history, model, &findings);
             (findings.report, Some(findings.proofs), drawings)
         }
-        Family::Property => (properties::check(history, model, &settings.options), None, vec![]),
+        Family::Property => {
+            (properties::check_with(history, model, &settings.options), None, vec![])
+        }
     };
     for violation in &mut report.violations {
         violation.operations.retain(|operation| !is_initial(operation));

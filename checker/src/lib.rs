@@ -28,6 +28,7 @@
 #![warn(missing_docs)]
 
 pub mod certificate;
+mod checks;
 pub mod coverage;
 pub mod fingerprint;
 pub mod history;

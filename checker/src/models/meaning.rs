@@ -7,10 +7,29 @@
 use std::borrow::Cow;
 
 use super::initial::InitialValues;
-use super::names::{canonical, others};
+use super::names::{canonical, others, syntax};
 use super::{Model, answers};
 use crate::history::History;
+use crate::properties::CheckOptions;
 use crate::text::name;
+
+/// Returns a history as a model checks it with these options, or the first thing that the model
+/// cannot read.
+pub(crate) fn prepare<'a>(
+    history: &'a History,
+    model: Model,
+    options: &CheckOptions,
+) -> Result<Cow<'a, History>, String> {
+    let mut prepared = named(history, model)?;
+    check_operations(&prepared, model)?;
+    if let Some(syntax) = syntax(model) {
+        (syntax.validate)(&prepared, options)?;
+    }
+    if !options.initial.is_empty() {
+        options.initial.begin(prepared.to_mut(), model)?;
+    }
+    Ok(prepared)
+}
 
 /// Returns a history as a model judges it, or the first thing that the model cannot read.
 pub(crate) fn meant<'a>(
@@ -18,18 +37,17 @@ pub(crate) fn meant<'a>(
     model: Model,
     initial: &InitialValues,
 ) -> Result<Cow<'a, History>, String> {
-    let mut meant = named(history, model)?;
-    check_operations(&meant, model)?;
-    if !initial.is_empty() {
-        initial.begin(meant.to_mut(), model)?;
-    }
-    Ok(meant)
+    let mut options = CheckOptions::default();
+    options.initial = initial.clone();
+    prepare(history, model, &options)
 }
 
 /// Returns a history in which operations have the names of the model. Fails if one ended with
 /// another argument than it began with.
 pub(crate) fn named(history: &History, model: Model) -> Result<Cow<'_, History>, String> {
-    answers::agree(history, model)?;
+    if syntax(model).is_none() {
+        answers::agree(history, model)?;
+    }
     canonical(history, model)
 }
 

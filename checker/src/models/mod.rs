@@ -20,14 +20,17 @@ mod prefixes;
 pub(crate) mod sequence;
 pub(crate) mod set;
 pub(crate) mod specification;
+mod syntax;
 
 use std::fmt;
 use std::str::FromStr;
 
 use strum::EnumMessage;
 
+pub(crate) use self::answers::agree;
 pub use self::initial::InitialValues;
-pub(crate) use self::meaning::{meant, named};
+pub(crate) use self::meaning::{meant, named, prepare};
+pub(crate) use self::syntax::{Completion, Syntax};
 
 /// The model by which a history is judged.
 // New ones stand at the end, so that the numbers of the others stay the same.
@@ -159,7 +162,7 @@ const TABLE: [(Model, &str, Family, &[&str]); 32] = [
         Family::Property,
         &["read", "write", "cas", "append", "txn"],
     ),
-    (Model::Lease, "lease", Family::Property, &["acquire", "renew", "release"]),
+    (Model::Lease, "lease", Family::Property, &["acquire", "renew", "release", "write"]),
     (Model::MonotonicIds, "monotonic-ids", Family::Property, &["generate"]),
     (Model::BoundedStaleness, "bounded-staleness", Family::Property, &["read", "write", "cas"]),
     (Model::Availability, "availability", Family::Property, ANY),

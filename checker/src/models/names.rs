@@ -3,12 +3,13 @@
 
 use std::borrow::Cow;
 
-use super::Model;
 use super::Model::{
     BoundedStaleness, CasRegister, Counter, CounterBounds, Delivery, EventualCounter, Kv, List,
     ListAppend, Lock, Mutex, Queue, Register, RwRegister, Set, SetFull, Stream, TotalQueue,
 };
+use super::{Model, Syntax};
 use crate::history::{History, ValueId, Values};
+use crate::properties::{delivery, lease, stream};
 
 /// What an operation of another name does with its value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,7 +35,7 @@ const SETS: &[Model] = &[Set, SetFull];
 const QUEUES: &[Model] = &[Queue, TotalQueue];
 const LOCKS: &[Model] = &[Lock, Mutex];
 
-const TABLE: [Row; 24] = [
+const TABLE: [Row; 18] = [
     (REGISTERS, "read", Same, &["get"]),
     (REGISTERS, "write", Same, &["put", "set"]),
     (REGISTERS, "write", Nothing, &["delete", "del"]),
@@ -49,31 +50,38 @@ const TABLE: [Row; 24] = [
     (SETS, "remove", Same, &["delete", "del"]),
     (QUEUES, "enqueue", Same, &["enq", "push"]),
     (QUEUES, "dequeue", Same, &["deq", "pop"]),
-    (&[Delivery], "publish", Same, &["enqueue", "enq", "send", "produce"]),
-    (&[Delivery], "receive", Same, &["dequeue", "deq", "consume"]),
-    (&[Delivery], "ack", Same, &["acknowledge"]),
     (LOCKS, "acquire", Same, &["lock"]),
     (LOCKS, "release", Same, &["unlock"]),
     (&[List], "append", Same, &["add", "push"]),
     (&[List], "read", Same, &["get"]),
-    (&[Stream], "send", Same, &["write", "produce"]),
-    (&[Stream], "poll", Same, &["watch", "consume"]),
-    // Jepsen's clients begin anew after these.
-    (&[Stream], "assign", Same, &["crash", "debug-topic-partitions"]),
 ];
+
+/// Returns how a model reads a history, if it has a way of its own.
+pub(super) fn syntax(model: Model) -> Option<&'static Syntax> {
+    match model {
+        Stream => Some(&stream::syntax::SYNTAX),
+        Delivery => Some(&delivery::syntax::SYNTAX),
+        Model::Lease => Some(&lease::syntax::SYNTAX),
+        _ => None,
+    }
+}
+
+/// Lists the operations of a model that have other names, with these and what they mean.
+fn aliases(model: Model) -> impl Iterator<Item = (&'static str, Meaning, &'static [&'static str])> {
+    let rows = TABLE.iter().filter(move |row| row.0.contains(&model) && model.names(row.1));
+    let own = syntax(model).into_iter().flat_map(|syntax| syntax.aliases);
+    rows.map(|row| (row.1, row.2, row.3)).chain(own.map(|(f, others)| (*f, Same, *others)))
+}
 
 /// Returns the operation of the model that another name stands for, and what it means.
 pub(super) fn meaning(model: Model, f: &str) -> Option<(&'static str, Meaning)> {
-    let row = TABLE.iter().find(|(models, operation, _, others)| {
-        models.contains(&model) && model.names(operation) && others.contains(&f)
-    });
-    row.map(|(_, operation, meaning, _)| (*operation, *meaning))
+    let row = aliases(model).find(|(_, _, others)| others.contains(&f));
+    row.map(|(operation, meaning, _)| (operation, meaning))
 }
 
 /// Lists the other names that a model reads.
 pub(super) fn others(model: Model) -> impl Iterator<Item = &'static str> {
-    let rows = TABLE.iter().filter(move |row| row.0.contains(&model) && model.names(row.1));
-    rows.flat_map(|row| row.3.iter().copied()).filter(move |name| !model.names(name))
+    aliases(model).flat_map(|row| row.2.iter().copied()).filter(move |name| !model.names(name))
 }
 
 /// Gives every operation the name that the model has for it.

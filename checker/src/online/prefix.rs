@@ -92,7 +92,7 @@ fn convict(
         let history = &*models::meant(history, *model, &question.options.initial)?;
         let report = match model.family() {
             Family::Object | Family::Transactions => {
-                let promise = judge::check_model(history, *model, question);
+                let promise = judge::check_model(history, *model, &question.clone().into());
                 promise.map_err(|wrong| format!("line {}: {}", wrong.line, wrong.reason))?.report
             }
             Family::Property => {

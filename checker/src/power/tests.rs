@@ -130,7 +130,7 @@ const MODELS: [Model; 11] = [
 ];
 
 fn verdict(history: &History, model: Model) -> Verdict {
-    check_model(history, model, &JudgeOptions::default()).unwrap().report.verdict
+    check_model(history, model, &JudgeOptions::default().into()).unwrap().report.verdict
 }
 
 fn measured(history: &History, model: Model) -> BTreeMap<Lie, Noticed> {

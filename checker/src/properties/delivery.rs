@@ -10,6 +10,7 @@
 //! Messages are not expected in any order.
 
 mod queue;
+pub(crate) mod syntax;
 mod words;
 
 use std::collections::BTreeMap;

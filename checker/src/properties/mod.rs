@@ -41,6 +41,7 @@ pub mod unique_ids;
 pub mod wire_leaders;
 
 mod answers;
+mod check_options;
 mod conditions;
 mod elements;
 mod fault_reactions;
@@ -52,6 +53,7 @@ mod quantiles;
 mod versions;
 
 pub use self::answers::is_answer;
+pub use self::check_options::CheckOptions;
 pub use self::conditions::Premise;
 pub use self::options::Options;
 use crate::history::History;
@@ -61,6 +63,15 @@ use crate::verdict::{CheckReport, Verdict};
 
 /// Judges a history by one property. The verdict is unknown for a model that is not a property.
 pub fn check(history: &History, property: Model, options: &Options) -> CheckReport {
+    check_with(history, property, &options.clone().into())
+}
+
+/// Like [`check`], with all options.
+pub(crate) fn check_with(
+    history: &History,
+    property: Model,
+    options: &CheckOptions,
+) -> CheckReport {
     match property {
         Model::SetFull => set_full::check_with(history, options),
         Model::TotalQueue => total_queue::check(history),
@@ -69,7 +80,7 @@ pub fn check(history: &History, property: Model, options: &Options) -> CheckRepo
         Model::Echo => echo::check(history),
         Model::Bank => bank::check(history, options.total, options.negative_balances),
         Model::UniqueIds => unique_ids::check(history),
-        Model::Stream => stream::check(history, options.linearizable),
+        Model::Stream => stream::check_with(history, &options.stream()),
         Model::Delivery => delivery::check(history, options.delivery, options.redelivers_within),
         Model::LongFork => long_fork::check(history),
         Model::MonotonicReads => monotonic_reads::check(history),

@@ -2,6 +2,7 @@
 //! `holds.rs` says when a client may rely on its lease.
 
 mod holds;
+pub(crate) mod syntax;
 
 use std::collections::BTreeMap;
 

@@ -13,7 +13,9 @@ mod consumers;
 mod entries;
 mod logs;
 mod offset;
+pub(crate) mod options;
 mod producers;
+pub(crate) mod syntax;
 
 use std::collections::BTreeMap;
 
@@ -21,6 +23,7 @@ use serde_json::json;
 
 use self::entries::Entries;
 use self::logs::{Log, Logs};
+use self::options::StreamOptions;
 use super::counted;
 use super::elements::Elements;
 use super::findings::{Findings, at_key, violation};
@@ -34,7 +37,12 @@ pub const NAME: &str = "stream";
 /// Judges every log of a history. If `linearizable`, a poll returns everything that was
 /// acknowledged before it began, and later sends have greater offsets.
 pub fn check(history: &History, linearizable: bool) -> CheckReport {
-    report(history, linearizable, true)
+    check_with(history, &StreamOptions { linearizable, ..StreamOptions::default() })
+}
+
+/// Checks every log of a history.
+pub(crate) fn check_with(history: &History, options: &StreamOptions) -> CheckReport {
+    report(history, options.linearizable, true)
 }
 
 /// Judges a history that is still being recorded. What nobody has polled may still be polled.

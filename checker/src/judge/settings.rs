@@ -1,0 +1,40 @@
+//! The settings and the result of [`analyze`](super::analyze).
+
+use std::ops::Deref;
+
+use super::{JudgeOptions, Judged};
+use crate::properties::CheckOptions;
+
+/// How to check a history. It has all of [`JudgeOptions`], and may get more fields.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Settings {
+    /// Model, consistency and limits. [`Settings::options`] replaces its options.
+    pub base: JudgeOptions,
+    /// The options of the checks of a history file. A run directory has its own.
+    pub options: CheckOptions,
+}
+
+impl From<JudgeOptions> for Settings {
+    fn from(mut base: JudgeOptions) -> Self {
+        Self { options: std::mem::take(&mut base.options).into(), base }
+    }
+}
+
+impl Deref for Settings {
+    type Target = JudgeOptions;
+
+    fn deref(&self) -> &JudgeOptions {
+        &self.base
+    }
+}
+
+/// The result of checking a history file or a run directory.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Analysis {
+    /// The verdict, with its evidence.
+    pub judged: Judged,
+    /// What the input had that no check used, and what was assumed about it.
+    pub warnings: Vec<String>,
+}

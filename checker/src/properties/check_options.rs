@@ -1,0 +1,78 @@
+//! The options of checks, with those that [`Options`] cannot take because it is released.
+
+use std::collections::BTreeSet;
+use std::ops::{Deref, DerefMut};
+use std::str::FromStr;
+
+use serde_json::{Map, Value};
+
+use super::delivery::Guarantee;
+use super::options::Options;
+use super::stream::options::StreamOptions;
+
+/// All options of the checks of a history. Parse them from JSON (`docs/checks.md`), or convert
+/// [`Options`].
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct CheckOptions {
+    released: Options,
+    compacted: bool,
+    /// The names that the JSON had, also with a default as their value.
+    named: BTreeSet<String>,
+}
+
+impl CheckOptions {
+    /// Lists the names of the options that were given.
+    pub fn names(&self) -> BTreeSet<String> {
+        let changed = serde_json::to_value(&self.released).unwrap_or_default();
+        let changed = changed.as_object().into_iter().flat_map(Map::keys);
+        changed.chain(&self.named).cloned().collect()
+    }
+
+    /// Returns the options of `stream`. At-least-once is the default of brokers only.
+    pub(crate) fn stream(&self) -> StreamOptions {
+        StreamOptions {
+            linearizable: self.linearizable,
+            at_least_once: self.named.contains("delivery")
+                && self.delivery == Guarantee::AtLeastOnce,
+            compacted: self.compacted,
+        }
+    }
+}
+
+impl FromStr for CheckOptions {
+    type Err = String;
+
+    fn from_str(json: &str) -> Result<Self, String> {
+        let reason = |error: serde_json::Error| error.to_string();
+        let mut fields: Map<String, Value> = serde_json::from_str(json).map_err(reason)?;
+        let named: BTreeSet<_> = fields.keys().cloned().collect();
+        let compacted = fields.remove("compacted").map_or(Ok(false), serde_json::from_value);
+        let compacted = compacted.map_err(|error| format!("compacted: {error}"))?;
+        // Only the text shows a field that occurs twice.
+        let released = match named.len() == fields.len() {
+            true => serde_json::from_str(json),
+            false => serde_json::from_value(fields.into()),
+        };
+        Ok(Self { released: released.map_err(reason)?, compacted, named })
+    }
+}
+
+impl From<Options> for CheckOptions {
+    fn from(released: Options) -> Self {
+        Self { released, ..Self::default() }
+    }
+}
+
+impl Deref for CheckOptions {
+    type Target = Options;
+
+    fn deref(&self) -> &Options {
+        &self.released
+    }
+}
+
+impl DerefMut for CheckOptions {
+    fn deref_mut(&mut self) -> &mut Options {
+        &mut self.released
+    }
+}

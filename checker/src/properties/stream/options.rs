@@ -1,0 +1,13 @@
+//! What a log guarantees.
+
+/// The options of the check.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct StreamOptions {
+    /// A poll returns everything that was acknowledged before it began, and later sends have
+    /// greater offsets.
+    pub(crate) linearizable: bool,
+    /// Producers retry without idempotence, so one send may add several entries.
+    pub(crate) at_least_once: bool,
+    /// The log may drop entries that later ones replace.
+    pub(crate) compacted: bool,
+}

@@ -1,0 +1,3 @@
+use crate::subject::Subject;
+
+pub(crate) fn check(_: &dyn Subject) {}

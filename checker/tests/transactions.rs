@@ -4,6 +4,7 @@
 mod shared_data;
 mod transactions {
     mod definitions;
+    mod deletes;
     mod elle;
     mod levels;
     mod oracle;

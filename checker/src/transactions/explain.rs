@@ -3,7 +3,7 @@
 use super::anomaly::{Anomaly, Order};
 use super::drawing::label;
 use super::findings::FoundAnomaly;
-use super::levels::{Assumed, Contradiction};
+use super::levels::{Assumed, Contradiction, Source};
 use super::micro::Transactions;
 use crate::certificate::{Dependency, Edge};
 use crate::history::{History, ValueId, View};
@@ -137,6 +137,9 @@ impl Explanation<'_> {
             Dependency::WriteRead => {
                 format!("T{to} read {value} of key {key}, which T{from} wrote")
             }
+            Dependency::ReadWrite if edge.value == ValueId::NIL => {
+                format!("T{from} read key {key} as it was before T{to} deleted it")
+            }
             Dependency::ReadWrite => {
                 format!("T{from} read key {key} without {value}, which T{to} wrote")
             }
@@ -183,13 +186,23 @@ impl Explanation<'_> {
         let places = transactions.iter().enumerate();
         let mut steps: Vec<_> = places.map(|(at, place)| self.introduce(at + 1, *place)).collect();
         let cycles = self.contradiction.map_or(&[][..], |contradiction| &contradiction.cycles);
-        for Assumed { order, cycle } in cycles.iter().take(CYCLES_MAX) {
+        for Assumed { sources, order, cycle } in cycles.iter().take(CYCLES_MAX) {
             let pair =
                 |(a, b): &(u32, u32)| format!("T{} wrote before T{}", number(*a), number(*b));
-            let order: Vec<_> = order.iter().map(pair).collect();
+            let source = |source: &Source| {
+                let (reader, key) = (number(source.reader), self.words(source.key));
+                match source.delete.map(number) {
+                    Some(writer) => format!("T{reader} saw the delete of key {key} by T{writer}"),
+                    None => format!("T{reader} saw the initial state of key {key}"),
+                }
+            };
+            let order: Vec<_> = sources.iter().map(source).chain(order.iter().map(pair)).collect();
             let because = |edge: &Edge| self.because(edge, number(edge.from), number(edge.to));
             let because: Vec<_> = cycle.iter().map(because).collect();
-            let because = because.join(", and ");
+            let because = match because.is_empty() {
+                true => "no order explains their reads".to_string(),
+                false => because.join(", and "),
+            };
             steps.push(match order.is_empty() {
                 true => format!("These contradict each other: {because}."),
                 false => {

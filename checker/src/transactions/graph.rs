@@ -228,7 +228,7 @@ pub(super) fn followers(transactions: &Transactions<'_>, live: &[bool]) -> Vec<u
 /// Real time needs no arc for each pair. The completions form a chain of nodes. A transaction leads
 /// to its completion, and the last completion before an invocation leads to that transaction.
 fn components_in_time(transactions: &Transactions<'_>, graph: &Graph, live: &[bool]) -> Vec<u32> {
-    let operations = transactions.history.operations();
+    let operations = transactions.operations();
     let mut completions: Vec<_> = (0..graph.len() as u32)
         .filter(|place| live[*place as usize] && operations[*place as usize].completed != NEVER)
         .collect();

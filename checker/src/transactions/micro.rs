@@ -1,18 +1,28 @@
 //! Parses transactions into micro-operations, with keys as consecutive numbers.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
+use std::ops::Range;
 
 use rustc_hash::FxBuildHasher;
 
-use crate::history::{History, Operation, Outcome, ValueId, Values};
+use crate::history::{History, NEVER, Operation, Outcome, ValueId, Values};
 use crate::models::Model;
+use crate::text::describe_value;
+
+/// The names that recorders give to reads by a range or a predicate.
+const PREDICATE_READS: [&str; 8] =
+    ["rp", "predicate", "read-predicate", "range", "read-range", "scan", "select", "query"];
+
+/// The names of a delete, beside a write of nil.
+const DELETES: [&str; 3] = ["d", "del", "delete"];
 
 /// The action of a micro-operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Action {
     /// Reads a key.
     Read,
-    /// Appends to a list, or writes a register.
+    /// Appends to a list, or writes a register. A write of nil deletes it.
     Write,
 }
 
@@ -27,7 +37,15 @@ pub(crate) struct Micro {
     pub(crate) action: Action,
 }
 
-/// All transactions of a history. The index of a transaction is that of its operation.
+impl Micro {
+    /// Whether it writes this key.
+    pub(super) fn writes(&self, key: u32) -> bool {
+        self.action == Action::Write && self.key == key
+    }
+}
+
+/// All transactions of a history, or a selection. The index of a transaction is that of its
+/// operation.
 pub(crate) struct Transactions<'a> {
     /// Their history.
     pub(crate) history: &'a History,
@@ -35,6 +53,9 @@ pub(crate) struct Transactions<'a> {
     pub(crate) model: Model,
     /// All keys.
     pub(crate) keys: Vec<ValueId>,
+    operations: Cow<'a, [Operation]>,
+    /// The number of events, among which the operations have their positions.
+    events: usize,
     micros: Vec<Micro>,
     /// The index of the first micro-operation of each transaction, and the number of all.
     starts: Vec<u32>,
@@ -52,14 +73,7 @@ pub struct InvalidTransaction {
 impl<'a> Transactions<'a> {
     /// Parses all transactions of a history.
     pub(crate) fn of(history: &'a History, model: Model) -> Result<Self, InvalidTransaction> {
-        let mut reader = Reader {
-            values: history.values(),
-            model,
-            names: vec![],
-            ranks: HashMap::default(),
-            keys: vec![],
-            micros: vec![],
-        };
+        let mut reader = Reader::new(history.values(), model);
         let mut starts = Vec::with_capacity(history.operations().len() + 1);
         let txn = history.function("txn");
         for operation in history.operations() {
@@ -68,11 +82,58 @@ impl<'a> Transactions<'a> {
                 true => reader.transaction(operation),
                 false => Err("not a txn".to_string()),
             };
-            let line = || history.line(operation.invoked as usize);
-            read.map_err(|reason| InvalidTransaction { line: line(), reason })?;
+            read.map_err(|reason| {
+                let line = history.line(operation.invoked as usize);
+                predicate_read(history).unwrap_or(InvalidTransaction { line, reason })
+            })?;
         }
         starts.push(reader.micros.len() as u32);
-        Ok(Self { history, model, keys: reader.keys, micros: reader.micros, starts })
+        let (operations, events) = (Cow::Borrowed(history.operations()), history.events());
+        let Reader { keys, micros, .. } = reader;
+        Ok(Self { history, model, keys, operations, events, micros, starts })
+    }
+
+    /// Returns some transactions, given in ascending order, with new numbers for them, their keys
+    /// and their events. `value` gives each micro-operation its value, or leaves it out.
+    pub(super) fn select(
+        &self,
+        places: &[u32],
+        value: impl Fn(usize, &Micro) -> Option<ValueId>,
+    ) -> Self {
+        let mut reader = Reader::new(self.history.values(), self.model);
+        let mut starts = vec![0];
+        for place in places {
+            for (step, micro) in self.numbered(*place) {
+                let Some(value) = value(step, micro) else { continue };
+                let key = reader.rank(self.keys[micro.key as usize]);
+                reader.micros.push(Micro { key, value, ..*micro });
+            }
+            starts.push(reader.micros.len() as u32);
+        }
+        let mut operations: Vec<_> = places.iter().map(|place| *self.operation(*place)).collect();
+        let events = renumber_events(&mut operations);
+        let Reader { keys, micros, .. } = reader;
+        Self { keys, operations: operations.into(), events, micros, starts, ..*self }
+    }
+
+    /// Lists the indexes of all transactions.
+    pub(super) fn places(&self) -> Vec<u32> {
+        (0..self.len() as u32).collect()
+    }
+
+    /// Returns the operations of all transactions.
+    pub(super) fn operations(&self) -> &[Operation] {
+        &self.operations
+    }
+
+    /// Returns the number of events.
+    pub(super) fn events(&self) -> usize {
+        self.events
+    }
+
+    /// Whether any transaction deletes a register.
+    pub(super) fn has_deletes(&self) -> bool {
+        self.micros.iter().any(|micro| micro.action == Action::Write && micro.value == ValueId::NIL)
     }
 
     /// Returns the number of transactions.
@@ -81,8 +142,8 @@ impl<'a> Transactions<'a> {
     }
 
     /// Returns the operation of a transaction.
-    pub(crate) fn operation(&self, place: u32) -> &'a Operation {
-        &self.history.operations()[place as usize]
+    pub(crate) fn operation(&self, place: u32) -> &Operation {
+        &self.operations[place as usize]
     }
 
     /// Returns the outcome of a transaction.
@@ -92,8 +153,22 @@ impl<'a> Transactions<'a> {
 
     /// Returns the micro-operations of a transaction.
     pub(crate) fn micros(&self, place: u32) -> &[Micro] {
-        let place = place as usize;
-        &self.micros[self.starts[place] as usize..self.starts[place + 1] as usize]
+        &self.micros[self.range(place)]
+    }
+
+    /// Returns the micro-operations of all transactions.
+    pub(super) fn all_micros(&self) -> &[Micro] {
+        &self.micros
+    }
+
+    /// Returns the indexes of the micro-operations of a transaction among all.
+    pub(super) fn range(&self, place: u32) -> Range<usize> {
+        self.starts[place as usize] as usize..self.starts[place as usize + 1] as usize
+    }
+
+    /// Lists the micro-operations of a transaction with their indexes among all.
+    pub(super) fn numbered(&self, place: u32) -> impl Iterator<Item = (usize, &Micro)> {
+        self.range(place).zip(self.micros(place))
     }
 
     /// Lists every write with its transaction.
@@ -113,6 +188,33 @@ impl<'a> Transactions<'a> {
     }
 }
 
+/// Gives the events of some operations consecutive positions, and returns their number.
+fn renumber_events(operations: &mut [Operation]) -> usize {
+    let both = operations.iter_mut().flat_map(|of| [&mut of.invoked, &mut of.completed]);
+    let mut events: Vec<_> = both.filter(|event| **event != NEVER).collect();
+    events.sort_unstable();
+    events.iter_mut().zip(0..).for_each(|(event, position)| **event = position);
+    events.len()
+}
+
+/// Finds a read by a range or a predicate. No other change to the file makes it readable, so this
+/// is the error to report.
+fn predicate_read(history: &History) -> Option<InvalidTransaction> {
+    let values = history.values();
+    let is_predicate = |step: &&ValueId| {
+        let name = values.list(**step).and_then(|step| values.as_text(*step.first()?));
+        name.is_some_and(|name| PREDICATE_READS.contains(&name))
+    };
+    history.views().find_map(|view| {
+        let step = describe_value(&values.json(*values.list(view.id())?.iter().find(is_predicate)?));
+        let reason = format!(
+            "range and predicate reads are not supported: {step}; record a read of each key that \
+             the predicate covers instead, with null for a key that was absent"
+        );
+        Some(InvalidTransaction { line: view.line(), reason })
+    })
+}
+
 struct Reader<'a> {
     values: &'a Values,
     model: Model,
@@ -123,7 +225,12 @@ struct Reader<'a> {
     micros: Vec<Micro>,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    fn new(values: &'a Values, model: Model) -> Self {
+        let ranks = HashMap::default();
+        Self { values, model, names: vec![], ranks, keys: vec![], micros: vec![] }
+    }
+
     fn transaction(&mut self, operation: &Operation) -> Result<(), String> {
         let values = self.values;
         let steps = match (operation.value, values.list(operation.value)) {
@@ -144,11 +251,18 @@ impl Reader<'_> {
             )
         };
         let (name, key, value) = match self.values.list(step) {
-            Some([name, key, value]) => (*name, *key, *value),
-            Some([name, key]) => (*name, *key, ValueId::NIL),
+            Some([name, key, value]) => (*name, *key, Some(*value)),
+            Some([name, key]) => (*name, *key, None),
             _ => return Err(wrong()),
         };
-        let action = self.action(name).ok_or_else(wrong)?;
+        let (action, value) = match (self.action(name), value) {
+            (Some(action), Some(value)) => (action, value),
+            (Some(Action::Read), None) => (Action::Read, ValueId::NIL),
+            (None, None | Some(ValueId::NIL)) if self.is_delete(name) => {
+                (Action::Write, ValueId::NIL)
+            }
+            _ => return Err(wrong()),
+        };
         if !key.is_scalar() || !self.is_value(action, value, outcome) {
             return Err(wrong());
         }
@@ -157,15 +271,21 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Checks a value. Writes have a scalar that is not nil, and reads of lists have a list of
-    /// scalars.
+    fn is_delete(&self, name: ValueId) -> bool {
+        let is_named = self.values.as_text(name).is_some_and(|name| DELETES.contains(&name));
+        is_named && self.model == Model::RwRegister
+    }
+
+    /// Checks a value. Writes have a scalar, appends one that is not nil, and reads of lists have a
+    /// list of scalars.
     fn is_value(&self, action: Action, value: ValueId, outcome: Outcome) -> bool {
         let is_list = || {
             let elements = self.values.list(value);
             elements.is_some_and(|elements| elements.iter().all(|element| element.is_scalar()))
         };
         match (action, self.model) {
-            (Action::Write, _) => value.is_scalar() && value != ValueId::NIL,
+            (Action::Write, Model::ListAppend) => value.is_scalar() && value != ValueId::NIL,
+            (Action::Write, _) => value.is_scalar(),
             (Action::Read, _) if outcome != Outcome::Ok || value == ValueId::NIL => true,
             (Action::Read, Model::ListAppend) => is_list(),
             (Action::Read, _) => value.is_scalar(),

@@ -9,6 +9,7 @@
 mod anomaly;
 mod consistency;
 mod cycles;
+mod deletes;
 mod drawing;
 mod explain;
 mod findings;
@@ -89,10 +90,12 @@ pub fn check_assuming(
     {
         return Ok(case.undecided("no transaction succeeded: nothing was proved".into()));
     }
-    Ok(match Versions::of(&case.transactions) {
-        Ok(versions) => case.judge(&versions, assumptions, limits),
-        Err(twice) => case.undecided(case.duplicate_write(&twice)),
-    })
+    let findings = match case.transactions.has_deletes() {
+        true => deletes::check(&case, assumptions, limits),
+        false => Versions::of(&case.transactions)
+            .map(|versions| case.findings(case.decide(&versions, assumptions, limits))),
+    };
+    Ok(findings.unwrap_or_else(|twice| case.undecided(case.duplicate_write(&twice))))
 }
 
 /// Whether transactions certainly violate a consistency model, as far as the limits can tell.
@@ -106,6 +109,7 @@ pub(crate) fn is_violated(
 ) -> bool {
     let is_cyclic = || {
         let case = Case { transactions: Transactions::of(history, model).ok()?, consistency };
+        (!case.transactions.has_deletes()).then_some(())?;
         let versions = Versions::of(&case.transactions).ok()?;
         let found = case.dependencies(&versions, Assumptions::default(), limits);
         let graph = Graph::of(case.transactions.len(), &found.arcs);
@@ -146,16 +150,22 @@ enum LevelAnswer {
     Holds,
     Violated(Contradiction),
     Undecided,
+    /// The search for the deletes that reads of null saw reached its limit.
+    UnknownSources,
 }
 
 impl Case<'_> {
-    fn judge(&self, versions: &Versions, assumptions: Assumptions, limits: &Limits) -> Findings {
+    fn decide(&self, versions: &Versions, assumptions: Assumptions, limits: &Limits) -> Search {
         let mut search = match self.in_real_time(versions, limits) {
             Some(search) => search,
             None => self.search(self.dependencies(versions, assumptions, limits), limits),
         };
         self.order_versions(versions, &mut search, limits);
         self.decide_level(versions, &mut search, limits);
+        search
+    }
+
+    fn findings(&self, search: Search) -> Findings {
         let all = search.anomalies.iter().map(|found| found.anomaly.all_ruled_out());
         let ruled_out = all.fold(RuledOut::default(), RuledOut::and);
         let report = self.report(&search, &ruled_out);
@@ -339,27 +349,40 @@ impl Case<'_> {
         search.anomalies.iter().filter(move |found| found.anomaly.all_ruled_out().has(consistency))
     }
 
+    /// Says which limit left the verdict open, if any did.
+    fn limit_reached(&self, search: &Search) -> Option<String> {
+        let forbidden = |anomaly: &&Anomaly| anomaly.all_ruled_out().has(self.consistency);
+        match (&search.level, search.unsearched.iter().find(forbidden)) {
+            (Some(LevelAnswer::Holds), _) => None,
+            (_, Some(anomaly)) => {
+                Some(format!("a limit was reached before {anomaly} could be ruled out"))
+            }
+            (Some(LevelAnswer::Undecided), _) if search.any_dependency => Some(
+                "too many orders of the versions are possible to try them all; a read of each key \
+                 in the transactions that write it would decide it, and often a last read of \
+                 every key does, or a longer time limit"
+                    .into(),
+            ),
+            (Some(LevelAnswer::UnknownSources), _) => Some(
+                "reads of null may have seen too many different deletes to try them all; a write \
+                 of a unique value in the place of each delete would decide it, or a longer time \
+                 limit"
+                    .into(),
+            ),
+            _ => None,
+        }
+    }
+
     fn not_convicted(&self, search: &Search, ruled_out: &RuledOut) -> (Verdict, String) {
         let scope = self.scope();
-        let forbidden = |anomaly: &&Anomaly| anomaly.all_ruled_out().has(self.consistency);
-        let holds = matches!(search.level, Some(LevelAnswer::Holds));
-        if let Some(anomaly) = search.unsearched.iter().find(forbidden).filter(|_| !holds) {
-            let detail =
-                format!("{scope}; a limit was reached before {anomaly} could be ruled out");
-            return (Verdict::Unknown, detail);
+        if let Some(limit) = self.limit_reached(search) {
+            return (Verdict::Unknown, format!("{scope}; {limit}"));
         }
         if !search.any_dependency {
             let detail = format!("{scope}; none depends on another: nothing was proved");
             return (Verdict::Unknown, detail);
         }
-        if matches!(search.level, Some(LevelAnswer::Undecided)) {
-            let detail = format!(
-                "{scope}; too many orders of the versions are possible to try them all; a read \
-                 of each key in the transactions that write it would decide it, and often a last \
-                 read of every key does, or a longer time limit"
-            );
-            return (Verdict::Unknown, detail);
-        }
+        let holds = matches!(search.level, Some(LevelAnswer::Holds));
         let proved = match &search.order {
             Some(_) => "one order explains all".to_string(),
             None if holds => format!("an order of the versions fits {}", self.consistency),

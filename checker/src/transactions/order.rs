@@ -102,8 +102,8 @@ pub(super) fn explains_registers(transactions: &Transactions<'_>, order: &[u32])
 
 /// Returns the transaction of each event, times two, plus one for a completion.
 fn events(transactions: &Transactions<'_>, live: &[bool]) -> Vec<u32> {
-    let mut events = vec![NONE; transactions.history.events()];
-    for (place, operation) in transactions.history.operations().iter().enumerate() {
+    let mut events = vec![NONE; transactions.events()];
+    for (place, operation) in transactions.operations().iter().enumerate() {
         if !live[place] {
             continue;
         }

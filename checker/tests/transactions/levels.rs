@@ -9,8 +9,7 @@ use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
 use super::definitions::{KEYS, LEVELS, Step, Transaction, judge};
-use super::oracle::Random;
-use super::support::{findings, of_events};
+use super::support::{Random, findings, of_events};
 
 /// How many random histories are tried for each model, unless `FAULTLINE_CASES` says otherwise.
 const CASES: u64 = 3_000;
@@ -20,7 +19,7 @@ type State = [Vec<u64>; KEYS];
 
 /// Draws transactions whose reads show versions that others left behind, most of them recent. They
 /// follow each other, or some or all overlap. If so, each has a process of its own.
-fn random_transactions(model: Model, random: &mut Random) -> Vec<Transaction> {
+pub(super) fn random_transactions(model: Model, random: &mut Random) -> Vec<Transaction> {
     let overlap = [0, 2, 10][random.below(3) as usize];
     let count = 2 + random.below(4);
     let keys = 1 + random.below(KEYS as u64);
@@ -87,18 +86,19 @@ fn recent(states: &[State], staleness: u64, random: &mut Random) -> State {
     })
 }
 
-fn history(model: Model, transactions: &[Transaction]) -> History {
+/// Records transactions. `recorded` gives each value of a register as the history has it.
+pub(super) fn history(model: Model, transactions: &[Transaction], recorded: impl Fn(u64) -> Value) -> History {
     let steps = |transaction: &Transaction, is_end: bool| -> Value {
         let step = |step: &Step| match step {
             Step::Write { key, value } if model == Model::ListAppend => {
                 json!(["append", key, value])
             }
-            Step::Write { key, value } => json!(["w", key, value]),
+            Step::Write { key, value } => json!(["w", key, recorded(*value)]),
             Step::Read { key, .. } if !is_end || transaction.outcome != "ok" => {
                 json!(["r", key, null])
             }
             Step::Read { key, seen } if model == Model::ListAppend => json!(["r", key, seen]),
-            Step::Read { key, seen } => json!(["r", key, seen.last()]),
+            Step::Read { key, seen } => json!(["r", key, seen.last().copied().map(&recorded)]),
         };
         transaction.steps.iter().map(step).collect()
     };
@@ -141,7 +141,7 @@ fn compare(model: Model, first_seed: u64) {
         let mut random = Random(seed);
         let transactions = random_transactions(model, &mut random);
         let expected = judge(model, &transactions);
-        let history = history(model, &transactions);
+        let history = history(model, &transactions, Value::from);
         let levels = LEVELS.into_iter().zip(expected);
         for (level, holds) in levels.filter(|(level, _)| !is_left_out(model, *level)) {
             let verdict = check_level(model, &history, level, holds);

@@ -10,26 +10,10 @@ use checker::transactions::{Anomaly, Consistency, Findings, Order};
 use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
-use super::support::{findings, of_events};
+use super::support::{Random, findings, of_events};
 
 /// How many random histories are tried, unless `FAULTLINE_CASES` says otherwise.
 const CASES: u64 = 3_000;
-
-pub(super) struct Random(pub(super) u64);
-
-impl Random {
-    pub(super) fn below(&mut self, limit: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        (z ^ (z >> 31)) % limit
-    }
-
-    pub(super) fn one_in(&mut self, count: u64) -> bool {
-        self.below(count) == 0
-    }
-}
 
 type State = HashMap<String, Value>;
 

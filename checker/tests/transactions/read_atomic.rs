@@ -12,8 +12,8 @@ use checker::transactions::Consistency;
 use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
-use super::oracle::{Random, random_history};
-use super::support::{findings, of_events};
+use super::oracle::random_history;
+use super::support::{Random, findings, of_events};
 
 /// How many random histories are tried, unless `FAULTLINE_CASES` says otherwise.
 const CASES: u64 = 3_000;

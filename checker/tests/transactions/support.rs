@@ -6,6 +6,23 @@ use checker::models::Model;
 use checker::transactions::{Assumptions, Consistency, Findings, check_assuming};
 use serde_json::{Value, json};
 
+/// Seeded numbers (SplitMix64).
+pub(super) struct Random(pub(super) u64);
+
+impl Random {
+    pub(super) fn below(&mut self, limit: u64) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mut z = self.0;
+        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        (z ^ (z >> 31)) % limit
+    }
+
+    pub(super) fn one_in(&mut self, count: u64) -> bool {
+        self.below(count) == 0
+    }
+}
+
 /// A history of lines `process type value`, each a nanosecond after the last.
 pub(super) fn history(lines: &[&str]) -> History {
     let events = lines.iter().map(|line| {

@@ -51,7 +51,7 @@ impl<'a> Collector<'a> {
         for place in self.successful() {
             let micros = transactions.micros(place);
             for (at, read) in reads(micros) {
-                match micros[..at].iter().rfind(|micro| is_write_to(micro, read.key)) {
+                match micros[..at].iter().rfind(|micro| micro.writes(read.key)) {
                     None => self.read(place, at, read.key, read.value, true),
                     Some(own) if own.value == read.value => {}
                     Some(_) => self.miss_own_write(place, at, read),
@@ -66,7 +66,7 @@ impl<'a> Collector<'a> {
         for place in self.successful() {
             let micros = transactions.micros(place);
             for (at, read) in reads(micros) {
-                let own = micros[..at].iter().filter(|micro| is_write_to(micro, read.key));
+                let own = micros[..at].iter().filter(|micro| micro.writes(read.key));
                 let Some(elements) = without_own(transactions.elements(read), own) else {
                     self.miss_own_write(place, at, read);
                     continue;
@@ -116,7 +116,7 @@ impl<'a> Collector<'a> {
     /// A transaction may read what it wrote itself, but not before it did.
     fn read_own(&mut self, read: &Read) {
         let later = &self.transactions.micros(read.reader)[read.at as usize..];
-        if later.iter().any(|micro| is_write_to(micro, read.key) && micro.value == read.value) {
+        if later.iter().any(|micro| micro.writes(read.key) && micro.value == read.value) {
             self.record(Anomaly::FutureRead, read, &[read.reader]);
         }
     }
@@ -186,10 +186,6 @@ impl<'a> Collector<'a> {
 
 fn reads(micros: &[Micro]) -> impl Iterator<Item = (usize, &Micro)> {
     micros.iter().enumerate().filter(|(_, micro)| micro.action == Action::Read)
-}
-
-fn is_write_to(micro: &Micro, key: u32) -> bool {
-    micro.action == Action::Write && micro.key == key
 }
 
 /// Returns a list without the transaction's own appends, which must be at its end.

@@ -111,7 +111,7 @@ impl Contradiction {
     /// Returns the anomaly of a model. A single cycle that needs no assumption is shown as such.
     pub(super) fn anomaly(&self, consistency: Consistency) -> FoundAnomaly {
         let cycle = match &self.cycles[..] {
-            [Assumed { order, cycle }] if order.is_empty() => cycle.clone(),
+            [Assumed { order, cycle, .. }] if order.is_empty() => cycle.clone(),
             _ => vec![],
         };
         let kinds: Vec<_> = cycle.iter().map(|edge| edge.kind).collect();
@@ -127,14 +127,31 @@ impl Contradiction {
         let (key, value) = (ValueId::NIL, ValueId::NIL);
         FoundAnomaly { anomaly, count: 1, key, value, transactions, cycle }
     }
+
+    /// Returns an anomaly that these transactions show together, in no single cycle.
+    pub(super) fn as_anomaly(&self, anomaly: Anomaly) -> FoundAnomaly {
+        let (key, value, transactions) = (ValueId::NIL, ValueId::NIL, self.transactions.clone());
+        FoundAnomaly { anomaly, count: 1, key, value, transactions, cycle: vec![] }
+    }
 }
 
 /// A cycle of dependencies that exists if some transactions wrote in a certain order.
 #[derive(Debug)]
 pub(super) struct Assumed {
+    /// What reads of null saw, where transactions delete.
+    pub(super) sources: Vec<Source>,
     /// Pairs of writers of the same key.
     pub(super) order: Vec<(u32, u32)>,
     pub(super) cycle: Vec<Edge>,
+}
+
+/// What a read of null saw.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Source {
+    pub(super) reader: u32,
+    pub(super) key: ValueId,
+    /// The transaction that deleted the key; nothing for the initial state.
+    pub(super) delete: Option<u32>,
 }
 
 /// Decides whether a history has a level for which [`is_decided`] holds.
@@ -214,6 +231,7 @@ fn assumed(transactions: &Transactions<'_>, facts: &Facts, conflict: &Conflict) 
         value: link.value,
     };
     Assumed {
+        sources: vec![],
         order: order.iter().map(|(before, after)| (place(*before), place(*after))).collect(),
         cycle: conflict.iter().map(edge).collect(),
     }

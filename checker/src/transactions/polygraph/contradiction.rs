@@ -167,7 +167,7 @@ impl Cases<'_> {
         let mut order: Vec<_> = assumed.map(|(_, a, b)| (place(a), place(b))).collect();
         order.dedup();
         let cycle = self.dependencies(cycle);
-        self.found.push(Assumed { order, cycle });
+        self.found.push(Assumed { sources: vec![], order, cycle });
         self.found.len() <= CASES_MAX
     }
 

@@ -26,7 +26,7 @@ use super::levels::Contradiction;
 use super::micro::Transactions;
 use super::order::explains_registers;
 use super::versions::Versions;
-use crate::history::{Outcome, ValueId};
+use crate::history::Outcome;
 
 /// The search took more steps than its limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,17 +69,9 @@ impl Isolation {
 
     /// Returns the anomaly: the kind of cycle that every order of versions has. None of them is its
     /// own, because each order has another one.
-    fn violated_by(self, contradiction: &Contradiction) -> FoundAnomaly {
+    pub(super) fn anomaly(self) -> Anomaly {
         let shape = if self.snapshots { Shape::GNonadjacent } else { Shape::G2 };
-        let (key, value) = (ValueId::NIL, ValueId::NIL);
-        FoundAnomaly {
-            anomaly: Anomaly::Cycle(shape, self.time),
-            count: 1,
-            key,
-            value,
-            transactions: contradiction.transactions.clone(),
-            cycle: vec![],
-        }
+        Anomaly::Cycle(shape, self.time)
     }
 
     /// Whether a transaction reads from a snapshot and commits later.
@@ -203,7 +195,7 @@ pub(super) fn decide(
             let involved = accesses.only(&involved);
             let (isolation, contradiction) =
                 contradiction::reduce(transactions, involved, isolation, (steps, limits));
-            Answer::Impossible(isolation.violated_by(&contradiction), contradiction)
+            Answer::Impossible(contradiction.as_anomaly(isolation.anomaly()), contradiction)
         }
         Err(StepLimitReached) => Answer::Undecided,
     }

@@ -109,7 +109,8 @@ fn reads(transaction: &Transaction) -> impl Iterator<Item = Version> {
 /// Whether only failed transactions wrote a version, at least one of which the proof names.
 fn aborted(facts: &Facts, involved: &[&Transaction], version: Version) -> bool {
     let failed = involved.iter().filter(|transaction| transaction.outcome == Outcome::Fail);
-    facts.writes(version) == 0 && failed.into_iter().any(|t| t.has_written(version))
+    let is_initial = !facts.lists && version.1 == ValueId::NIL;
+    !is_initial && facts.writes(version) == 0 && failed.into_iter().any(|t| t.has_written(version))
 }
 
 /// Whether no transaction wrote a version, not even a failed one.
@@ -124,7 +125,8 @@ fn intermediate(facts: &Facts, reader: &Transaction, writer: &Transaction) -> bo
     let is_unique =
         |version: &Version| writer.outcome != Outcome::Fail && facts.writes(*version) == 1;
     writes.iter().enumerate().any(|(at, early)| {
-        let later = writes[at + 1..].iter().filter(|late| late.0 == early.0 && is_unique(late));
+        let overwrites = |late: &&Version| late.0 == early.0 && (!facts.lists || is_unique(late));
+        let later = writes[at + 1..].iter().filter(overwrites);
         is_unique(early) && later.into_iter().any(|late| saw_only_first(reader, *early, *late))
     })
 }

@@ -9,6 +9,8 @@ pub(super) struct Read {
     at: usize,
     key: ValueId,
     source: Option<usize>,
+    /// For a read of null: the members that delete the key, and so are possible sources too.
+    deleters: Vec<usize>,
 }
 
 /// The last write of a transaction to a key.
@@ -42,10 +44,11 @@ impl Member {
     }
 }
 
-/// Reads the transactions of a core. `sessions` says whether the level promises the order of each
-/// process.
-pub(super) fn members(facts: &Facts, core: &[u32], sessions: bool) -> Vec<Member> {
-    let mut members: Vec<_> = core.iter().map(|place| member(facts, core, *place)).collect();
+/// Reads the transactions of a core. `absent` are those that are assumed not to have happened.
+/// `sessions` says whether the level promises the order of each process.
+pub(super) fn members(facts: &Facts, core: &[u32], absent: &[u32], sessions: bool) -> Vec<Member> {
+    let mut members: Vec<_> =
+        core.iter().map(|place| member(facts, core, absent, *place)).collect();
     let transaction = |place: u32| &facts.transactions[place as usize];
     for (member, place) in members.iter_mut().zip(core).filter(|_| sessions) {
         let last = transaction(*place);
@@ -57,7 +60,7 @@ pub(super) fn members(facts: &Facts, core: &[u32], sessions: bool) -> Vec<Member
     members
 }
 
-fn member(facts: &Facts, core: &[u32], place: u32) -> Member {
+fn member(facts: &Facts, core: &[u32], absent: &[u32], place: u32) -> Member {
     let transaction = &facts.transactions[place as usize];
     let mut member = Member { reads: vec![], writes: vec![], earlier: vec![] };
     let mut own: Vec<(ValueId, ValueId)> = Vec::new();
@@ -83,14 +86,32 @@ fn member(facts: &Facts, core: &[u32], place: u32) -> Member {
         };
         let Some(value) = seen else { continue };
         if value == ValueId::NIL {
-            member.reads.push(Read { at, key, source: None });
+            let others = facts.deleters(key).iter();
+            let others = others.filter(|other| **other != place && !absent.contains(other));
+            let deleters = others.map(|other| core.iter().position(|member| member == other));
+            let deleters: Option<Vec<_>> = deleters.collect();
+            member.reads.extend(deleters.map(|deleters| Read { at, key, source: None, deleters }));
             continue;
         }
         let writer = facts.writer((key, value)).filter(|writer| *writer != place);
         let source = writer.and_then(|writer| core.iter().position(|other| *other == writer));
-        member.reads.extend(source.map(|source| Read { at, key, source: Some(source) }));
+        member.reads.extend(source.map(|_| Read { at, key, source, deleters: vec![] }));
     }
     member
+}
+
+/// Gives the reads of null their next combination of sources, like the digits of a counter. Returns
+/// whether there is one.
+pub(super) fn next_sources(members: &mut [Member]) -> bool {
+    let reads = members.iter_mut().flat_map(|member| &mut member.reads);
+    for read in reads.filter(|read| !read.deleters.is_empty()) {
+        let current = read.deleters.iter().rposition(|deleter| Some(*deleter) == read.source);
+        read.source = read.deleters.get(current.map_or(0, |at| at + 1)).copied();
+        if read.source.is_some() {
+            return true;
+        }
+    }
+    false
 }
 
 /// Whether a level allows one of the orders that begin like this one. Returns nothing if that takes

@@ -3,6 +3,7 @@
 //! **What may be left out.** If an order explains the whole history, it explains the core without
 //! the others, too, as long as reads of their writes are not judged. Every other read still sees
 //! the last write before it. So a core needs no transaction that the contradiction does not need.
+//! A read of null counts only if the core has every delete that it may have seen.
 
 use std::collections::{HashMap, HashSet};
 
@@ -85,7 +86,7 @@ impl Search {
         let mut search = Self { members, certain: 0, snapshots, keys, met };
         let transaction = |place: &u32| &facts.transactions[*place as usize];
         for (at, place) in core.iter().enumerate() {
-            search.add(facts, core, transaction(place));
+            search.add(facts, core, time, transaction(place));
             search.certain |= u64::from(transaction(place).outcome == Outcome::Ok) << at;
         }
         let mut writers = vec![0_u64; search.keys.len()];
@@ -105,10 +106,10 @@ impl Search {
         search
     }
 
-    fn add(&mut self, facts: &Facts, core: &[u32], transaction: &Transaction) {
-        let is_known = |version: &Version| {
-            version.1 == ValueId::NIL
-                || facts.writer(*version).is_some_and(|writer| core.contains(&writer))
+    fn add(&mut self, facts: &Facts, core: &[u32], time: TimeOrder, transaction: &Transaction) {
+        let is_known = |version: &Version| match version {
+            (key, ValueId::NIL) => !may_see_other_delete(facts, core, time, transaction, *key),
+            _ => facts.writer(*version).is_some_and(|writer| core.contains(&writer)),
         };
         let reads: Vec<_> = external_reads(transaction).into_iter().filter(is_known).collect();
         let last: HashMap<_, _> = transaction.writes().collect();
@@ -177,11 +178,11 @@ impl Search {
 /// Returns the versions that others wrote and a transaction read. For a list, that is the last
 /// element.
 fn external_reads(transaction: &Transaction) -> Vec<Version> {
-    let mut touched = HashSet::new();
+    let mut written = HashSet::new();
     let registers = transaction.steps.iter().filter_map(|step| match step {
-        Step::Read(version) => touched.insert(version.0).then_some(*version),
+        Step::Read(version) => (!written.contains(&version.0)).then_some(*version),
         Step::Write(version) => {
-            touched.insert(version.0);
+            written.insert(version.0);
             None
         }
         Step::ReadList(..) => None,
@@ -189,6 +190,25 @@ fn external_reads(transaction: &Transaction) -> Vec<Version> {
     let last = |list: &[ValueId]| list.last().copied().unwrap_or(ValueId::NIL);
     let lists = transaction.external_lists().into_iter().map(|(key, list)| (key, last(list)));
     registers.chain(lists).collect()
+}
+
+/// Whether a read of null may have seen a delete from outside the core. Real time rules out those
+/// that began after it, and those that a member overwrote before it.
+fn may_see_other_delete(
+    facts: &Facts,
+    core: &[u32],
+    time: TimeOrder,
+    reader: &Transaction,
+    key: ValueId,
+) -> bool {
+    let transaction = |place: &u32| &facts.transactions[*place as usize];
+    let is_earlier = |writer: &&Transaction| writer.is_before(reader) && writer.last_write(key).is_some();
+    let newest = core.iter().map(transaction).filter(is_earlier).max_by_key(|writer| writer.invoked);
+    let others = facts.deleters(key).iter().filter(|place| !core.contains(place));
+    others.map(transaction).any(|delete| {
+        let is_hidden = reader.is_before(delete) || newest.is_some_and(|new| delete.is_before(new));
+        time != TimeOrder::RealTime || !is_hidden
+    })
 }
 
 /// Whether a list shows that one transaction appended to it before another. Appends that were never

@@ -21,6 +21,8 @@
 //! * rw: the first transaction read a version that precedes one that the second wrote. If the
 //!   second came before the first, it would already have overwritten that version.
 //!
+//! A read of null from a key that is deleted has no certain source, and proves no edge.
+//!
 //! **Time.** The first transaction completed before the second began. For process order, both have
 //! the same process.
 
@@ -108,7 +110,7 @@ impl Verifier<'_> {
             Dependency::WriteWrite => {
                 let mut overwrites = to.writes().filter(|written| written.0 == edge.key);
                 facts.writer(version) == Some(edge.from)
-                    && overwrites.any(|later| self.is_older(facts, version, later))
+                    && overwrites.any(|later| self.is_older(facts, version, later, to))
             }
             Dependency::ReadWrite => {
                 let read = from.external_read(edge.key);
@@ -116,24 +118,29 @@ impl Verifier<'_> {
                 // version that was never written, or only by a failed transaction, is forbidden by
                 // every level that forbids cycles with anti-dependencies.
                 let once = |read| facts.writes((edge.key, read)) <= u32::from(read != ValueId::NIL);
-                to.has_written(version)
-                    && read.is_some_and(|read| {
-                        once(read) && self.is_older(facts, (edge.key, read), version)
-                    })
+                // Where a key has an initial value, deletes write a null of their own.
+                let is_null = |value| self.history.values().json(value).is_null();
+                let is_it = |(key, value): &Version| {
+                    *key == edge.key
+                        && (*value == edge.value || edge.value == ValueId::NIL && is_null(*value))
+                };
+                to.writes().find(is_it).zip(read).is_some_and(|(version, read)| {
+                    once(read) && self.is_older(facts, (edge.key, read), version, to)
+                })
             }
         }
     }
 
-    /// Whether one version of a register certainly precedes another.
-    fn is_older(&self, facts: &Facts, first: Version, second: Version) -> bool {
-        let Some(last) = facts.writer(second).map(|place| &facts.transactions[place as usize])
-        else {
+    /// Whether one version of a register certainly precedes another, which `last` wrote.
+    fn is_older(&self, facts: &Facts, first: Version, second: Version, last: &Transaction) -> bool {
+        let is_delete = second.1 == ValueId::NIL;
+        if !is_delete && facts.writer(second).is_none() {
             return false;
-        };
+        }
         let mut met = HashSet::from([first]);
         let mut pending = vec![first];
         while let Some(version) = pending.pop() {
-            if version != second && self.is_directly_older(facts, version, last) {
+            if (version != second || is_delete) && self.is_directly_older(facts, version, last) {
                 return true;
             }
             for next in overwriters(facts, version) {

@@ -1,7 +1,7 @@
 //! Collects what the transactions of a history prove: the writer of each version, and the order of
 //! each list. Takes linear time.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use rustc_hash::FxBuildHasher;
 
@@ -20,7 +20,7 @@ pub(super) enum Step {
     Read(Version),
     /// Read these elements of a list.
     ReadList(ValueId, Vec<ValueId>),
-    /// Wrote this value to a register, or appended this element to a list.
+    /// Wrote this value to a register, or appended this element to a list. Null deletes a register.
     Write(Version),
 }
 
@@ -46,6 +46,11 @@ impl Transaction {
             Step::Write(version) => Some(*version),
             Step::Read(_) | Step::ReadList(..) => None,
         })
+    }
+
+    /// Returns the last value that it writes to a key.
+    pub(super) fn last_write(&self, key: ValueId) -> Option<ValueId> {
+        self.writes().rfind(|(of, _)| *of == key).map(|(_, value)| value)
     }
 
     /// Whether it writes a version.
@@ -110,13 +115,15 @@ pub(super) struct Facts {
     pub(super) lists: bool,
     /// All transactions, by place.
     pub(super) transactions: Vec<Transaction>,
-    /// A possible writer of each version, and the number of writes.
+    /// A possible writer of each version but null, and the number of writes.
     writers: HashMap<Version, (u32, u32), FxBuildHasher>,
     /// A failed writer of each version.
     failed: HashMap<Version, u32, FxBuildHasher>,
     /// The position of each element in the longest list that was read of its key, without the
     /// reader's own appends.
     positions: HashMap<Version, usize, FxBuildHasher>,
+    /// The transactions that did not fail, and whose last write to a key deletes it.
+    deleters: HashMap<ValueId, Vec<u32>, FxBuildHasher>,
 }
 
 impl Facts {
@@ -132,6 +139,7 @@ impl Facts {
             writers: HashMap::default(),
             failed: HashMap::default(),
             positions: HashMap::default(),
+            deleters: HashMap::default(),
         };
         facts.find_writers();
         facts.find_positions();
@@ -141,7 +149,12 @@ impl Facts {
     fn find_writers(&mut self) {
         for (place, transaction) in self.transactions.iter().enumerate() {
             for version in transaction.writes() {
-                if transaction.outcome == Outcome::Fail {
+                if version.1 == ValueId::NIL {
+                    let is_last = transaction.last_write(version.0) == Some(ValueId::NIL);
+                    if is_last && transaction.outcome != Outcome::Fail {
+                        self.deleters.entry(version.0).or_default().push(place as u32);
+                    }
+                } else if transaction.outcome == Outcome::Fail {
                     self.failed.insert(version, place as u32);
                 } else {
                     self.writers.entry(version).or_insert((place as u32, 0)).1 += 1;
@@ -161,6 +174,30 @@ impl Facts {
                 self.positions.entry((key, *element)).or_insert(position);
             }
         }
+    }
+
+    /// Returns the transactions whose delete a read of null from a key may have seen.
+    pub(super) fn deleters(&self, key: ValueId) -> &[u32] {
+        self.deleters.get(&key).map_or(&[], Vec::as_slice)
+    }
+
+    /// Forgets the reads of null that may have seen a delete of another transaction. All others
+    /// that precede the reader's own writes then saw the initial state.
+    pub(super) fn without_ambiguous_reads(mut self) -> Self {
+        for transaction in self.transactions.iter_mut().filter(|_| !self.deleters.is_empty()) {
+            let mut written = HashSet::new();
+            transaction.steps.retain(|step| match step {
+                Step::Read((key, ValueId::NIL)) => {
+                    written.contains(key) || !self.deleters.contains_key(key)
+                }
+                Step::Write((key, _)) => {
+                    written.insert(*key);
+                    true
+                }
+                Step::Read(_) | Step::ReadList(..) => true,
+            });
+        }
+        self
     }
 
     /// Returns the only possible writer of a version, if there is exactly one write.
@@ -224,15 +261,14 @@ fn steps(verifier: &mut Verifier<'_>, place: u32) -> Result<Vec<Step>, &'static 
     let operation = &verifier.history.operations()[place as usize];
     let lists = verifier.model == Model::ListAppend;
     let mut steps = Vec::new();
+    if operation.value == ValueId::NIL {
+        return Ok(steps);
+    }
     for step in micro_operations(verifier.history, operation)? {
         let key = verifier.actions.value(step.key);
-        if matches!(step.f, "append" | "w" | "write")
-            && verifier.actions.value(step.value) == ValueId::NIL
-        {
-            // A read of null could not be told from a read of the initial state.
-            return Err("writes null, which keys hold at first");
-        }
         match step.f {
+            "append" if step.value == ValueId::NIL => return Err("appends null"),
+            "d" | "del" | "delete" if !lists => steps.push(Step::Write((key, ValueId::NIL))),
             "r" | "read" if operation.outcome != Outcome::Ok => {}
             "r" | "read" if lists => {
                 steps.push(Step::ReadList(key, verifier.actions.elements(step.value)?));

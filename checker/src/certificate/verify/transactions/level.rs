@@ -17,6 +17,7 @@ pub(super) enum TimeOrder {
 pub(super) fn parts(consistency: &str) -> (&str, TimeOrder) {
     match consistency {
         "strict-serializable" | "linearizable" => ("serializable", TimeOrder::RealTime),
+        "strong-session-causal" => ("causal-cerone", TimeOrder::Process),
         _ => match consistency.strip_prefix("strong-") {
             Some(rest) => match rest.strip_prefix("session-") {
                 Some(level) => (level, TimeOrder::Process),

@@ -27,8 +27,14 @@ impl Verifier<'_> {
         }
         let facts = Facts::read(self)?;
         match proof {
-            Proof::Cycle(edges) => self.cycle(&facts, edges),
-            Proof::Anomaly { name, transactions } => self.anomaly(&facts, name, transactions),
+            Proof::Cycle(edges) => self.cycle(&facts.without_ambiguous_reads(), edges),
+            // It compares values, whatever their sources are.
+            Proof::Anomaly { name, transactions } if name == "internal" => {
+                self.anomaly(&facts, name, transactions)
+            }
+            Proof::Anomaly { name, transactions } => {
+                self.anomaly(&facts.without_ambiguous_reads(), name, transactions)
+            }
             Proof::Core(core) if is_executed(self.consistency) => self.impossible(&facts, core),
             Proof::Core(places) => self.contradiction(&facts, places),
             Proof::Order(_) => refuse("an order is not a violation".into()),

@@ -258,6 +258,12 @@ impl Beginning {
         let Some(steps) = values.list(txn).map(<[_]>::to_vec) else { return Ok(txn) };
         let mut changed = Vec::with_capacity(steps.len());
         for step in &steps {
+            if let Some(key) = deleted(values, *step).filter(|key| self.states.contains_key(key)) {
+                // Reads of null from this key return the same.
+                let write = values.text("w");
+                changed.push(values.push_list(&[write, key, self.impossible]));
+                continue;
+            }
             let Some(&[f, key, value]) = values.list(*step) else {
                 changed.push(*step);
                 continue;
@@ -293,6 +299,15 @@ impl Beginning {
             Some(rest) => values.push_list(&rest),
             None => values.push_list(&[self.impossible]),
         }
+    }
+}
+
+/// Returns the key that a step deletes.
+fn deleted(values: &Values, step: ValueId) -> Option<ValueId> {
+    let [f, key, value @ ..] = values.list(step)? else { return None };
+    match (values.as_text(*f)?, value) {
+        ("w" | "write", [ValueId::NIL]) | ("d" | "del" | "delete", [] | [ValueId::NIL]) => Some(*key),
+        _ => None,
     }
 }
 

@@ -1,0 +1,197 @@
+//! Looks for an order of operations that explains a history, depth first.
+//!
+//! A [`Machine`] offers its most promising step first, so a correct history rarely needs a second
+//! try and takes linear time. Only dead ends are remembered, and only they count against the limit.
+
+mod links;
+
+use rustc_hash::FxHashSet;
+
+pub(super) use self::links::Links;
+use crate::linearizability::{Core, minimize};
+
+/// A server that executes the operations of a history one by one.
+pub(super) trait Machine {
+    /// A step, which sorts before less promising ones.
+    type Step: Copy;
+    /// What takes a step back.
+    type Undo;
+
+    /// Returns the first completion that the steps so far do not explain.
+    fn deadline(&self) -> Option<u32>;
+    /// Returns the best step that is possible before the deadline and worse than `after`. Adds the
+    /// number of operations that it looked at to `work`.
+    fn next_step(&self, after: Option<Self::Step>, work: &mut u64) -> Option<Self::Step>;
+    /// Takes a step.
+    fn apply(&mut self, step: Self::Step) -> Self::Undo;
+    /// Takes the last step back.
+    fn undo(&mut self, step: Self::Step, undo: Self::Undo);
+    /// Returns a sum of [`hash`]es that only states with the same future share.
+    fn fingerprint(&self, work: &mut u64) -> u128;
+}
+
+/// The result of a search. An event is the furthest deadline that it reached.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Search {
+    /// An order explains all operations.
+    Explained,
+    /// No order does.
+    Impossible(u32),
+    /// The search reached its limit.
+    GaveUp(u32),
+}
+
+/// What is known about the operations of one object.
+#[derive(Debug)]
+pub(super) enum Conclusion<T> {
+    /// An order explains all operations.
+    Explained,
+    /// No order explains these operations.
+    Contradiction(Vec<T>),
+    /// No order was found for the operations up to this event, and no contradiction.
+    Unknown(u32),
+}
+
+/// Operations that can be searched in parts.
+pub(super) trait Problem {
+    /// An operation.
+    type Item: Clone;
+
+    /// Searches an order of operations, which are sorted by invocation.
+    fn search(&self, items: &[Self::Item], work_max: u64) -> Search;
+    /// Returns the completion of an operation that can be part of a contradiction.
+    fn witness(&self, item: &Self::Item) -> Option<u32>;
+    /// Returns the witnesses, given by index, with everything that could explain them. So the
+    /// result has an order if `items` have one.
+    fn closure(&self, items: &[Self::Item], witnesses: &[u32]) -> Option<Vec<Self::Item>>;
+}
+
+/// The work that a search may spend in dead ends: for each object, and for each of its operations.
+const WORK_MAX: (u64, u64) = (3_000_000, 100);
+/// The same for a part.
+const PART_WORK_MAX: (u64, u64) = (100_000, 20);
+/// The work that remembering a dead end counts as. It limits the memory.
+const WORK_PER_DEAD_END: u64 = 32;
+/// The most witnesses of a contradiction that is made minimal.
+const WITNESSES_MAX: usize = 1024;
+
+/// Searches an order of all operations, or else a few that contradict each other.
+pub(super) fn conclude<P: Problem>(problem: &P, items: &[P::Item]) -> Conclusion<P::Item> {
+    let found = problem.search(items, WORK_MAX.0 + WORK_MAX.1 * items.len() as u64);
+    let (Search::Impossible(event) | Search::GaveUp(event)) = found else {
+        return Conclusion::Explained;
+    };
+    match contradiction_near(problem, items, event) {
+        Some(part) => Conclusion::Contradiction(smallest(problem, part)),
+        None if found == Search::GaveUp(event) => Conclusion::Unknown(event),
+        None => Conclusion::Contradiction(items.to_vec()),
+    }
+}
+
+/// Runs a machine until it has explained everything, tried everything, or done too much work.
+pub(super) fn search<M: Machine>(mut machine: M, work_max: u64) -> Search {
+    let mut path: Vec<(M::Step, M::Undo)> = Vec::new();
+    let mut dead_ends = DeadEnds::default();
+    let (mut furthest, mut tried, mut work) = (0, None, 0);
+    while let Some(deadline) = machine.deadline() {
+        let mut free = 0;
+        let cost = if deadline > dead_ends.latest { &mut free } else { &mut work };
+        furthest = furthest.max(deadline);
+        let is_dead = tried.is_none() && dead_ends.contains(&machine, deadline, cost);
+        if !is_dead && let Some(step) = machine.next_step(tried.take(), cost) {
+            path.push((step, machine.apply(step)));
+            continue;
+        }
+        dead_ends.add(&machine, deadline, &mut work);
+        let Some((step, undo)) = path.pop() else { return Search::Impossible(furthest) };
+        if work > work_max.min(dead_ends.work_limit(furthest, work)) {
+            return Search::GaveUp(furthest);
+        }
+        machine.undo(step, undo);
+        tried = Some(step);
+    }
+    Search::Explained
+}
+
+/// Hashes a fact about a state. `kind` separates the facts of a machine.
+pub(super) fn hash(kind: u8, first: u32, second: u32) -> u128 {
+    // The finalizer of SplitMix64.
+    let mix = |mut bits: u64| {
+        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        bits ^ (bits >> 31)
+    };
+    let fact = u64::from(first) << 32 | u64::from(second);
+    let half = |half: u64| u128::from(mix(mix(2 * u64::from(kind) + half + 1).wrapping_add(fact)));
+    half(0) << 64 | half(1)
+}
+
+/// The states from which no order goes on.
+#[derive(Default)]
+struct DeadEnds {
+    fingerprints: FxHashSet<u128>,
+    /// The latest deadline among them.
+    latest: u32,
+    /// The furthest deadline of the search, and the work until its first dead end.
+    progress: (u32, u64),
+}
+
+impl DeadEnds {
+    fn contains(&self, machine: &impl Machine, deadline: u32, work: &mut u64) -> bool {
+        deadline <= self.latest && self.fingerprints.contains(&machine.fingerprint(work))
+    }
+
+    fn add(&mut self, machine: &impl Machine, deadline: u32, work: &mut u64) {
+        *work += WORK_PER_DEAD_END;
+        self.latest = self.latest.max(deadline);
+        self.fingerprints.insert(machine.fingerprint(work));
+    }
+
+    /// A long history does not get more work at one place than a short one.
+    fn work_limit(&mut self, furthest: u32, work: u64) -> u64 {
+        if furthest > self.progress.0 {
+            self.progress = (furthest, work);
+        }
+        self.progress.1 + WORK_MAX.0
+    }
+}
+
+/// Tries more and more of the witnesses that complete nearest to an event.
+fn contradiction_near<P: Problem>(
+    problem: &P,
+    items: &[P::Item],
+    event: u32,
+) -> Option<Vec<P::Item>> {
+    let mut all = witnesses(problem, items);
+    all.sort_by_cached_key(|at| problem.witness(&items[*at as usize]).map(|e| e.abs_diff(event)));
+    let counts = std::iter::successors(Some(2), |count| Some(4 * count));
+    let mut counts = counts.take_while(|count| count / 4 < all.len());
+    counts.find_map(|count| contradiction(problem, items, &all[..count.min(all.len())]))
+}
+
+fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>) -> Vec<P::Item> {
+    let mut witnesses = witnesses(problem, &part);
+    if witnesses.len() > WITNESSES_MAX {
+        return part;
+    }
+    // The latest go first, so that the earliest contradiction remains.
+    witnesses.reverse();
+    let impossible = |witnesses: Vec<u32>| {
+        Some(Core { part: contradiction(problem, &part, &witnesses)?, witnesses })
+    };
+    minimize(Core { witnesses, part: part.clone() }, impossible).part
+}
+
+fn witnesses<P: Problem>(problem: &P, items: &[P::Item]) -> Vec<u32> {
+    (0..).zip(items).filter(|(_, item)| problem.witness(item).is_some()).map(|(at, _)| at).collect()
+}
+
+fn contradiction<P: Problem>(
+    problem: &P,
+    items: &[P::Item],
+    witnesses: &[u32],
+) -> Option<Vec<P::Item>> {
+    let part = problem.closure(items, witnesses)?;
+    let work_max = PART_WORK_MAX.0 + PART_WORK_MAX.1 * part.len() as u64;
+    matches!(problem.search(&part, work_max), Search::Impossible(_)).then_some(part)
+}

@@ -79,6 +79,45 @@ pub trait Specification {
         false
     }
 
+    /// Whether the state after an operation of this name depends on its result, and
+    /// [`Self::step`] cannot list all results: a token that the server chooses, for example.
+    ///
+    /// If the result of such an operation is unknown, the history is valid if [`Self::guess_step`]
+    /// leads to an order, invalid if not even [`Self::widened_step`] does, and otherwise unknown.
+    fn is_open_ended(&self, _f: &str) -> bool {
+        false
+    }
+
+    /// Returns some states in which an open-ended operation with an unknown result may leave the
+    /// object. `guesses` are values of the history that are worth trying as its result.
+    fn guess_step(
+        &self,
+        state: &Self::State,
+        call: &Call<'_>,
+        guesses: &[Value],
+    ) -> Vec<Self::State> {
+        let step = |guess| self.try_step(state, &Call { result: Some(guess), ..*call });
+        guesses.iter().filter_map(|guess| step(guess).ok()).flatten().collect()
+    }
+
+    /// Like [`Self::try_step`], but a state may stand for many, such as "any token". Those that it
+    /// returns must cover every state that is possible. For a refused call, it returns a state only
+    /// if the call is certainly allowed.
+    ///
+    /// # Errors
+    ///
+    /// If the specification has no states that cover the outcome.
+    fn widened_step(
+        &self,
+        state: &Self::State,
+        call: &Call<'_>,
+    ) -> Result<Vec<Self::State>, String> {
+        match lacks_result(self, call) {
+            true => Err(format!("the next state depends on the unknown result of `{}`", call.f)),
+            false => self.try_step(state, call),
+        }
+    }
+
     /// Names the object in explanations: `account`.
     fn name(&self) -> &str {
         "object"
@@ -119,6 +158,40 @@ impl Call<'_> {
     pub fn may_return(&self, value: impl Into<Value>) -> bool {
         self.result.is_none_or(|result| *result == value.into())
     }
+}
+
+/// How a search treats open-ended operations whose result is unknown.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Approximation {
+    /// There are none.
+    Exact,
+    /// It tries these results, so only an order proves anything.
+    Under(Vec<Value>),
+    /// It allows any result and more, so only the lack of an order proves anything.
+    Over,
+}
+
+impl Approximation {
+    /// Returns the states in which an operation may leave the object.
+    pub(crate) fn step<S: Specification + ?Sized>(
+        &self,
+        specification: &S,
+        state: &S::State,
+        call: &Call<'_>,
+    ) -> Result<Vec<S::State>, String> {
+        match self {
+            Self::Under(guesses) if lacks_result(specification, call) => {
+                Ok(specification.guess_step(state, call, guesses))
+            }
+            Self::Exact | Self::Under(_) => specification.try_step(state, call),
+            Self::Over => specification.widened_step(state, call),
+        }
+    }
+}
+
+/// Whether the next state depends on a result that is neither known nor listed.
+fn lacks_result<S: Specification + ?Sized>(specification: &S, call: &Call<'_>) -> bool {
+    call.result.is_none() && !call.is_refused && specification.is_open_ended(call.f)
 }
 
 /// How old the state may be that a client sees.

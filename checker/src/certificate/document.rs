@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::fingerprint::Fingerprint;
 use super::proof::{Dependency, Edge, ObjectProof, Proof};
-use super::verify::{Accepted, Claim, Refusal, keys, verify, verify_described};
+use super::verify::{Accepted, Claim, Refusal, VerifyLimits, keys, verify_within};
 use crate::history::{History, Shape, ValueId};
 use crate::input::{self, InputLimits};
 use crate::models::{self, Family, InitialValues, Model};
@@ -227,12 +227,7 @@ impl Certificate {
     /// Verifies that the certificate proves its verdict on a history. `file` is the fingerprint of
     /// the file from which the history was read.
     pub fn verify(&self, history: &History, file: &Fingerprint) -> Result<Accepted, Refusal> {
-        let model = self.model.parse::<Model>().map_err(Refusal::Undecided)?;
-        let history = &*models::meant(history, model, &self.initial).map_err(Refusal::Unproved)?;
-        self.check_mark(history, file)?;
-        check_consistency(model, &self.consistency)?;
-        let claim = Claim { model, consistency: &self.consistency, verdict: self.verdict };
-        verify(history, claim, &self.proofs(history, model)?)
+        self.verify_within(history, file, None, VerifyLimits::of(history))
     }
 
     /// Verifies a certificate about objects that a file describes. `object` is what that file says,
@@ -243,14 +238,27 @@ impl Certificate {
         file: &Fingerprint,
         object: &Arc<DescribedObject>,
     ) -> Result<Accepted, Refusal> {
+        self.verify_within(history, file, Some(object), VerifyLimits::of(history))
+    }
+
+    /// Like [`Certificate::verify`], or with an `object` like [`Certificate::verify_described`], but
+    /// with other limits.
+    pub fn verify_within(
+        &self,
+        history: &History,
+        file: &Fingerprint,
+        object: Option<&Arc<DescribedObject>>,
+        limits: VerifyLimits,
+    ) -> Result<Accepted, Refusal> {
+        let model = self.model.parse::<Model>().map_err(Refusal::Undecided)?;
+        let history = &*models::meant(history, model, &self.initial).map_err(Refusal::Unproved)?;
         self.check_mark(history, file)?;
-        let of_file = object.consistency.name();
-        if (self.model.as_str(), self.consistency.as_str()) != (Model::Described.name(), of_file) {
-            let reason = format!("the file asks whether the objects are {of_file}");
-            return Err(Refusal::Unproved(reason));
+        match object {
+            Some(object) => check_object(model, &self.consistency, object)?,
+            None => check_consistency(model, &self.consistency)?,
         }
-        let proofs = self.proofs(history, Model::Described)?;
-        verify_described(history, object, self.verdict, &proofs)
+        let claim = Claim { model, consistency: &self.consistency, verdict: self.verdict };
+        verify_within(history, claim, object, &self.proofs(history, model)?, limits)
     }
 
     fn check_mark(&self, history: &History, file: &Fingerprint) -> Result<(), Refusal> {
@@ -282,6 +290,15 @@ impl Certificate {
         }
         Ok(proofs)
     }
+}
+
+/// Refuses another claim than the one that the file of the objects makes.
+fn check_object(model: Model, consistency: &str, object: &DescribedObject) -> Result<(), Refusal> {
+    let of_file = object.consistency.name();
+    if (model, consistency) != (Model::Described, of_file) {
+        return Err(Refusal::Unproved(format!("the file asks whether the objects are {of_file}")));
+    }
+    Ok(())
 }
 
 /// Refuses another consistency model than the one by which an object is judged.

@@ -1,10 +1,16 @@
 //! What a client asked for, and what it was told. [`Operation::value`] has only one of the two.
 
+use rustc_hash::FxHashSet;
+use serde_json::Value;
+
 use super::{History, Operation, Outcome, Recorded, ValueId};
 
 /// The error of an operation that the state of its object forbade, such as a cas that found another
 /// value. Any other operation that failed says nothing about the state.
 pub(crate) const FORBIDDEN: &str = "mismatch";
+
+/// The most values that are tried as an unknown result.
+const GUESSES_MAX: usize = 32;
 
 /// The argument of an operation, and how it ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +55,44 @@ impl<'a> Exchanges<'a> {
         };
         Exchange { argument, ending }
     }
+
+    /// Returns values to try as the unknown results of one object, or nothing if no result that
+    /// `is_needed` is unknown. Those that somebody saw, but whose origin is not recorded, come
+    /// first.
+    pub(crate) fn guesses(
+        &self,
+        places: impl Iterator<Item = u32> + Clone,
+        is_needed: impl Fn(&str) -> bool,
+    ) -> Option<Vec<Value>> {
+        let exchanges = places.map(|place| {
+            let view = self.history.view(place as usize);
+            (view.f(), self.get(place, view.operation()))
+        });
+        exchanges.clone().find(|(f, own)| own.ending == Ending::Unknown && is_needed(f))?;
+        let json = |value| self.history.values().json(value);
+        let (mut seen, mut arguments, mut returned) = (Vec::new(), Vec::new(), Vec::new());
+        for (f, Exchange { argument, ending }) in exchanges {
+            add_parts(&json(argument), &mut arguments);
+            if let Ending::Returned(result) = ending {
+                add_parts(&json(result), if is_needed(f) { &mut returned } else { &mut seen });
+            }
+        }
+        let known: FxHashSet<&Value> = returned.iter().chain(&arguments).collect();
+        let unexplained = seen.iter().filter(|value| !known.contains(value));
+        let mut distinct = FxHashSet::default();
+        let all = unexplained.chain(&returned).chain(&arguments);
+        Some(all.filter(|value| distinct.insert(*value)).take(GUESSES_MAX).cloned().collect())
+    }
+}
+
+/// Adds all parts of a value, and then the value.
+fn add_parts(value: &Value, parts: &mut Vec<Value>) {
+    match value {
+        Value::Array(items) => items.iter().for_each(|item| add_parts(item, parts)),
+        Value::Object(fields) => fields.values().for_each(|field| add_parts(field, parts)),
+        _ => {}
+    }
+    parts.push(value.clone());
 }
 
 #[cfg(test)]

@@ -9,9 +9,10 @@ use std::collections::{HashMap, HashSet};
 
 use super::omitted::OmittedChange;
 use super::relaxed::RelaxedCore;
-use super::search::{CoreOperation, TooLarge, Window, stuck_at};
+use super::search::{CoreOperation, Window, stuck_at};
+use super::sequential;
 use super::specification::{Action, State};
-use super::verifier::{Refusal, Verifier, refuse};
+use super::verifier::{Refusal, Verifier, refuse, too_large};
 use crate::history::{History, NEVER, Outcome, ValueId};
 use crate::models::Model;
 
@@ -35,7 +36,8 @@ impl<'a> Cores<'a> {
         steps_max: u64,
     ) -> Self {
         let verifier = Verifier::of_places(history, model, "", HashMap::default());
-        Self { verifier: Verifier { steps_max, ..verifier }, key, places }
+        let budget = verifier.budget.in_steps(steps_max);
+        Self { verifier: Verifier { steps_max, budget, ..verifier }, key, places }
     }
 
     /// Returns the event at which no order of these operations is possible any more, if they prove
@@ -63,6 +65,28 @@ impl Verifier<'_> {
         match self.model {
             Model::Counter | Model::Lock | Model::Mutex => self.check_relaxed_core(places, &items),
             _ => self.check_closed_core(places, &items),
+        }
+    }
+
+    /// Verifies that a core has no order that keeps the order of each client.
+    pub(super) fn sequential_core(
+        &mut self,
+        key: ValueId,
+        places: &[u32],
+        core: &[u32],
+    ) -> Result<(), Refusal> {
+        let mut items = Vec::with_capacity(core.len());
+        for place in core {
+            self.name(key, *place)?;
+            let process = self.history.operations()[*place as usize].process;
+            items.extend(self.item(*place)?.map(|item| (process, item)));
+        }
+        if let Some(change) = self.omitted(places, NEVER)?.first() {
+            return self.refuse_without(change.place);
+        }
+        match sequential::has_order(self.initial(), items, &self.budget).map_err(too_large)? {
+            true => refuse(POSSIBLE.into()),
+            false => Ok(()),
         }
     }
 
@@ -107,10 +131,12 @@ impl Verifier<'_> {
         };
         match super::omitted::first_relevant(self.model, items, &omitted, end) {
             None => Ok(end),
-            Some(place) => {
-                refuse(format!("{} may matter and must be in the core", self.describe(place)))
-            }
+            Some(place) => self.refuse_without(place),
         }
+    }
+
+    fn refuse_without<T>(&self, place: u32) -> Result<T, Refusal> {
+        refuse(format!("{} may matter and must be in the core", self.describe(place)))
     }
 
     fn stuck_at(
@@ -119,9 +145,7 @@ impl Verifier<'_> {
         items: &[CoreOperation],
         windows: &[Window],
     ) -> Result<Option<u32>, Refusal> {
-        stuck_at(initial, items, windows, self.steps_max).map_err(|TooLarge(why)| {
-            Refusal::Undecided(format!("to try every order of the core is too much: {why}"))
-        })
+        stuck_at(initial, items, windows, &self.budget).map_err(too_large)
     }
 
     /// Reads an operation of the core. Returns nothing if it has no consequence.

@@ -6,8 +6,9 @@ use std::sync::{Arc, OnceLock};
 
 use serde_json::Value;
 
+use super::limits::{Budget, TooLarge};
 use crate::history::{Ending, Exchanges, History, Operation};
-use crate::specification::{Call, DescribedObject};
+use crate::specification::{Approximation, Call, DescribedObject};
 
 /// More states than this are more than a proof needs.
 const STATES_MAX: usize = 1_000;
@@ -15,59 +16,77 @@ const STATES_MAX: usize = 1_000;
 /// An operation on the object.
 #[derive(Clone, Debug)]
 pub(super) struct DescribedCall {
-    object: Arc<DescribedObject>,
+    context: Arc<Context>,
     f: String,
     argument: Value,
     /// None if nobody knows the result.
     result: Option<Value>,
     /// Whether the state of the object forbade it.
     is_forbidden: bool,
-    trouble: Arc<OnceLock<String>>,
+}
+
+/// What the operations of one proof share.
+#[derive(Debug)]
+struct Context {
+    object: Arc<DescribedObject>,
+    approximation: Approximation,
+    budget: Budget,
+    /// Why some next states are missing.
+    trouble: OnceLock<String>,
 }
 
 impl DescribedCall {
     /// Whether the operation never changes the state.
     pub(super) fn changes_nothing(&self) -> bool {
-        self.is_forbidden || self.object.specification.is_reader(&self.f)
+        self.is_forbidden || self.context.object.specification.is_reader(&self.f)
     }
 
     /// Whether it does not even rule out one of several states.
     pub(super) fn is_observer(&self) -> bool {
-        self.object.is_deterministic && self.changes_nothing()
+        let Context { object, approximation, .. } = &*self.context;
+        object.is_deterministic && *approximation == Approximation::Exact && self.changes_nothing()
     }
 
-    /// Applies the operation to all states in which the object may be. Returns false if it is
-    /// possible in none.
+    /// Applies the operation to all states in which the object may be. If it is possible in none,
+    /// returns false and leaves them as they are.
     pub(super) fn apply(&self, states: &mut Vec<Value>) -> bool {
-        let mut next: Vec<Value> = Vec::new();
-        for state in states.iter() {
-            let after = self.step(state);
-            match self.is_forbidden {
-                true if after.is_empty() => next.push(state.clone()),
-                true => {}
-                false => next.extend(after),
+        let next = self.next(states).unwrap_or_else(|TooLarge(reason)| self.give_up(reason));
+        let is_possible = !next.is_empty();
+        if is_possible {
+            *states = next;
+        }
+        is_possible
+    }
+
+    fn next(&self, states: &[Value]) -> Result<Vec<Value>, TooLarge> {
+        let mut next = Vec::new();
+        for state in states {
+            self.context.budget.check_time()?;
+            next.extend(self.step(state).unwrap_or_else(|reason| self.give_up(reason)));
+            if next.len() > STATES_MAX {
+                sort_and_dedup(&mut next);
+            }
+            if next.len() > STATES_MAX {
+                return Err(TooLarge(format!("{} leads to too many states", self.f)));
             }
         }
-        if next.len() > 1 {
-            next.sort_by_cached_key(Value::to_string);
-            next.dedup();
-        }
-        if next.len() > STATES_MAX {
-            self.trouble.get_or_init(|| format!("{} leads to too many states", self.f));
-            next.clear();
-        }
-        *states = next;
-        !states.is_empty()
+        sort_and_dedup(&mut next);
+        Ok(next)
     }
 
-    fn step(&self, state: &Value) -> Vec<Value> {
-        let Self { f, argument, result, is_forbidden, .. } = self;
-        let result = result.as_ref();
-        let call = Call { f, argument, result, is_refused: *is_forbidden };
-        self.object.specification.try_step(state, &call).unwrap_or_else(|reason| {
-            self.trouble.get_or_init(|| reason);
-            Vec::new()
+    fn step(&self, state: &Value) -> Result<Vec<Value>, String> {
+        let Self { context, f, argument, result, is_forbidden } = self;
+        let call = Call { f, argument, result: result.as_ref(), is_refused: *is_forbidden };
+        let next = context.approximation.step(&*context.object.specification, state, &call)?;
+        Ok(match is_forbidden {
+            true => Vec::from_iter(next.is_empty().then(|| state.clone())),
+            false => next,
         })
+    }
+
+    fn give_up(&self, reason: String) -> Vec<Value> {
+        self.context.trouble.get_or_init(|| reason);
+        Vec::new()
     }
 
     fn identity(&self) -> (&str, &Value, &Option<Value>, bool) {
@@ -92,24 +111,38 @@ impl Hash for DescribedCall {
 /// Reads the operations on objects that a file describes.
 pub(super) struct DescribedCalls<'a> {
     history: &'a History,
-    object: Arc<DescribedObject>,
     exchanges: Exchanges<'a>,
-    /// Why the file cannot be relied on.
-    trouble: Arc<OnceLock<String>>,
+    context: Arc<Context>,
 }
 
 impl<'a> DescribedCalls<'a> {
-    pub(super) fn new(history: &'a History, object: &Arc<DescribedObject>) -> Self {
-        let (object, exchanges) = (object.clone(), Exchanges::of(history));
-        Self { history, object, exchanges, trouble: Arc::default() }
+    pub(super) fn new(history: &'a History, object: &Arc<DescribedObject>, budget: Budget) -> Self {
+        let (object, approximation) = (object.clone(), Approximation::Exact);
+        let context = Context { object, approximation, budget, trouble: OnceLock::new() };
+        Self { history, exchanges: Exchanges::of(history), context: Arc::new(context) }
+    }
+
+    /// Begins the proof about the object with these operations. An order may use only states that
+    /// are possible, and a core must be impossible in all that may be.
+    pub(super) fn begin(&mut self, places: &[u32], is_order: bool) {
+        let Context { object, budget, .. } = &*self.context;
+        let is_needed = |f: &str| object.specification.is_open_ended(f);
+        let approximation = match self.exchanges.guesses(places.iter().copied(), is_needed) {
+            None => Approximation::Exact,
+            Some(guesses) if is_order => Approximation::Under(guesses),
+            Some(_) => Approximation::Over,
+        };
+        let (object, budget) = (object.clone(), *budget);
+        self.context = Arc::new(Context { object, approximation, budget, trouble: OnceLock::new() });
     }
 
     pub(super) fn initial(&self) -> Vec<Value> {
-        vec![self.object.specification.initial()]
+        vec![self.context.object.specification.initial()]
     }
 
+    /// Says why some next states were missing during the current proof.
     pub(super) fn trouble(&self) -> Option<&String> {
-        self.trouble.get()
+        self.context.trouble.get()
     }
 
     /// Returns an operation of this name, or nothing if it has no consequence.
@@ -118,18 +151,33 @@ impl<'a> DescribedCalls<'a> {
         let json = |value| self.history.values().json(value);
         let (result, is_forbidden) = match exchange.ending {
             Ending::Returned(result) => (Some(json(result)), false),
-            Ending::Unknown if self.object.specification.is_reader(f) => return None,
+            Ending::Unknown if self.context.object.specification.is_reader(f) => return None,
             Ending::Unknown => (None, false),
             Ending::Forbidden => (None, true),
             Ending::Failed => return None,
         };
-        Some(DescribedCall {
-            object: self.object.clone(),
-            f: f.into(),
-            argument: json(exchange.argument),
-            result,
-            is_forbidden,
-            trouble: self.trouble.clone(),
-        })
+        let (context, argument) = (self.context.clone(), json(exchange.argument));
+        Some(DescribedCall { context, f: f.into(), argument, result, is_forbidden })
+    }
+}
+
+/// Estimates the memory of a value. A map takes whole nodes of a B-tree.
+pub(super) fn bytes(value: &Value) -> usize {
+    let held = match value {
+        Value::String(text) => text.len(),
+        Value::Array(items) => items.iter().map(bytes).sum(),
+        Value::Object(fields) => {
+            let fields = fields.iter().map(|(name, value)| 96 + name.len() + bytes(value));
+            512 + fields.sum::<usize>()
+        }
+        _ => 0,
+    };
+    size_of::<Value>() + held
+}
+
+fn sort_and_dedup(states: &mut Vec<Value>) {
+    if states.len() > 1 {
+        states.sort_by_cached_key(Value::to_string);
+        states.dedup();
     }
 }

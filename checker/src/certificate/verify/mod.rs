@@ -6,14 +6,16 @@
 //! small core (`core.rs`). An exhaustive search shows that it is impossible (`search.rs`), and
 //! further checks that the omitted operations cannot change that (`omitted.rs`, `relaxed.rs`). For
 //! transactions it takes a cycle, an anomaly, or a few of them that contradict each other in every
-//! order (`transactions/`).
+//! order (`transactions/`). Time and memory are limited (`limits.rs`).
 
 mod core;
 mod described;
+mod limits;
 mod omitted;
 mod order;
 mod relaxed;
 mod search;
+mod sequential;
 mod specification;
 mod transactions;
 mod verifier;
@@ -25,9 +27,11 @@ use rustc_hash::FxBuildHasher;
 
 pub(crate) use self::core::Cores;
 use self::described::DescribedCalls;
+use self::limits::Budget;
+pub use self::limits::VerifyLimits;
 pub use self::verifier::Refusal;
 pub(super) use self::verifier::keys;
-use self::verifier::{Verifier, refuse};
+use self::verifier::{Verifier, refuse, too_large};
 use super::proof::{ObjectProof, Proof};
 use crate::history::{History, Outcome, ValueId};
 use crate::models::{Family, Model};
@@ -66,8 +70,7 @@ pub fn verify(
     claim: Claim<'_>,
     proofs: &[ObjectProof],
 ) -> Result<Accepted, Refusal> {
-    let accepted = verify_all(history, claim.model, claim.consistency, proofs)?;
-    conclude(history, claim.verdict, accepted)
+    verify_within(history, claim, None, proofs, VerifyLimits::of(history))
 }
 
 /// Like [`verify`], for objects that a file describes.
@@ -77,9 +80,23 @@ pub fn verify_described(
     verdict: Verdict,
     proofs: &[ObjectProof],
 ) -> Result<Accepted, Refusal> {
-    let verifier = Verifier::new(history, Model::Described, object.consistency.name());
-    let described = Some(DescribedCalls::new(history, object));
-    conclude(history, verdict, verify_each(Verifier { described, ..verifier }, proofs)?)
+    let claim = Claim { model: Model::Described, consistency: object.consistency.name(), verdict };
+    verify_within(history, claim, Some(object), proofs, VerifyLimits::of(history))
+}
+
+/// Like [`verify`], with other limits, and with the file that describes the objects if one does.
+pub(super) fn verify_within(
+    history: &History,
+    claim: Claim<'_>,
+    object: Option<&Arc<DescribedObject>>,
+    proofs: &[ObjectProof],
+    limits: VerifyLimits,
+) -> Result<Accepted, Refusal> {
+    let budget = Budget::new(limits);
+    let described = object.map(|object| DescribedCalls::new(history, object, budget));
+    let verifier = Verifier::new(history, claim.model, claim.consistency);
+    let accepted = verify_each(Verifier { described, budget, ..verifier }, proofs)?;
+    conclude(history, claim.verdict, accepted)
 }
 
 /// Decides whether accepted proofs prove a verdict.
@@ -126,14 +143,13 @@ pub fn verify_all(
 
 fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Accepted, Refusal> {
     let history = verifier.history;
+    if verifier.model == Model::Described && verifier.described.is_none() {
+        return refuse("it lacks the file that describes the objects".into());
+    }
     let mut violated: HashMap<ValueId, bool, FxBuildHasher> = HashMap::default();
     for ObjectProof { key, proof } in proofs {
         let name = key_name(history.values(), *key, "the history");
-        let verified = verifier.object(*key, proof);
-        if let Some(trouble) = verifier.described.as_ref().and_then(DescribedCalls::trouble) {
-            return Err(Refusal::Undecided(trouble.clone()));
-        }
-        verified.map_err(|refusal| match refusal {
+        verifier.object(*key, proof).map_err(|refusal| match refusal {
             Refusal::Unproved(reason) => Refusal::Unproved(format!("{name}: {reason}")),
             Refusal::Undecided(reason) => Refusal::Undecided(format!("{name}: {reason}")),
         })?;
@@ -155,13 +171,32 @@ impl Verifier<'_> {
         };
         // An earlier proof of the same object may have named some of them.
         places.iter().for_each(|place| self.named[*place as usize] = false);
+        self.budget.check_time().map_err(too_large)?;
+        let is_order = matches!(proof, Proof::Order(_));
+        if let Some(described) = &mut self.described {
+            described.begin(&places, is_order);
+        }
+        let verified = self.proof(key, &places, proof);
+        match self.described.as_ref().and_then(DescribedCalls::trouble) {
+            // An order that works is right, even if some next states were missing.
+            Some(trouble) if !(is_order && verified.is_ok()) => {
+                Err(Refusal::Undecided(trouble.clone()))
+            }
+            _ => verified,
+        }
+    }
+
+    fn proof(&mut self, key: ValueId, places: &[u32], proof: &Proof) -> Result<(), Refusal> {
         match (self.model.family(), proof) {
-            (Family::Object, Proof::Order(order)) => self.order(key, &places, order),
-            (Family::Object, Proof::Core(core)) => self.core(key, &places, core).map(drop),
+            (Family::Object, Proof::Order(order)) => self.order(key, places, order),
+            (Family::Object, Proof::Core(core)) if self.is_sequential() => {
+                self.sequential_core(key, places, core)
+            }
+            (Family::Object, Proof::Core(core)) => self.core(key, places, core).map(drop),
             (Family::Object | Family::Property, _) => {
                 refuse(format!("a {} has no proofs of this kind", self.model))
             }
-            (Family::Transactions, proof) => self.transactions(&places, proof),
+            (Family::Transactions, proof) => self.transactions(places, proof),
         }
     }
 }

@@ -9,7 +9,6 @@ use rustc_hash::FxHashMap;
 
 use super::verifier::{Refusal, Verifier, refuse};
 use crate::history::{Outcome, ValueId};
-use crate::specification::ObjectConsistency;
 
 impl Verifier<'_> {
     /// Verifies the linearization of an object.
@@ -22,7 +21,7 @@ impl Verifier<'_> {
         let operations = self.history.operations();
         let mut state = self.initial();
         // The latest invocation so far. Sequential consistency asks for that of each client alone.
-        let is_sequential = self.consistency == ObjectConsistency::Sequential.name();
+        let is_sequential = self.is_sequential();
         let mut latest: FxHashMap<u32, u32> = FxHashMap::default();
         for place in order {
             self.name(key, *place)?;

@@ -3,22 +3,25 @@
 //! It goes through the events and keeps every possible *configuration*: the state of the object,
 //! and which open operations have been linearized. Operations are linearized only when one of them
 //! completes (just-in-time linearization, Lowe 2017). Then every sequence of open operations that
-//! ends with it is tried. Three rules keep the number of configurations small without losing an
+//! ends with it is tried. Four rules keep the number of configurations small without losing an
 //! order. An observer is linearized as soon as the state fits, because it changes nothing. Of equal
 //! optional operations the one that began first goes first, because all of them stay open. An
-//! optional operation that would change nothing is skipped.
+//! optional operation that would change nothing is skipped. And a configuration is dropped if
+//! another differs only in having used a subset of its optional operations.
 
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
+use std::rc::Rc;
 
-use rustc_hash::FxBuildHasher;
+use rustc_hash::FxHashMap;
 
+use super::limits::{Budget, TooLarge};
 use super::specification::{Action, State};
 use crate::history::NEVER;
 
 /// The most operations that may be open at once, including those that never completed.
-pub(super) const OPEN_MAX: u32 = u128::BITS;
-/// The most steps of a search, which take a few seconds.
-pub(super) const STEPS_MAX: u64 = 10_000_000;
+const OPEN_MAX: u32 = u128::BITS;
+/// The memory of a configuration in the tables of the search, without its state.
+const CONFIGURATION_BYTES: usize = 256;
 
 /// An operation of a core.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,12 +45,8 @@ pub(super) struct Window {
     pub(super) until: u32,
 }
 
-/// The search reached this limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct TooLarge(pub(super) &'static str);
-
 /// A state, with the set of slots whose operations have been linearized.
-type Configuration = (State, u128);
+type Configuration = (Rc<State>, u128);
 
 /// Returns the first completion that no order explains, or nothing if there is a linearization.
 /// `initial` are the possible initial states.
@@ -55,7 +54,7 @@ pub(super) fn stuck_at(
     initial: Vec<State>,
     items: &[CoreOperation],
     windows: &[Window],
-    steps_max: u64,
+    budget: &Budget,
 ) -> Result<Option<u32>, TooLarge> {
     let mut events: Vec<(u32, Event)> = Vec::new();
     for (number, item) in items.iter().enumerate() {
@@ -68,9 +67,9 @@ pub(super) fn stuck_at(
     }
     events.retain(|(event, _)| *event != NEVER);
     events.sort_unstable();
-    let configurations = initial.into_iter().map(|state| (state, 0)).collect();
+    let configurations = initial.into_iter().map(|state| (Rc::new(state), 0)).collect();
     let (places, open) = (Vec::new(), Vec::new());
-    let mut search = Search { items, windows, places, open, configurations, steps: 0, steps_max };
+    let mut search = Search { items, windows, places, open, configurations, steps: 0, budget };
     for (event, what) in events {
         match what {
             Event::Invoke(number) => search.invoke(number)?,
@@ -103,7 +102,38 @@ struct Search<'a> {
     open: Vec<usize>,
     configurations: Vec<Configuration>,
     steps: u64,
-    steps_max: u64,
+    budget: &'a Budget,
+}
+
+/// The configurations that were reached at one event.
+struct Reached {
+    /// The slots of the optional operations.
+    optional: u128,
+    /// For each configuration without its optional operations, the least sets of them that lead to
+    /// it.
+    spent: FxHashMap<Configuration, Vec<u128>>,
+    bytes: usize,
+}
+
+impl Reached {
+    /// Adds a configuration. Returns false if one that can do as much is known.
+    fn insert(&mut self, (state, used): &Configuration) -> bool {
+        let spent = used & self.optional;
+        let known = self.spent.entry((state.clone(), used & !self.optional)).or_default();
+        if known.iter().any(|other| other & !spent == 0) {
+            return false;
+        }
+        known.retain(|other| spent & !other != 0);
+        known.push(spent);
+        self.bytes += CONFIGURATION_BYTES + state.bytes();
+        true
+    }
+
+    fn into_configurations(self) -> impl Iterator<Item = Configuration> {
+        self.spent.into_iter().flat_map(|((state, used), spent)| {
+            spent.into_iter().map(move |spent| (state.clone(), used | spent))
+        })
+    }
 }
 
 impl Search<'_> {
@@ -111,16 +141,16 @@ impl Search<'_> {
         let free = self.places.iter().position(Option::is_none);
         let place = free.unwrap_or(self.places.len());
         if place >= OPEN_MAX as usize {
-            return Err(TooLarge("more operations are open at once than it has places for"));
+            return Err(TooLarge(format!("more than {OPEN_MAX} operations are open at once")));
         }
         self.places.resize(self.places.len().max(place + 1), None);
         self.places[place] = Some(number);
         if self.items[number].action.is_observer() {
-            let configurations = std::mem::take(&mut self.configurations);
-            self.configurations = configurations
-                .into_iter()
-                .map(|configuration| self.settle(configuration))
-                .collect();
+            for (state, used) in std::mem::take(&mut self.configurations) {
+                self.budget.check_time()?;
+                let settled = self.settle(Rc::unwrap_or_clone(state), used);
+                self.configurations.push(settled);
+            }
         }
         Ok(())
     }
@@ -129,85 +159,61 @@ impl Search<'_> {
     fn complete(&mut self, number: usize) -> Result<(), TooLarge> {
         let place = self.places.iter().position(|open| *open == Some(number));
         let mine = 1_u128 << place.expect("it was invoked before");
-        let reached = self.reachable(mine)?;
-        let kept = reached.into_iter().filter(|(_, used)| used & mine != 0);
-        let kept: HashSet<_, FxBuildHasher> =
-            kept.map(|(state, used)| (state, used & !mine)).collect();
+        let kept = self.reachable(mine)?.into_configurations().filter(|(_, used)| used & mine != 0);
+        self.configurations = kept.map(|(state, used)| (state, used & !mine)).collect();
         self.places[mine.trailing_zeros() as usize] = None;
-        self.configurations = kept.into_iter().collect();
         Ok(())
     }
 
     /// Lets the operations of a window take effect before it closes.
     fn close(&mut self, number: usize) -> Result<(), TooLarge> {
-        self.configurations = self.reachable(0)?.into_iter().collect();
+        self.configurations = self.reachable(0)?.into_configurations().collect();
         self.open.retain(|open| *open != number);
         Ok(())
     }
 
     /// Returns all configurations that open operations and windows lead to. Does not continue from
     /// those that linearize a `goal`.
-    fn reachable(&mut self, goal: u128) -> Result<HashSet<Configuration, FxBuildHasher>, TooLarge> {
-        let mut pending = std::mem::take(&mut self.configurations);
-        let mut met: HashSet<Configuration, FxBuildHasher> = pending.iter().cloned().collect();
-        while let Some((state, used)) = pending.pop() {
+    fn reachable(&mut self, goal: u128) -> Result<Reached, TooLarge> {
+        let optional = self.unused(0).filter(|(_, number)| self.items[*number].completed == NEVER);
+        let optional = optional.map(|(place, _)| 1 << place).sum();
+        let mut reached = Reached { optional, spent: FxHashMap::default(), bytes: 0 };
+        // Breadth first, so that configurations with few optional operations come first.
+        self.configurations.sort_by_key(|(_, used)| (used & optional).count_ones());
+        let mut pending = VecDeque::from(std::mem::take(&mut self.configurations));
+        pending.retain(|configuration| reached.insert(configuration));
+        while let Some((state, used)) = pending.pop_front() {
             if used & goal != 0 {
                 continue;
             }
             self.steps += (self.places.len() + self.open.len()) as u64;
-            if self.steps > self.steps_max {
-                return Err(TooLarge("it would take too many steps"));
-            }
-            for next in self.nexts(&state, used) {
-                if met.insert(next.clone()) {
-                    pending.push(next);
+            for (action, slot, is_optional) in self.moves(used) {
+                self.budget.check(self.steps, reached.bytes)?;
+                let mut after = State::clone(&state);
+                if after.apply(action) && !(is_optional && after == *state) {
+                    let next = self.settle(after, used | slot);
+                    pending.extend(reached.insert(&next).then_some(next));
                 }
             }
         }
-        Ok(met)
+        Ok(reached)
     }
 
-    /// Returns the configurations after one more open operation.
-    fn nexts(&self, state: &State, used: u128) -> Vec<Configuration> {
-        let mut nexts: Vec<_> = self.windows_from(state, used).collect();
-        let mut optional: Vec<(u32, &Action, usize)> = Vec::new();
-        for (place, number) in self.unused(used) {
-            let item = &self.items[number];
-            if item.completed == NEVER {
-                optional.push((item.invoked, &item.action, place));
-            } else {
-                nexts.extend(self.after(state, used, place, &item.action));
-            }
-        }
-        optional.sort_unstable_by_key(|(invoked, ..)| *invoked);
+    /// Returns what can take effect next, each with its slot as a bit, and whether it is optional.
+    /// A window has no slot.
+    fn moves(&self, used: u128) -> Vec<(&Action, u128, bool)> {
+        let windows = self.open.iter().map(|number| (&self.windows[*number].action, 0, true));
+        let mut open: Vec<_> =
+            self.unused(used).map(|(place, number)| (&self.items[number], place)).collect();
+        open.sort_unstable_by_key(|(item, _)| item.invoked);
         #[expect(clippy::mutable_key_type, reason = "their hash leaves out what can change")]
         let mut tried: HashSet<&Action> = HashSet::new();
-        for (_, action, place) in optional {
-            if tried.insert(action) {
-                nexts
-                    .extend(self.after(state, used, place, action).filter(|next| next.0 != *state));
-            }
-        }
-        nexts
-    }
-
-    /// Returns the configurations after an operation of an open window.
-    fn windows_from(&self, state: &State, used: u128) -> impl Iterator<Item = Configuration> {
-        self.open.iter().filter_map(move |number| {
-            let mut after = state.clone();
-            after.apply(&self.windows[*number].action).then(|| self.settle((after, used)))
-        })
-    }
-
-    fn after(
-        &self,
-        state: &State,
-        used: u128,
-        place: usize,
-        action: &Action,
-    ) -> Option<Configuration> {
-        let mut after = state.clone();
-        after.apply(action).then(|| self.settle((after, used | 1 << place)))
+        let open = open.into_iter().filter_map(|(item, place)| {
+            let is_optional = item.completed == NEVER;
+            let is_new = !is_optional || tried.insert(&item.action);
+            is_new.then_some((&item.action, 1 << place, is_optional))
+        });
+        windows.chain(open).collect()
     }
 
     /// Returns the open operations that have not been linearized, with their slots.
@@ -218,19 +224,22 @@ impl Search<'_> {
     }
 
     /// Linearizes every open observer that the state satisfies.
-    fn settle(&self, (mut state, mut used): Configuration) -> Configuration {
+    fn settle(&self, mut state: State, mut used: u128) -> Configuration {
         for (place, number) in self.unused(used) {
             let action = &self.items[number].action;
             if action.is_observer() && state.apply(action) {
                 used |= 1 << place;
             }
         }
-        (state, used)
+        (Rc::new(state), used)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use super::super::limits::VerifyLimits;
     use super::*;
     use crate::history::ValueId;
     use crate::models::Model;
@@ -243,8 +252,12 @@ mod tests {
         CoreOperation { action, invoked, completed }
     }
 
+    fn budget() -> Budget {
+        Budget::new(VerifyLimits { time: Duration::MAX, memory_bytes: 1 << 20 })
+    }
+
     fn stuck(model: Model, items: &[CoreOperation]) -> Result<Option<u32>, TooLarge> {
-        stuck_at(vec![State::initial(model)], items, &[], STEPS_MAX)
+        stuck_at(vec![State::initial(model)], items, &[], &budget())
     }
 
     fn check(items: &[CoreOperation], expected: Result<Option<u32>, TooLarge>) {
@@ -291,12 +304,20 @@ mod tests {
         let stuck = |from, until| {
             let windows = [Window { action: Action::Release, from, until }];
             let initial = vec![State::initial(Model::Mutex)];
-            stuck_at(initial, &[first.clone(), second.clone()], &windows, STEPS_MAX)
+            stuck_at(initial, &[first.clone(), second.clone()], &windows, &budget())
         };
         assert_eq!(stuck(2, 3), Ok(None));
         assert_eq!(stuck(7, 8), Ok(None));
         assert_eq!(stuck(8, NEVER), Ok(None));
         assert_eq!(stuck(10, 11), Ok(Some(9)));
+    }
+
+    #[test]
+    fn optional_operations_that_lead_to_few_states_are_cheap() {
+        let open = |number| item(Action::Write(value(number)), number as u32, NEVER);
+        let mut items: Vec<_> = (0..40).map(open).collect();
+        items.push(item(Action::See(value(99)), 100, 101));
+        check(&items, Ok(Some(101)));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use serde_json::Value;
 
-use super::described::DescribedCall;
+use super::described::{self, DescribedCall};
 use crate::history::{History, Operation, Outcome, ValueId, Values};
 use crate::models::Model;
 
@@ -135,6 +135,22 @@ impl State {
             Model::MultiRegister => Self::Map(BTreeMap::new()),
             _ => Self::Register(ValueId::NIL),
         }
+    }
+
+    /// Estimates the memory of the state.
+    pub(super) fn bytes(&self) -> usize {
+        // Vectors may have twice the room that they need, and nodes of B-trees be half empty.
+        let ids = |count: usize| 2 * count * size_of::<ValueId>();
+        let held = match self {
+            Self::Register(_) | Self::Sum(_) | Self::Lock(..) => 0,
+            Self::Text(text) => text.capacity(),
+            Self::Set(set) => ids(set.len()),
+            Self::Queue(queue) => ids(queue.len()),
+            Self::Sequence(sequence) => ids(sequence.len()),
+            Self::Map(map) => ids(2 * map.len()),
+            Self::Described(states) => states.iter().map(described::bytes).sum(),
+        };
+        size_of::<Self>() + held
     }
 
     /// Applies an operation. Returns false if it is not possible in this state, which is then
@@ -273,7 +289,8 @@ impl<'a> ActionReader<'a> {
         let f = self.functions[operation.function as usize];
         let certain = operation.outcome == Outcome::Ok;
         if operation.outcome == Outcome::Fail {
-            let refuted = f == "cas" && self.history.is_error(operation, self.mismatch);
+            let has_cas = matches!(self.model, Model::Register | Model::CasRegister);
+            let refuted = has_cas && f == "cas" && self.history.is_error(operation, self.mismatch);
             return if refuted { self.cas(operation.value, Outcome::Fail) } else { Ok(None) };
         }
         let action = match (self.model, f) {

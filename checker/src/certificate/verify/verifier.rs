@@ -5,11 +5,15 @@ use std::collections::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::described::DescribedCalls;
-use super::search::STEPS_MAX;
+use super::limits::{Budget, TooLarge, VerifyLimits};
 use super::specification::{Action, ActionReader, State};
 use crate::history::{History, ValueId};
 use crate::models::{Family, Model};
+use crate::specification::ObjectConsistency;
 use crate::text::{describe_value, name};
+
+/// The most steps of a search for an order of transactions, which take a few seconds.
+const STEPS_MAX: u64 = 10_000_000;
 
 /// Why a certificate was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -21,6 +25,11 @@ pub enum Refusal {
     /// history lacks its end.
     #[error("{0}")]
     Undecided(String),
+}
+
+/// Gives up a proof that reached a limit.
+pub(super) fn too_large(TooLarge(limit): TooLarge) -> Refusal {
+    Refusal::Undecided(format!("the proof is too large to verify: {limit}"))
 }
 
 /// Refuses a proof that does not prove its claim.
@@ -52,8 +61,9 @@ pub(super) struct Verifier<'a> {
     pub(super) places: HashMap<ValueId, Vec<u32>, FxBuildHasher>,
     /// Whether the current proof has named each operation.
     pub(super) named: Vec<bool>,
-    /// The most steps of the search for an order of a core.
+    /// The most steps of the search for an order of transactions.
     pub(super) steps_max: u64,
+    pub(super) budget: Budget,
 }
 
 impl<'a> Verifier<'a> {
@@ -74,7 +84,13 @@ impl<'a> Verifier<'a> {
         let named = vec![false; history.operations().len()];
         let actions = ActionReader::new(history, model);
         let (described, steps_max) = (None, STEPS_MAX);
-        Self { history, model, consistency, actions, described, places, named, steps_max }
+        let budget = Budget::new(VerifyLimits::of(history));
+        Self { history, model, consistency, actions, described, places, named, steps_max, budget }
+    }
+
+    /// Whether only the order of each client counts, and not real time.
+    pub(super) fn is_sequential(&self) -> bool {
+        self.consistency == ObjectConsistency::Sequential.name()
     }
 
     /// Returns the state in which every object begins.

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::super::super::budget::Budget;
 use crate::history::Values;
 use crate::models::specification::SequentialSpecification;
-use crate::specification::{Call, Specification};
+use crate::specification::{Approximation, Call, Specification};
 
 /// The most states in which an object may be at a time.
 const STATES_MAX: usize = 1_000;
@@ -23,6 +23,7 @@ const ASKED_PER_CHECK: u64 = 64;
 /// A specification, and what became known of it on the way.
 pub(super) struct Context<'a, S: ?Sized> {
     pub(super) specification: &'a S,
+    pub(super) approximation: &'a Approximation,
     /// Whether readers may be linearized as soon as a state satisfies them. They rule out some of
     /// several states, so that is right only where there is always one.
     pub(super) eager_readers: bool,
@@ -38,9 +39,10 @@ pub(super) struct Context<'a, S: ?Sized> {
 }
 
 impl<'a, S: ?Sized> Context<'a, S> {
-    pub(super) fn new(specification: &'a S, eager_readers: bool, budget: &'a Budget) -> Self {
+    pub(super) fn new(specification: &'a S, approximation: &'a Approximation, eager_readers: bool, budget: &'a Budget) -> Self {
         Self {
             specification,
+            approximation,
             eager_readers,
             branches: false.into(),
             trouble: None.into(),
@@ -106,7 +108,7 @@ impl<S: Specification + ?Sized> Context<'_, S> {
         if self.is_late() {
             return Vec::new();
         }
-        let next = match self.specification.try_step(state, &kind.call()) {
+        let next = match self.approximation.step(self.specification, state, &kind.call()) {
             Ok(next) => next,
             Err(reason) => {
                 self.give_up(reason);

@@ -22,7 +22,8 @@ use super::super::objects::Object;
 use super::calls::{Call, Calls};
 use super::passes::{SearchResult, search};
 use crate::history::{self, Exchanges, History, NEVER};
-use crate::specification::{ObjectConsistency, Specification};
+use crate::specification::{Approximation, ObjectConsistency, Specification};
+use crate::text::name;
 
 /// Cores with more operations are not made smaller, because each attempt searches all of them.
 const SHRUNK_MAX: usize = 1_000;
@@ -64,13 +65,23 @@ impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
         with_order: bool,
     ) -> Result<Decision, Exhausted> {
         let operations = self.read(object);
-        let context = Context::new(self.specification, true, budget);
-        let decision = self.decide(&operations, &context, budget, with_order)?;
-        if !context.branches.get() {
-            return Ok(decision);
+        let decide = |approximation, eager_readers| {
+            let context = Context::new(self.specification, &approximation, eager_readers, budget);
+            let decision = self.decide(&operations, &context, budget, with_order)?;
+            Ok((decision, context.branches.get()))
+        };
+        let places: Vec<_> = object.iter().map(|(place, _)| place).collect();
+        let is_open_ended = |f: &str| self.specification.is_open_ended(f);
+        let Some(guesses) = self.exchanges.guesses(places.iter().copied(), is_open_ended) else {
+            return match decide(Approximation::Exact, true)? {
+                (decision, false) => Ok(decision),
+                (_, true) => Ok(decide(Approximation::Exact, false)?.0),
+            };
+        };
+        if let Ok((invalid @ Decision::Invalid(_), _)) = decide(Approximation::Over, false) {
+            return Ok(invalid);
         }
-        let context = Context::new(self.specification, false, budget);
-        self.decide(&operations, &context, budget, with_order)
+        Ok(decide(Approximation::Under(guesses), false)?.0)
     }
 
     fn read(&self, object: &Object<'_>) -> Operations<'a> {
@@ -132,9 +143,26 @@ impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
                 if let Some(trouble) = trouble {
                     return Ok(Decision::Undecided(trouble));
                 }
+                if let Approximation::Under(_) = context.approximation {
+                    return Ok(Decision::Undecided(self.no_guess_fits(&whole)));
+                }
                 Decision::Invalid(Box::new(self.convict(&whole, at, &possible, budget)))
             }
         })
+    }
+
+    /// Names the first operation whose unknown result leaves the object undecided.
+    fn no_guess_fits(&self, whole: &Calls<Bridge<'_, S>>) -> String {
+        let unknown = whole.calls.iter().filter(|call| !call.is_certain());
+        let mut views = unknown.map(|call| self.history.view(call.operation as usize));
+        let first = views.find(|view| self.specification.is_open_ended(view.f()));
+        let first = first.expect("results are guessed only if one is unknown");
+        format!(
+            "the `{}` of line {} has no recorded result, the state depends on it, and no result \
+             that was tried explains the history",
+            name(first.f()),
+            first.line()
+        )
     }
 
     /// Builds the refutation. `at` is the operation whose completion no order explains.
@@ -180,10 +208,8 @@ fn core<S: Specification + ?Sized>(
 ) -> Vec<u32> {
     let end = whole.calls[at as usize].completed;
     let begun = |call: &&Call| call.invoked < end;
-    let is_reader = |call: &Call| {
-        let Step { context, kind, .. } = &whole.kinds[call.kind as usize];
-        context.is_reader(kind)
-    };
+    let context = whole.step(at).context;
+    let is_reader = |call: &Call| context.is_reader(whole.kinds[call.kind as usize].kind);
     let (readers, changes): (Vec<Call>, Vec<Call>) =
         whole.calls.iter().filter(begun).partition(|call| is_reader(call));
     let is_done = |call: &&Call| call.completed <= end;
@@ -206,7 +232,9 @@ fn core<S: Specification + ?Sized>(
         });
         let found = search(&whole.only(cut.collect()), &budget, false);
         let is_stuck = matches!(found, Ok(SearchResult::NotLinearizable { .. }));
-        is_stuck.then_some(Core { witnesses, part: () })
+        // With fewer readers there are more states, and the specification may fail in one of them.
+        let is_complete = context.trouble.take().is_none();
+        (is_stuck && is_complete).then_some(Core { witnesses, part: () })
     };
     let least = impossible(vec![]).or_else(|| {
         let few = try_recent(&witnesses, impossible)?;

@@ -156,10 +156,8 @@ fn check(consistency: ObjectConsistency) {
         let case = || format!("seed {seed}: {report:?} of {operations:#?}");
         assert_eq!(report.verdict == Verdict::Valid, expected, "{}", case());
         valid += u64::from(expected);
-        if expected || keeps_time {
-            let verified = verify_described(&history, &object, report.verdict, &proofs);
-            assert!(verified.is_ok(), "{verified:?}: {}", case());
-        }
+        let verified = verify_described(&history, &object, report.verdict, &proofs);
+        assert!(verified.is_ok(), "{verified:?}: {}", case());
     }
     assert!(valid * 20 > cases && (cases - valid) * 20 > cases, "{valid} of {cases}");
 }

@@ -16,4 +16,6 @@ pub use self::document::{
 pub use self::fingerprint::Fingerprint;
 pub use self::proof::{Dependency, Edge, ObjectProof, Proof};
 pub(crate) use self::verify::Cores;
-pub use self::verify::{Accepted, Claim, Refusal, VerifyLimits, verify, verify_all, verify_described};
+pub use self::verify::{
+    Accepted, Claim, Refusal, VerifyLimits, verify, verify_all, verify_described,
+};

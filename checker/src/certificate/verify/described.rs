@@ -133,7 +133,8 @@ impl<'a> DescribedCalls<'a> {
             Some(_) => Approximation::Over,
         };
         let (object, budget) = (object.clone(), *budget);
-        self.context = Arc::new(Context { object, approximation, budget, trouble: OnceLock::new() });
+        self.context =
+            Arc::new(Context { object, approximation, budget, trouble: OnceLock::new() });
     }
 
     pub(super) fn initial(&self) -> Vec<Value> {

@@ -69,7 +69,8 @@ impl Clients {
     /// Takes every next observer that the state satisfies. That loses no order.
     fn settle(&self, (mut state, mut done): Configuration) -> Configuration {
         for (own, done) in self.0.iter().zip(&mut done) {
-            let fits = |item: &&CoreOperation| item.action.is_observer() && state.apply(&item.action);
+            let fits =
+                |item: &&CoreOperation| item.action.is_observer() && state.apply(&item.action);
             *done += own[*done..].iter().take_while(fits).count();
         }
         (state, done)

@@ -39,7 +39,12 @@ pub(super) struct Context<'a, S: ?Sized> {
 }
 
 impl<'a, S: ?Sized> Context<'a, S> {
-    pub(super) fn new(specification: &'a S, approximation: &'a Approximation, eager_readers: bool, budget: &'a Budget) -> Self {
+    pub(super) fn new(
+        specification: &'a S,
+        approximation: &'a Approximation,
+        eager_readers: bool,
+        budget: &'a Budget,
+    ) -> Self {
         Self {
             specification,
             approximation,

@@ -73,9 +73,9 @@ impl Budget {
         }
     }
 
-    /// Returns the same budget with a limit of steps.
+    /// Returns the same budget with a limit of steps, unless it has a lower one.
     pub(super) fn with_steps(&self, steps: u64) -> Self {
-        Self { steps, ..*self }
+        Self { steps: steps.min(self.steps), ..*self }
     }
 
     /// Fails if a search that has taken `steps` and holds `bytes` reached a limit. Everything

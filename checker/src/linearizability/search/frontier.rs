@@ -31,16 +31,20 @@ pub(super) struct Frontier<const W: usize> {
     /// same key.
     known: HashMap<Key<W>, u32, FxBuildHasher>,
     before: Vec<u32>,
+    /// Whether to keep only the configuration with the fewest info operations of those that
+    /// otherwise agree. That may lose a linearization.
+    only_cheapest: bool,
     /// The configurations that are one step from another.
     later: HashSet<Configuration<W>, FxBuildHasher>,
 }
 
 impl<const W: usize> Frontier<W> {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(only_cheapest: bool) -> Self {
         Self {
             kept: Vec::new(),
             known: HashMap::default(),
             before: Vec::new(),
+            only_cheapest,
             later: HashSet::default(),
         }
     }
@@ -95,7 +99,11 @@ impl<const W: usize> Frontier<W> {
 
     /// Whether a kept configuration is as good as another with the same key.
     fn is_as_good(&self, place: usize, other: &Reached<W>, counts: &Counts) -> bool {
-        counts.at_most(self.kept[place].at.info_counts, other.at.info_counts)
+        let (spent, others) = (self.kept[place].at.info_counts, other.at.info_counts);
+        match self.only_cheapest {
+            true => counts.total(spent) <= counts.total(others),
+            false => counts.at_most(spent, others),
+        }
     }
 
     /// Moves all configurations to `kept`, without the superfluous ones.

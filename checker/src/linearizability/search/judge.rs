@@ -170,10 +170,10 @@ pub(super) fn each_pass(
     history: &History,
     object: &Object<'_>,
     budget: &Budget,
-) -> [Option<bool>; 4] {
+) -> [Option<bool>; 5] {
     with_specification!(model, S => {
         super::passes::each_pass(&Calls::<S>::read(history, object).unwrap(), budget)
-    }, [None; 4])
+    }, [None; 5])
 }
 
 /// Whether any closed part around one or two witnesses is not linearizable. In a linearizable

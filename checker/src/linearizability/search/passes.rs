@@ -1,57 +1,20 @@
 //! Runs the passes of the search.
 
-use std::cmp::Reverse;
-use std::collections::VecDeque;
-
 use super::super::budget::{Budget, Exhausted};
-use super::super::configuration::Reached;
-use super::super::timeline::{Event, timeline};
-use super::calls::{Call, Calls};
-use super::frontier::Frontier;
-use super::moves::Moves;
-use super::object::{Object, StateId, States};
-use super::window::Window;
+use super::super::timeline::timeline;
+use super::calls::Calls;
+use super::object::States;
+use super::sweep::{End, Pass, Question, Search};
 use crate::models::specification::SequentialSpecification;
 
-/// The search checks its budget once in so many steps.
-const STEPS_PER_CHECK: u64 = 1024;
-/// When the states take more memory, unused ones are forgotten. The limit keeps them in the cache.
-/// Tests forget all the time, because their histories are small.
-const STATES_BYTES_MAX: u64 = if cfg!(test) { 1 } else { 4 << 20 };
-/// The events after which states are simplified by what no later operation can observe.
-const EVENTS_PER_FORGET: usize = if cfg!(test) { 1 } else { 64 };
-/// The events between two checkpoints of the beam search.
-const EVENTS_PER_CHECKPOINT: usize = if cfg!(test) { 2 } else { 64 };
-/// The beam search keeps so many checkpoints. The further back, the fewer.
-const CHECKPOINTS_MAX: usize = 64;
-/// The over-approximating pass gives up when it sees more configurations at one completion, because
-/// repeated info operations can lead anywhere.
-const UNLIMITED_MAX: usize = 512;
 /// The most info operations of one kind that can be counted.
 const CLASS_MAX: usize = u16::MAX as usize - 1;
-
-/// How a pass approximates.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Pass {
-    /// Under-approximation: it keeps only the most promising configurations, so only survival
-    /// proves anything.
-    Beam {
-        /// How many configurations it keeps.
-        narrow: usize,
-        /// How many it keeps at most where that is not enough.
-        widest: usize,
-    },
-    /// Over-approximation: it lets info operations take effect any number of times, so only
-    /// extinction proves anything.
-    Over,
-    /// No approximation.
-    Exact,
-}
-
-/// How many configurations the beam search keeps, at first and at most.
-const BEAM: (usize, usize) = (64, 4_096);
-/// The beam search looks at so many times more configurations at one completion.
-const SEEN_PER_KEPT: usize = 64;
+const GREEDY: Pass = Pass::Beam { narrow: 64, widest: 4_096, is_greedy: true };
+const BEAM: Pass = Pass::Beam { narrow: 64, widest: 4_096, is_greedy: false };
+/// With fewer operations the greedy pass saves nothing. Tests have only small histories.
+const GREEDY_CALLS_MIN: usize = if cfg!(test) { 0 } else { 256 };
+/// Where the greedy pass needs more steps, it has spent info operations that it needs later.
+const GREEDY_STEPS_PER_CALL: u64 = 128;
 
 /// The result of a search.
 pub(super) enum SearchResult<S: SequentialSpecification> {
@@ -77,8 +40,12 @@ pub(super) fn search<S: SequentialSpecification>(
         counted[call.kind as usize] += 1;
     }
     let most = counted.into_iter().max().unwrap_or(0);
-    let beam = Pass::Beam { narrow: BEAM.0, widest: BEAM.1 };
-    match run(whole, beam, budget, with_order) {
+    if most > 0
+        && let Some(order) = greedy_search(whole, budget, with_order)?
+    {
+        return Ok(SearchResult::Linearizable(order));
+    }
+    match run(whole, BEAM, budget, with_order) {
         // It takes no more info operations of a kind than it can count, so others may be missing.
         Ok(Some(SearchResult::NotLinearizable { .. })) if most > CLASS_MAX => {}
         Ok(Some(found)) => return Ok(found),
@@ -95,6 +62,24 @@ pub(super) fn search<S: SequentialSpecification>(
     }
     let sure = run(whole, Pass::Exact, budget, with_order)?;
     Ok(sure.expect("what forgets and allows nothing is sure"))
+}
+
+/// Looks for a linearization of a long history that spends info operations greedily. It gives up
+/// after a linear number of steps.
+fn greedy_search<S: SequentialSpecification>(
+    whole: &Calls<S>,
+    budget: &Budget,
+    with_order: bool,
+) -> Result<Option<Vec<u32>>, Exhausted> {
+    if whole.calls.len() < GREEDY_CALLS_MIN {
+        return Ok(None);
+    }
+    let budget = budget.with_steps(GREEDY_STEPS_PER_CALL * whole.calls.len() as u64);
+    match run(whole, GREEDY, &budget, with_order) {
+        Ok(Some(SearchResult::Linearizable(order))) => Ok(Some(order)),
+        Ok(_) | Err(Exhausted::Steps) => Ok(None),
+        Err(exhausted) => Err(exhausted),
+    }
 }
 
 /// Runs one pass. Returns nothing if it proves nothing.
@@ -130,311 +115,11 @@ pub(super) fn run<S: SequentialSpecification>(
 pub(super) fn each_pass<S: SequentialSpecification>(
     whole: &Calls<S>,
     budget: &Budget,
-) -> [Option<bool>; 4] {
+) -> [Option<bool>; 5] {
     // A beam of one shows in small histories what dropping configurations does.
-    let beam = |widest| Pass::Beam { narrow: 1, widest };
-    [beam(1), beam(64), Pass::Over, Pass::Exact].map(|pass| {
+    let beam = |widest, is_greedy| Pass::Beam { narrow: 1, widest, is_greedy };
+    [beam(64, true), beam(1, false), beam(64, false), Pass::Over, Pass::Exact].map(|pass| {
         let found = run(whole, pass, budget, true).unwrap()?;
         Some(matches!(found, SearchResult::Linearizable(_)))
     })
-}
-
-#[derive(Clone, Copy)]
-struct Question<'a> {
-    calls: &'a [Call],
-    events: &'a [Event],
-    pass: Pass,
-    budget: &'a Budget,
-    with_order: bool,
-}
-
-/// What a pass proves.
-enum End {
-    /// There is a linearization.
-    Alive(Vec<u32>),
-    /// There is none. This is the operation whose completion no order explains, with the possible
-    /// states just before.
-    Dead { at: u32, possible: Vec<StateId> },
-    /// Nothing.
-    Unsure,
-}
-
-struct Search<'a, const W: usize> {
-    question: Question<'a>,
-    moves: Moves<'a, W>,
-    /// The next event.
-    next_event: usize,
-    /// The configurations after the last event.
-    frontier: Vec<Reached<W>>,
-    /// Whether no configuration has been dropped that may not have been dominated.
-    is_exact: bool,
-    /// How many configurations are kept.
-    beam: usize,
-    /// The beam is wide up to this event.
-    wide_until: usize,
-    checkpoints: VecDeque<Checkpoint<W>>,
-    steps: u64,
-    /// The event after which states are simplified.
-    forget_at: usize,
-    /// When the states take more memory, unused ones are forgotten.
-    states_bytes_max: u64,
-    /// The configurations before the current event.
-    before: Vec<Reached<W>>,
-    /// The configurations after the current event.
-    next: Frontier<W>,
-    /// The configurations that were explored at the current event.
-    seen: Frontier<W>,
-    queue: Vec<Reached<W>>,
-    /// The configurations one step after those in the queue.
-    further: Vec<Reached<W>>,
-}
-
-/// A point to which the beam search can return.
-struct Checkpoint<const W: usize> {
-    next_event: usize,
-    window: Window<W>,
-    frontier: Vec<Reached<W>>,
-    is_exact: bool,
-}
-
-impl<'a, const W: usize> Search<'a, W> {
-    fn new(object: &'a mut dyn Object, question: Question<'a>) -> Self {
-        let Question { calls, pass, with_order, .. } = question;
-        let beam = if let Pass::Beam { narrow, .. } = pass { narrow } else { usize::MAX };
-        let frontier = vec![Reached::start(object.initial())];
-        Self {
-            question,
-            moves: Moves::new(object, calls, with_order && pass != Pass::Over, pass == Pass::Over),
-            next_event: 0,
-            frontier,
-            is_exact: true,
-            beam,
-            wide_until: 0,
-            checkpoints: VecDeque::new(),
-            steps: 0,
-            states_bytes_max: STATES_BYTES_MAX,
-            forget_at: 0,
-            before: Vec::new(),
-            next: Frontier::new(),
-            seen: Frontier::new(),
-            queue: Vec::new(),
-            further: Vec::new(),
-        }
-    }
-
-    fn run(mut self) -> Result<End, Exhausted> {
-        while let Some(event) = self.question.events.get(self.next_event).copied() {
-            self.remember();
-            self.next_event += 1;
-            if !event.completes {
-                self.moves.begin(event.call, &mut self.frontier);
-                continue;
-            }
-            self.complete(event)?;
-            let is_useless = self.question.pass == Pass::Over && !self.is_exact;
-            if is_useless || self.frontier.is_empty() && !self.is_exact && !self.rewind() {
-                return Ok(End::Unsure);
-            }
-            if self.frontier.is_empty() {
-                return Ok(End::Dead { at: event.call, possible: self.possible() });
-            }
-        }
-        if self.question.pass == Pass::Over {
-            return Ok(End::Unsure);
-        }
-        let Self { moves, question: Question { calls, .. }, .. } = self;
-        let kind = |call: u32| calls[call as usize].kind;
-        let hides = |later, earlier| moves.object.hides(kind(later), kind(earlier));
-        Ok(End::Alive(moves.linearizations.order(self.frontier[0].linearization, hides)))
-    }
-
-    /// Keeps a checkpoint from time to time.
-    fn remember(&mut self) {
-        let Pass::Beam { narrow, .. } = self.question.pass else { return };
-        let at = self.next_event;
-        if at >= self.wide_until {
-            self.beam = narrow;
-        }
-        let last = self.checkpoints.back().map(|last| last.next_event + EVENTS_PER_CHECKPOINT);
-        if last.is_none_or(|last| last <= at) {
-            let (window, frontier) = (self.moves.window.clone(), self.frontier.clone());
-            let is_exact = self.is_exact;
-            self.checkpoints.push_back(Checkpoint { next_event: at, window, frontier, is_exact });
-            if self.checkpoints.len() > CHECKPOINTS_MAX {
-                let mut place = 0;
-                self.checkpoints.retain(|_| {
-                    place += 1;
-                    place > CHECKPOINTS_MAX / 2 || place % 2 == 1
-                });
-            }
-        }
-    }
-
-    /// Returns to a checkpoint with a wider beam, after no configuration survived. Returns false if
-    /// the beam cannot be wider.
-    fn rewind(&mut self) -> bool {
-        let Pass::Beam { narrow, widest } = self.question.pass else { return false };
-        let is_wide = self.next_event <= self.wide_until;
-        self.beam = 4 * if is_wide { self.beam } else { narrow };
-        if self.beam > widest {
-            return false;
-        }
-        // The wider the beam, the earlier it may have been too narrow.
-        let back = (self.beam / narrow).ilog2() as usize;
-        let left = self.checkpoints.len().saturating_sub(1 << (back - 2)).max(1);
-        self.checkpoints.truncate(left);
-        let Some(last) = self.checkpoints.back() else { return false };
-        self.wide_until = self.wide_until.max(self.next_event + EVENTS_PER_CHECKPOINT);
-        self.next_event = last.next_event;
-        self.moves.restore(&last.window);
-        self.frontier.clone_from(&last.frontier);
-        self.is_exact = last.is_exact;
-        true
-    }
-
-    /// Keeps the configurations in which the operation has been linearized.
-    fn complete(&mut self, event: Event) -> Result<(), Exhausted> {
-        std::mem::swap(&mut self.frontier, &mut self.before);
-        let Self { moves, before, next, queue, seen, .. } = self;
-        let bit = moves.slot(event.call);
-        next.clear();
-        seen.clear();
-        queue.clear();
-        for reached in before {
-            if reached.at.used.intersects(bit) {
-                next.insert(&reached.without(bit), &moves.counts);
-                continue;
-            }
-            if reached.at.free.intersects(bit) {
-                let mut hidden = reached.without(bit);
-                hidden.linearization =
-                    moves.linearizations.push_hidden(hidden.linearization, event.call);
-                next.insert(&hidden, &moves.counts);
-            }
-            queue.push(*reached);
-        }
-        self.explore(event)?;
-        self.moves.window.release(bit);
-        self.next.prune_into(&mut self.moves, &mut self.frontier);
-        self.narrow();
-        self.forget(event.position);
-        Ok(())
-    }
-
-    /// Keeps only the most promising configurations.
-    fn narrow(&mut self) {
-        let Self { frontier, moves, beam, .. } = self;
-        if frontier.len() > *beam {
-            frontier.select_nth_unstable_by_key(*beam, |reached| {
-                (moves.counts.total(reached.at.info_counts), Reverse(reached.done()))
-            });
-            frontier.truncate(*beam);
-            self.is_exact = false;
-        }
-    }
-
-    /// Takes useful steps until the operation has been linearized, those with few info operations
-    /// first.
-    fn explore(&mut self, event: Event) -> Result<(), Exhausted> {
-        if !self.moves.window.has_info() {
-            return self.explore_open(event);
-        }
-        let Self { queue, moves, .. } = self;
-        let is_blocked = queue.iter().any(|reached| moves.is_blocked(reached));
-        // The number of configurations in `seen` from which info operations have been tried.
-        let mut spent = 0;
-        for depth in 0.. {
-            self.explore_open(event)?;
-            if spent == self.seen.len() {
-                return Ok(());
-            }
-            let is_enough = match self.question.pass {
-                Pass::Beam { narrow, .. } => {
-                    // Only a wide beam takes info operations that it does not need now. But one may
-                    // have to come before this operation to make another possible.
-                    let is_found = self.next.len() > 0 && (depth > 0 || !is_blocked);
-                    self.next.len() >= self.beam
-                        || self.seen.len() > SEEN_PER_KEPT * self.beam
-                        || is_found && self.beam <= (4 * narrow) << depth
-                }
-                Pass::Over => self.seen.len() > UNLIMITED_MAX,
-                Pass::Exact => false,
-            };
-            if is_enough {
-                self.is_exact = false;
-                return Ok(());
-            }
-            let Self { moves, seen, further, .. } = self;
-            for reached in &seen.all()[spent..] {
-                moves.info_steps(reached, event.call, |to| further.push(to));
-            }
-            spent = seen.len();
-        }
-        Ok(())
-    }
-
-    /// Takes useful steps of open operations, breadth first, until the beam is full.
-    fn explore_open(&mut self, event: Event) -> Result<(), Exhausted> {
-        let bit = self.moves.slot(event.call);
-        loop {
-            for reached in self.further.drain(..) {
-                match reached.at.used.intersects(bit) {
-                    true => drop(self.next.insert(&reached.without(bit), &self.moves.counts)),
-                    false => self.queue.push(reached),
-                }
-            }
-            if self.queue.is_empty() {
-                return Ok(());
-            }
-            if self.next.len() >= self.beam {
-                self.is_exact = false;
-                return Ok(());
-            }
-            while let Some(reached) = self.queue.pop() {
-                self.check_budget(event)?;
-                let Self { moves, seen, further, .. } = self;
-                if seen.insert(&reached, &moves.counts) {
-                    moves.open_steps(&reached, event.call, |to| further.push(to));
-                }
-            }
-        }
-    }
-
-    /// Returns the states that the object may have been in before this event.
-    fn possible(&self) -> Vec<StateId> {
-        let mut states: Vec<_> = self.before.iter().map(|reached| reached.at.state).collect();
-        states.sort_unstable();
-        states.dedup();
-        states
-    }
-
-    /// Forgets states and info operations that cannot matter after an event.
-    fn forget(&mut self, event: u32) {
-        let Self { moves, frontier, checkpoints, .. } = self;
-        moves.retire(event, frontier);
-        if self.next_event >= self.forget_at {
-            self.forget_at = self.next_event + EVENTS_PER_FORGET;
-            for reached in &mut *frontier {
-                reached.at.state = moves.object.forget(reached.at.state, event);
-            }
-        }
-        if moves.bytes_of_states() > self.states_bytes_max {
-            let old = checkpoints.iter_mut().flat_map(|checkpoint| &mut checkpoint.frontier);
-            let all = frontier.iter_mut().chain(old).chain(&mut self.before);
-            moves.keep_only(&mut all.map(|reached| &mut reached.at.state));
-            self.states_bytes_max = STATES_BYTES_MAX.max(2 * moves.bytes_of_states());
-        }
-    }
-
-    fn check_budget(&mut self, event: Event) -> Result<(), Exhausted> {
-        let is_due = self.steps.is_multiple_of(STEPS_PER_CHECK);
-        self.steps += 1;
-        if !is_due {
-            return Ok(());
-        }
-        let held = self.next.len() + self.seen.len() + self.queue.len() + self.further.len();
-        let configurations = (held * 2 * (size_of::<Reached<W>>() + 16)) as u64;
-        let bytes = configurations + self.moves.bytes();
-        self.question.budget.check(self.steps, bytes, event.position as usize)
-    }
 }

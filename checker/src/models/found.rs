@@ -28,7 +28,7 @@ impl InitialValues {
     /// Returns what objects held before anything changed them, where it is not what a new object
     /// holds, and the elements that nothing had added.
     pub(crate) fn seen(history: &History, model: Model) -> Self {
-        let mut states = Objects::of(history, model).states(history, model);
+        let mut states = states(history, model);
         states.retain(|key, state| operations(model, *key, state).is_ok());
         let mut first = states.values();
         let state = first.next().filter(|state| first.all(|other| other == *state)).cloned();
@@ -42,75 +42,93 @@ impl InitialValues {
     }
 }
 
-/// The changes of all objects.
-#[derive(Default)]
-struct Objects {
-    /// The first two events after which each key may have changed.
-    changes: FxHashMap<ValueId, [usize; 2]>,
-    /// The elements that something added, each with its key.
-    added: FxHashSet<(ValueId, ValueId)>,
-}
+/// The first two events after which each key may have changed.
+struct Changes(FxHashMap<ValueId, [usize; 2]>);
 
-impl Objects {
+impl Changes {
     fn of(history: &History, model: Model) -> Self {
-        let mut objects = Self::default();
-        for view in history.views().filter(|view| view.outcome() != Outcome::Fail) {
-            for (key, access) in accesses(history, model, &view) {
-                let Changed(element) = access else { continue };
-                objects.added.insert((key, element));
-                let begin = view.invoked();
-                let [first, second] = objects.changes.entry(key).or_insert([begin, usize::MAX]);
-                if begin != *first && *second == usize::MAX {
-                    *second = begin;
-                }
+        let mut changes: FxHashMap<ValueId, [usize; 2]> = FxHashMap::default();
+        each_change(history, model, |view, key, _| {
+            let begin = view.invoked();
+            let [first, second] = changes.entry(key).or_insert([begin, usize::MAX]);
+            if begin != *first && *second == usize::MAX {
+                *second = begin;
             }
-        }
-        objects
+        });
+        Self(changes)
     }
 
     /// Whether an operation ended before any other could change the object.
     fn is_early(&self, key: ValueId, view: &View<'_>) -> bool {
-        let [first, second] = self.changes.get(&key).copied().unwrap_or([usize::MAX; 2]);
+        let [first, second] = self.0.get(&key).copied().unwrap_or([usize::MAX; 2]);
         let next = if first == view.invoked() { second } else { first };
         view.completed().is_some_and(|end| end < next)
     }
+}
 
-    fn states(&self, history: &History, model: Model) -> FxHashMap<ValueId, Value> {
-        let values = history.values();
-        let (mut states, mut elements) = (FxHashMap::default(), FxHashMap::default());
-        let mut met = FxHashSet::default();
-        for view in history.views().filter(|view| view.outcome() == Outcome::Ok) {
-            let mut changed = FxHashSet::default();
-            for (key, access) in accesses(history, model, &view) {
-                let mut found = |element: ValueId| {
-                    let is_known = element.is_structure() || self.added.contains(&(key, element));
-                    if !is_known && met.insert((key, element)) {
-                        elements.entry(key).or_insert_with(Vec::new).push(element);
-                    }
-                };
-                match access {
-                    Changed(_) => _ = changed.insert(key),
-                    FoundElement(element) => found(element),
-                    FoundHeld if self.is_early(key, &view) => {
-                        states.insert(key, "held".into());
-                    }
-                    FoundHeld => {}
-                    Found(state) if changed.contains(&key) || !self.is_early(key, &view) => {
-                        values.list(state).into_iter().flatten().copied().for_each(found);
-                    }
-                    Found(state) if is_new(values, state, model) => {}
-                    Found(state) => _ = states.entry(key).or_insert_with(|| values.json(state)),
-                }
+/// Returns the state in which each object was found.
+fn states(history: &History, model: Model) -> FxHashMap<ValueId, Value> {
+    let (values, changes) = (history.values(), Changes::of(history, model));
+    let (mut states, mut elements) = (FxHashMap::default(), Elements::default());
+    let mut changed = FxHashSet::default();
+    for view in history.views().filter(|view| view.outcome() == Outcome::Ok) {
+        changed.clear();
+        each_access(history, model, &view, |key, access| match access {
+            Changed(_) => _ = changed.insert(key),
+            FoundElement(element) => elements.insert(key, element),
+            FoundHeld if changes.is_early(key, &view) => _ = states.insert(key, "held".into()),
+            FoundHeld => {}
+            Found(state) if changed.contains(&key) || !changes.is_early(key, &view) => {
+                values.list(state).into_iter().flatten().for_each(|at| elements.insert(key, *at));
             }
+            Found(state) if is_new(values, state, model) => {}
+            Found(state) => _ = states.entry(key).or_insert_with(|| values.json(state)),
+        });
+    }
+    for (key, elements) in elements.never_added(history, model) {
+        states.entry(key).or_insert_with(|| elements.into());
+    }
+    states
+}
+
+/// The elements that were found, each with its key.
+#[derive(Default)]
+struct Elements {
+    in_order: Vec<(ValueId, ValueId)>,
+    all: FxHashSet<(ValueId, ValueId)>,
+}
+
+impl Elements {
+    fn insert(&mut self, key: ValueId, element: ValueId) {
+        if !element.is_structure() && self.all.insert((key, element)) {
+            self.in_order.push((key, element));
         }
-        for (key, mut elements) in elements {
-            if model == Model::Stack {
-                elements.reverse();
+    }
+
+    /// Returns the elements of each key that no operation added, the oldest first.
+    fn never_added(mut self, history: &History, model: Model) -> FxHashMap<ValueId, Vec<Value>> {
+        if !self.all.is_empty() {
+            each_change(history, model, |_, key, element| _ = self.all.remove(&(key, element)));
+        }
+        if model == Model::Stack {
+            self.in_order.reverse();
+        }
+        let mut by_key: FxHashMap<ValueId, Vec<Value>> = FxHashMap::default();
+        for (key, element) in self.in_order.iter().filter(|found| self.all.contains(found)) {
+            by_key.entry(*key).or_default().push(history.values().json(*element));
+        }
+        by_key
+    }
+}
+
+/// Visits each change that may have happened, with its key and element.
+fn each_change(history: &History, model: Model, mut visit: impl FnMut(&View<'_>, ValueId, ValueId)) {
+    for view in history.views().filter(|view| view.outcome() != Outcome::Fail) {
+        each_access(history, model, &view, |key, access| {
+            if let Changed(element) = access {
+                visit(&view, key, element);
             }
-            let elements = || elements.iter().map(|element| values.json(*element)).collect();
-            states.entry(key).or_insert_with(elements);
-        }
-        states
+        });
     }
 }
 
@@ -122,44 +140,60 @@ fn is_new(values: &Values, state: ValueId, model: Model) -> bool {
         || values.as_text(state) == Some("")
 }
 
-/// Lists what an operation says about the objects that it touched, in its order.
-fn accesses(history: &History, model: Model, view: &View<'_>) -> Vec<(ValueId, Access)> {
+/// Visits what an operation says about the objects that it touched, in its order.
+fn each_access(
+    history: &History,
+    model: Model,
+    view: &View<'_>,
+    mut visit: impl FnMut(ValueId, Access),
+) {
     let (values, operation) = (history.values(), view.operation());
-    let of_step = |(f, key, value): (&str, _, _)| {
-        (key, if matches!(f, "r" | "read") { Found(value) } else { Changed(value) })
-    };
-    let steps: Vec<_> = steps(history, model, operation.value).map(of_step).collect();
-    if !steps.is_empty() {
-        return steps;
+    let mut has_steps = false;
+    if values.list(operation.value).is_some() {
+        for (f, key, value) in steps(history, model, operation.value) {
+            visit(key, if matches!(f, "r" | "read") { Found(value) } else { Changed(value) });
+            has_steps = true;
+        }
     }
-    let value = operation.value;
-    // What an operation on a set answers stands beside its element.
-    let (element, answer) = match values.pair(value) {
-        Some((element, answer @ (ValueId::TRUE | ValueId::FALSE))) => (element, answer),
+    if !has_steps {
+        each_access_of_object(values, model, view, |access| visit(operation.key, access));
+    }
+}
+
+/// The same for an operation on one object.
+fn each_access_of_object(
+    values: &Values,
+    model: Model,
+    view: &View<'_>,
+    mut visit: impl FnMut(Access),
+) {
+    let value = view.id();
+    // The result of an operation on a set stands beside its element.
+    let (element, result) = match values.pair(value) {
+        Some((element, result @ (ValueId::TRUE | ValueId::FALSE))) => (element, result),
         _ => (value, ValueId::NIL),
     };
-    let found = (answer == ValueId::TRUE).then_some(FoundElement(element));
-    let accesses = match view.f() {
-        "read" | "get" => vec![Found(value)],
+    let found = (result == ValueId::TRUE).then_some(FoundElement(element));
+    let listed = || values.list(value).into_iter().flatten().copied();
+    match view.f() {
+        "read" | "get" => visit(Found(value)),
         "cas" => {
             let old = values.pair(value).map(|(old, _)| Found(old));
-            old.into_iter().chain([Changed(ValueId::NIL)]).collect()
+            old.into_iter().chain([Changed(ValueId::NIL)]).for_each(visit);
         }
-        "dequeue" | "pop" | "peek" if value == ValueId::NIL => vec![],
-        "dequeue" | "pop" | "peek" => vec![FoundElement(value)],
-        "send" => vec![Changed(values.pair(value).map_or(value, |(_, sent)| sent))],
-        "poll" => {
-            let entries = values.list(value).into_iter().flatten();
-            entries.filter_map(|entry| Some(FoundElement(values.pair(*entry)?.1))).collect()
+        "dequeue" | "pop" | "peek" if value == ValueId::NIL => {}
+        "dequeue" | "pop" | "peek" => visit(FoundElement(value)),
+        "send" => visit(Changed(values.pair(value).map_or(value, |(_, sent)| sent))),
+        "poll" => listed().filter_map(|at| Some(FoundElement(values.pair(at)?.1))).for_each(visit),
+        "drain" => listed().map(FoundElement).for_each(visit),
+        "contains" => found.into_iter().for_each(visit),
+        "remove" => found.into_iter().chain([Changed(ValueId::NIL)]).for_each(visit),
+        "release" if model == Model::Mutex => {
+            [FoundHeld, Changed(ValueId::NIL)].into_iter().for_each(visit);
         }
-        "drain" => values.list(value).into_iter().flatten().copied().map(FoundElement).collect(),
-        "contains" => found.into_iter().collect(),
-        "remove" => found.into_iter().chain([Changed(ValueId::NIL)]).collect(),
-        "release" if model == Model::Mutex => vec![FoundHeld, Changed(ValueId::NIL)],
-        "txn" => vec![],
-        _ => vec![Changed(element)],
-    };
-    accesses.into_iter().map(|access| (operation.key, access)).collect()
+        "txn" => {}
+        _ => visit(Changed(element)),
+    }
 }
 
 #[cfg(test)]

@@ -400,3 +400,22 @@ fn order_contains_the_operations_that_took_effect() {
     assert_eq!(order.len(), 4, "{order:?}");
     verify_all(&history, Model::Stack, "linearizable", &proofs).unwrap();
 }
+
+#[test]
+fn result_that_all_later_ones_contradict_is_accused() {
+    let puts = r#"0 invoke put "a"; 1 invoke put "b"; 0 ok put "a"; 1 ok put "b";"#;
+    let gets = [r#""a""#, r#""b""#, r#""b""#].map(|text| alone(2, "get", "null", text));
+    let reason = "Without this result the object is linearizable.";
+    let appends = "0 invoke append 1; 1 invoke append 2; 0 ok append 1; 1 ok append 2;";
+    let reads = ["[1,2]", "[2,1]", "[2,1]"].map(|list| alone(2, "read", "null", list));
+    check_invalid("list", &format!("{appends}{}", reads.concat()), "read -> [1,2]", reason, 4);
+    check_invalid("kv", &format!("{puts}{}", gets.concat()), r#"get -> "a""#, reason, 4);
+}
+
+#[test]
+fn burst_of_stale_reads_is_not_blamed_on_the_read_before() {
+    let reads = [1, 0, 0].map(|sum| alone(2, "read", "null", &sum.to_string()));
+    let judgement = judge("counter", &format!("0 invoke add 1; {} 0 ok add 1", reads.concat()));
+    let summary = &judgement.checks[0].violations[0].summary;
+    assert!(summary.contains(" at 0.004 s: process 2 on n1 got ok for read -> 0"), "{summary}");
+}

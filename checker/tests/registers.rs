@@ -221,3 +221,29 @@ fn recordings_of_etcd_get_their_known_verdicts() {
     }
     assert_eq!(judged, 4);
 }
+
+/// A read of 4 shows that 4 was written before 10, although the two writes overlap. A later read of
+/// 4 is stale, and the read of 10 after it is correct.
+const STALE_THEN_CORRECT: &str = "4 invoke write 4\n3 invoke read null\n3 ok read 4\n\
+    3 invoke write 10\n4 ok write 4\n3 ok write 10\n7 invoke read null\n7 ok read 4\n\
+    7 invoke write 14\n1 invoke read null\n1 ok read 10\n7 ok write 14\n";
+
+#[test]
+fn correct_read_after_a_stale_one_is_not_accused() {
+    let another_fault = 
+        "0 invoke write 2\n0 ok write 2\n0 invoke write 3\n0 ok write 3\n2 invoke read null\n2 ok read 2";
+    for text in [STALE_THEN_CORRECT, &format!("{STALE_THEN_CORRECT}{another_fault}")] {
+        let judgement = judge(&history(text), &Limits::default());
+        let summary = &judgement.checks[0].violations[0].summary;
+        assert_eq!(summary, "key k: stale read at 0.007 s: process 7 on n1 got ok for read -> 4");
+    }
+}
+
+#[test]
+fn read_that_all_later_ones_contradict_is_accused() {
+    let writes = "0 invoke write 1\n1 invoke write 2\n0 ok write 1\n1 ok write 2\n";
+    let reads = [1, 2, 2].map(|value| format!("2 invoke read null\n2 ok read {value}\n"));
+    let judgement = judge(&history(&format!("{writes}{}", reads.concat())), &Limits::default());
+    let violation = &judgement.checks[0].violations[0];
+    assert!(violation.summary.ends_with("got ok for read -> 1"), "{violation:#?}");
+}

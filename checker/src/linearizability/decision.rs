@@ -2,9 +2,9 @@
 
 use crate::verdict::Violation;
 
-/// The decision on one object.
+/// The decision on one object. `R` shows that it is not linearizable.
 #[derive(Debug)]
-pub(crate) enum Decision {
+pub(crate) enum Decision<R = Refutation> {
     /// Linearizable.
     Valid {
         /// A linearization: the places of the operations that took effect, in order. Only present
@@ -12,7 +12,7 @@ pub(crate) enum Decision {
         order: Option<Vec<u32>>,
     },
     /// Not linearizable.
-    Invalid(Box<Refutation>),
+    Invalid(Box<R>),
     /// Undecided: the limit that was reached, and how far the search came.
     Undecided(String),
 }

@@ -1,38 +1,22 @@
 //! Explains why a lock cannot have been acquired or released as recorded: who held it, since when,
 //! and which operation came too late to change that.
 
+use super::argument::{Argument, SHOWN_MAX};
 use crate::history::{History, Outcome, View};
 use crate::text::{
-    counted, describe, describe_interval, describe_operation, describe_process, object_name,
-    operation_report, seconds,
+    counted, describe, describe_interval, describe_operation, describe_process, seconds,
 };
-use crate::verdict::Violation;
-
-/// More operations than this do not help a reader.
-const SHOWN_MAX: usize = 12;
 
 /// Explains why the culprit, an `acquire` or a `release`, cannot have succeeded. The core are the
 /// places of the operations that are not linearizable by themselves.
-pub(super) fn explain_lock(history: &History, core: &[u32], culprit: u32) -> Violation {
-    let culprit = history.view(culprit as usize);
-    let others = core.iter().map(|place| history.view(*place as usize));
-    let others: Vec<_> = others.filter(|other| *other != culprit).collect();
-    let explainer = Explainer { history, culprit, others };
-    let (kind, steps) = explainer.argue();
-    let end = culprit.completed_time().unwrap_or_else(|| culprit.invoked_time());
-    let mut shown: Vec<_> = explainer.others.iter().copied().rev().take(SHOWN_MAX).collect();
-    shown.push(culprit);
-    shown.sort_by_key(View::invoked);
-    let claim = format!("{} got ok for {}", describe_process(culprit), describe_operation(culprit));
-    let object = object_name(culprit, "the lock");
-    Violation {
-        summary: format!("{object}: {kind} at {}: {claim}", seconds(end)),
-        time: Some(end),
-        key: culprit.key().map(|key| key.into_owned()),
-        explanation: [format!("{}.", describe(culprit))].into_iter().chain(steps).collect(),
-        operations: shown.into_iter().map(operation_report).collect(),
-        cycle: vec![],
-    }
+pub(super) fn explain_lock(history: &History, core: &[u32], culprit: u32) -> Argument {
+    let view = |place: u32| history.view(place as usize);
+    let others = core.iter().copied().filter(|other| *other != culprit);
+    let shown = others.clone().rev().take(SHOWN_MAX).collect();
+    let explainer = Explainer { history, culprit: view(culprit), others: others.map(view).collect() };
+    let (kind, mut steps) = explainer.argue();
+    steps.insert(0, format!("{}.", describe(view(culprit))));
+    Argument { kind: kind.into(), culprit, steps, shown }
 }
 
 /// The lock was acquired while somebody else held it.

@@ -3,11 +3,14 @@
 //!
 //! Keys are independent objects (`objects.rs`), so each is judged alone, several in parallel.
 //! Registers and collections with unique values have fast algorithms (`register/`, `collections/`).
-//! Everything else is searched by its sequential specification (`search/`).
+//! Everything else is searched by its sequential specification (`search/`). `judge.rs` chooses
+//! among them, and `blame.rs` finds the operation at fault.
 //!
 //! An *info* operation may take effect at any time after its invocation, or never. Those that
 //! nobody can have observed cost nothing.
 
+mod argument;
+mod blame;
 mod budget;
 mod collections;
 mod configuration;
@@ -16,6 +19,7 @@ mod decision;
 mod delta_debugging;
 mod explain_counter;
 mod explain_lock;
+mod judge;
 mod linearizations;
 mod minimal;
 mod objects;
@@ -33,6 +37,7 @@ pub use self::budget::Limits;
 use self::budget::{Budget, Exhausted};
 pub(crate) use self::decision::{Decision, Refutation};
 pub(crate) use self::delta_debugging::{Core, minimize};
+use self::judge::Judge;
 pub(crate) use self::objects::{Object, Objects};
 pub(crate) use self::register::explain_register;
 use crate::certificate::{ObjectProof, Proof};
@@ -66,7 +71,7 @@ pub(crate) fn is_violated(history: &History, model: Model, steps: u64) -> bool {
     let judge = Judge::new(history, model);
     let budget = Budget::new(&Limits::default()).with_steps(steps);
     let objects = Objects::of(history);
-    (0..objects.len()).any(|number| judge.is_violated(history, &objects.get(number), &budget))
+    (0..objects.len()).any(|number| judge.test(&objects.get(number), &budget) == Some(false))
 }
 
 fn judge(
@@ -122,7 +127,7 @@ fn judge_objects(
     if !with_order && let Some(objects) = judge.all_are_valid() {
         return summarise(history, objects, vec![]);
     }
-    decide_each(history, |object| judge.judge(history, object, &budget, with_order))
+    decide_each(history, |object| judge.judge(object, &budget, with_order))
 }
 
 /// Decides each object of a history.
@@ -144,64 +149,6 @@ fn decide_each(
     };
     let decisions: Vec<_> = (0..objects.len()).into_par_iter().map(decide).collect();
     summarise(history, objects.len(), decisions)
-}
-
-/// Judges objects of one history and model.
-enum Judge<'a> {
-    Register(register::RegisterJudge<'a>),
-    /// Any other object: by a specialised algorithm where one applies, or else by the search.
-    Object(Model, search::ObjectJudge<'a>),
-}
-
-impl<'a> Judge<'a> {
-    fn new(history: &'a History, model: Model) -> Self {
-        match model {
-            Model::Register | Model::CasRegister => {
-                Self::Register(register::RegisterJudge::new(history))
-            }
-            model => Self::Object(model, search::ObjectJudge::new(history, model)),
-        }
-    }
-
-    /// Returns the number of objects if all of them are linearizable. Returns nothing if a quick
-    /// test cannot tell.
-    fn all_are_valid(&self) -> Option<usize> {
-        match self {
-            Self::Register(judge) => judge.all_are_valid(),
-            Self::Object(..) => None,
-        }
-    }
-
-    fn judge(
-        &self,
-        history: &History,
-        object: &Object<'_>,
-        budget: &Budget,
-        with_order: bool,
-    ) -> Result<Decision, Exhausted> {
-        match self {
-            Self::Register(judge) => judge.judge(object, budget, with_order),
-            Self::Object(model, search) => {
-                let decided = collections::decide(history, *model, object, with_order);
-                let judge = |part: &Object<'_>| search.judge(part, budget, with_order);
-                decided.map_or_else(|| parts::judge_parts(history, *model, object, judge), Ok)
-            }
-        }
-    }
-
-    fn is_violated(&self, history: &History, object: &Object<'_>, budget: &Budget) -> bool {
-        match self {
-            Self::Register(judge) => judge.is_violated(object, budget),
-            Self::Object(model, search) => {
-                let decided = collections::is_violated(history, *model, object);
-                let is_violated = |part: &Object<'_>| search.is_violated(part, budget);
-                decided.unwrap_or_else(|| match parts::split(history, *model, object) {
-                    Some(parts) => parts.iter().any(|places| is_violated(&object.part(places))),
-                    None => is_violated(object),
-                })
-            }
-        }
-    }
 }
 
 fn summarise(

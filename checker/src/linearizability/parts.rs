@@ -11,12 +11,12 @@ use crate::history::{History, Operation, ValueId};
 use crate::models::Model;
 
 /// Judges each part of an object, and merges the decisions.
-pub(super) fn judge_parts(
+pub(super) fn judge_parts<R: Send>(
     history: &History,
     model: Model,
     object: &Object<'_>,
-    judge: impl Fn(&Object<'_>) -> Result<Decision, Exhausted> + Sync,
-) -> Result<Decision, Exhausted> {
+    judge: impl Fn(&Object<'_>) -> Result<Decision<R>, Exhausted> + Sync,
+) -> Result<Decision<R>, Exhausted> {
     let Some(parts) = split(history, model, object) else { return judge(object) };
     let decide = |places: &Vec<u32>| judge(&object.part(places));
     let decisions: Vec<_> = parts.par_iter().map(decide).collect();

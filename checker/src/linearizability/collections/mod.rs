@@ -22,7 +22,7 @@ mod two_state;
 #[cfg(test)]
 mod oracle;
 
-use self::explain::Decided;
+use self::explain::{Contradiction, Decided, reduced};
 use super::decision::Decision;
 use super::objects::Object;
 use crate::history::History;
@@ -35,10 +35,10 @@ pub(super) fn decide(
     model: Model,
     object: &Object<'_>,
     with_order: bool,
-) -> Option<Decision> {
+) -> Option<Decision<Contradiction>> {
     Some(match specialised(model)?(history, object, with_order)? {
         Ok(order) => Decision::Valid { order },
-        Err(contradiction) => contradiction.refute(history, object, model),
+        Err(found) => Decision::Invalid(Box::new(reduced(history, model, object, found))),
     })
 }
 

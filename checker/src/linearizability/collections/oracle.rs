@@ -363,7 +363,7 @@ fn judge(kind: &Kind, operations: &[Operation], tally: &mut Tally) {
                 refutation.core.iter().map(|place| operations[*place as usize].clone()).collect();
             let name = kind.name;
             assert!(!linearizable(&core), "{name}: {refutation:?} of {operations:#?}");
-            assert!(!refutation.violation.explanation.is_empty());
+            assert!(!refutation.argument.steps.is_empty());
             let (core, object) = (refutation.core, objects.get(0));
             let is_minimal = is_minimal(&history, model, &object, &core);
             assert!(is_minimal, "{name}: {core:?} of {operations:#?}");

@@ -12,7 +12,9 @@ fn judged(model: Model, text: &str) -> (Verdict, String, Vec<u32>) {
     let object = Objects::of(&history);
     match decide(&history, model, &object.get(0), true) {
         Some(Decision::Valid { .. }) => (Verdict::Valid, String::new(), vec![]),
-        Some(Decision::Invalid(found)) => (Verdict::Invalid, found.violation.summary, found.core),
+        Some(Decision::Invalid(found)) => {
+            (Verdict::Invalid, found.argument.violation(&history, model).summary, found.core)
+        }
         Some(Decision::Undecided(_)) | None => (Verdict::Unknown, String::new(), vec![]),
     }
 }

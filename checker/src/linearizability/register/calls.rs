@@ -163,6 +163,22 @@ impl Register {
         register
     }
 
+    /// Returns the places of the operations of a part, and of all writes that they may have
+    /// observed.
+    pub(super) fn relevant_to(&self, part: &Self) -> Vec<u32> {
+        let is_in = |call: &Call| {
+            part.calls.binary_search_by_key(&call.operation, |other| other.operation).is_ok()
+        };
+        let is_observed = |call: &Call| match call.step {
+            Step::Write(value) | Step::Cas(_, value) => {
+                part.has_refuted || part.observed.get(value as usize) == Some(&true)
+            }
+            Step::Is(_) | Step::IsNot(_) => false,
+        };
+        let relevant = self.calls.iter().filter(|call| is_observed(call) || is_in(call));
+        relevant.map(|call| call.operation).collect()
+    }
+
     /// Returns the register as if an operation had read what another one wrote.
     pub(super) fn supposing(&self, reader: u32, writer: u32) -> Self {
         let mut calls = self.calls.clone();

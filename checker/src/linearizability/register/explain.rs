@@ -4,16 +4,14 @@
 //! operations that convince a reader: who wrote the value that the operation observed, and which
 //! write had certainly replaced it.
 
+use super::super::argument::{Argument, IMPOSSIBLE, SHOWN_MAX, place_of};
 use super::calls::{Call, Dense, Register};
 use crate::history::{History, Outcome, ValueId, View};
 use crate::text::{
-    describe, describe_interval, describe_operation, describe_process, describe_value, object_name,
-    operation_report, seconds,
+    describe, describe_interval, describe_operation, describe_process, describe_value, seconds,
 };
-use crate::verdict::Violation;
 
-/// More operations and values than this do not help a reader.
-const SHOWN_MAX: usize = 12;
+const STALE_READ: &str = "stale read";
 
 /// The evidence that a register is not linearizable.
 pub(super) struct Evidence<'a> {
@@ -29,36 +27,22 @@ pub(super) struct Evidence<'a> {
     pub(super) possible: Option<Vec<Dense>>,
 }
 
-/// Explains why the operation at `evidence.at` cannot have had its result.
-pub(super) fn explain(history: &History, evidence: Evidence<'_>) -> Violation {
+/// Explains why the operation at `evidence.at` cannot have had its result. If only the order of the
+/// whole core shows that, and another of its reads is plainly stale, that read is the culprit.
+pub(super) fn explain(history: &History, evidence: Evidence<'_>) -> Argument {
     let Evidence { operations, is_whole, core, at, possible } = evidence;
     let view = |call: &Call| history.view(call.operation as usize);
     let culprit = view(&core.calls[at]);
     let core_operations: Vec<_> = core.calls.iter().map(view).collect();
     let explainer = Explainer { history, operations, is_whole, core: &core_operations, culprit };
-    let mut argument = explainer.argue();
-    let possible = possible.map(|possible| explainer.possible_values(core, &possible));
-    argument.steps.extend(possible);
-    argument.steps.extend(argument.hint.take());
-    let end = culprit.completed_time().unwrap_or_else(|| culprit.invoked_time());
-    let mut shown = argument.shown;
-    shown.push(culprit);
-    shown.sort_by_key(View::invoked);
-    shown.dedup();
-    Violation {
-        summary: format!(
-            "{}: {} at {}: {}",
-            object_name(culprit, "the register"),
-            argument.kind,
-            seconds(end),
-            explainer.claim()
-        ),
-        time: Some(end),
-        key: culprit.key().map(|key| key.into_owned()),
-        explanation: argument.steps,
-        operations: shown.into_iter().map(operation_report).collect(),
-        cycle: vec![],
+    let mut reason = explainer.argue();
+    if reason.kind == IMPOSSIBLE
+        && let Some(argument) = explainer.other_stale_read()
+    {
+        return argument;
     }
+    reason.steps.extend(possible.map(|possible| explainer.possible_values(core, &possible)));
+    explainer.argument(reason)
 }
 
 #[derive(Clone, Copy)]
@@ -71,7 +55,7 @@ struct Explainer<'a> {
 }
 
 /// The steps that lead to a contradiction.
-struct Argument<'a> {
+struct Reason<'a> {
     /// The name of the violation.
     kind: &'static str,
     steps: Vec<String>,
@@ -81,37 +65,48 @@ struct Argument<'a> {
     shown: Vec<View<'a>>,
 }
 
-impl<'a> Argument<'a> {
+impl<'a> Reason<'a> {
     fn new(kind: &'static str, steps: Vec<String>, shown: Vec<View<'a>>) -> Self {
         Self { kind, steps, hint: None, shown }
     }
 }
 
 impl<'a> Explainer<'a> {
-    /// Says what the culprit returned.
-    fn claim(&self) -> String {
-        let culprit = self.culprit;
-        let process = describe_process(culprit);
-        match culprit.outcome() {
-            Outcome::Fail => {
-                let expected = describe_value(&culprit.value()[0]);
-                format!("{process} was told that the value was not {expected}")
-            }
-            _ => format!("{process} got ok for {}", describe_operation(culprit)),
-        }
+    fn argument(&self, reason: Reason<'a>) -> Argument {
+        let Reason { kind, mut steps, hint, shown } = reason;
+        steps.extend(hint);
+        let place = |operation| place_of(self.history, operation);
+        let shown = shown.into_iter().map(place).collect();
+        Argument { kind: kind.into(), culprit: place(self.culprit), steps, shown }
     }
 
-    fn argue(&self) -> Argument<'a> {
-        let mut argument = match self.observed(self.culprit) {
+    /// Finds another operation of the core that observed a value that was written only once, and
+    /// had certainly been replaced.
+    fn other_stale_read(&self) -> Option<Argument> {
+        if !self.is_whole {
+            return None; // A forgotten operation may have written the value too.
+        }
+        let others = self.core.iter().filter(|other| **other != self.culprit);
+        others.take(SHOWN_MAX).find_map(|other| {
+            let explainer = Self { culprit: *other, ..*self };
+            let value = self.observed(*other)?;
+            let is_unique = self.writers(value).count() == usize::from(value != ValueId::NIL);
+            let reason = is_unique.then(|| explainer.argue())?;
+            (reason.kind == STALE_READ).then(|| explainer.argument(reason))
+        })
+    }
+
+    fn argue(&self) -> Reason<'a> {
+        let mut reason = match self.observed(self.culprit) {
             Some(value) => self.about_value(value),
             None => self.no_order("No order of the operations before it leads to such a value."),
         };
-        argument.steps.insert(0, format!("{}.", describe(self.culprit)));
-        argument
+        reason.steps.insert(0, format!("{}.", describe(self.culprit)));
+        reason
     }
 
     /// Explains why the register did not have the value that the culprit observed.
-    fn about_value(&self, observed: ValueId) -> Argument<'a> {
+    fn about_value(&self, observed: ValueId) -> Reason<'a> {
         let writers: Vec<_> = self.writers(observed).collect();
         let observed = self.history.values().json(observed);
         let value = describe_value(&observed);
@@ -123,7 +118,7 @@ impl<'a> Explainer<'a> {
             (None, _) if observed.is_null() => self.overwritten(None),
             (None, _) => {
                 let step = format!("No operation wrote {value}.");
-                Argument::new("value never written", vec![step], vec![])
+                Reason::new("value never written", vec![step], vec![])
             }
             (Some(writer), None) => {
                 let step = format!(
@@ -131,7 +126,7 @@ impl<'a> Explainer<'a> {
                     describe_process(*writer),
                     describe_interval(*writer)
                 );
-                Argument::new("aborted read", vec![step], vec![*writer])
+                Reason::new("aborted read", vec![step], vec![*writer])
             }
             (_, Some(writer)) if !happened.iter().any(has_begun) => {
                 let step = format!(
@@ -139,7 +134,7 @@ impl<'a> Explainer<'a> {
                     describe_process(*writer),
                     describe_interval(*writer)
                 );
-                Argument::new("read from the future", vec![step], vec![*writer])
+                Reason::new("read from the future", vec![step], vec![*writer])
             }
             (_, Some(writer)) => self.overwritten(Some(*writer)),
         }
@@ -147,7 +142,7 @@ impl<'a> Explainer<'a> {
 
     /// Explains that the register once had the value, and that a later write had certainly replaced
     /// it. Without a writer the value is the initial one.
-    fn overwritten(&self, writer: Option<View<'a>>) -> Argument<'a> {
+    fn overwritten(&self, writer: Option<View<'a>>) -> Reason<'a> {
         let mut steps = Vec::new();
         let mut shown: Vec<View<'_>> = Vec::new();
         let settled = writer.and_then(|writer| self.settled(writer));
@@ -161,11 +156,11 @@ impl<'a> Explainer<'a> {
         }
         let since = settled.and_then(|settled| settled.completed());
         let Some((proof, later)) = self.replacement(writer, since) else {
-            let mut argument =
+            let mut reason =
                 self.no_order("No order of the operations around it leads to that value.");
-            argument.steps.splice(0..0, steps);
-            argument.shown.extend(shown);
-            return argument;
+            reason.steps.splice(0..0, steps);
+            reason.shown.extend(shown);
+            return reason;
         };
         steps.push(format!("It was certainly replaced by {}.", describe(later)));
         shown.push(later);
@@ -182,13 +177,13 @@ impl<'a> Explainer<'a> {
             let write = describe_operation(later);
             format!("No operation after the acknowledged `{write}` observed it: it may be lost.")
         });
-        Argument { hint, ..Argument::new("stale read", steps, shown) }
+        Reason { hint, ..Reason::new(STALE_READ, steps, shown) }
     }
 
-    fn no_order(&self, step: &str) -> Argument<'a> {
+    fn no_order(&self, step: &str) -> Reason<'a> {
         // The core, as far as it helps a reader.
         let shown = self.core.iter().take(SHOWN_MAX).copied().collect();
-        Argument::new("impossible result", vec![step.into()], shown)
+        Reason::new(IMPOSSIBLE, vec![step.into()], shown)
     }
 
     /// Finds the first operation whose completion proves that a write had taken effect: the write
@@ -217,10 +212,15 @@ impl<'a> Explainer<'a> {
         let is_later = |change: &View<'_>| {
             writer.is_none() || since.is_some_and(|since| since < change.invoked())
         };
+        // Each proof costs a search for its writer, so those that cannot help are left out first.
+        let may_be_later = |operation: &View<'_>| {
+            writer.is_none() || since.is_some_and(|since| operation.completed() > Some(since))
+        };
         let proofs =
             self.operations.iter().copied().filter(|operation| operation.outcome() == Outcome::Ok);
-        proofs.filter(before_culprit).rev().find_map(|proof| {
-            let value = self.written(proof).or_else(|| self.observed(proof))?;
+        proofs.filter(before_culprit).filter(may_be_later).rev().find_map(|proof| {
+            let value = self.written(proof).or_else(|| self.observed(proof));
+            let value = value.filter(|_| !self.saw(self.culprit, value))?;
             let change = self.writers(value).find(|change| change.outcome() != Outcome::Fail)?;
             let is_other = writer.is_none_or(|writer| writer.invoked() != change.invoked());
             (is_other && is_later(&change)).then_some((proof, change))

@@ -14,13 +14,13 @@ mod unique;
 #[cfg(test)]
 mod oracle;
 
-use self::calls::Function;
-use self::calls::{Call, Dense, Register};
+use self::calls::{Call, Dense, Function, Register};
 use self::explain::{Evidence, explain};
 use self::search::{BeamResult, SearchResult};
-use self::unique::Answer;
+use self::unique::{Answer, Zones};
+use super::argument::Contradiction;
 use super::budget::{Budget, Exhausted};
-use super::decision::{Decision, Refutation};
+use super::decision::Decision;
 use super::minimal::minimal;
 use super::objects::{Object, Objects};
 use crate::history::History;
@@ -48,10 +48,10 @@ impl<'a> RegisterJudge<'a> {
         unique::zones_of_all(&self.functions, self.history)
     }
 
-    /// Whether a register is certainly not linearizable.
-    pub(super) fn is_violated(&self, object: &Object<'_>, budget: &Budget) -> bool {
+    /// Whether a register is linearizable. Returns nothing if that is undecided.
+    pub(super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
         let register = Register::prepare(self.history, &self.functions, object);
-        matches!(decide(&register, budget, false), Ok(Err(_)))
+        Some(decide(&register, budget, false).ok()?.is_ok())
     }
 
     /// Judges one register. Returns a linearization if one is asked for.
@@ -60,29 +60,36 @@ impl<'a> RegisterJudge<'a> {
         object: &Object<'_>,
         budget: &Budget,
         with_order: bool,
-    ) -> Result<Decision, Exhausted> {
+    ) -> Result<Decision<Contradiction>, Exhausted> {
         let Self { history, functions } = self;
-        if !with_order && unique::zones(functions, object, history.events()).is_some() {
-            return Ok(Decision::Valid { order: None });
-        }
-        let register = Register::prepare(history, functions, object);
+        let prepare = |object: &Object<'_>| Register::prepare(history, functions, object);
+        let register = match unique::zones(functions, object, history.events()) {
+            Zones::Valid if !with_order => return Ok(Decision::Valid { order: None }),
+            Zones::Conflict(places) => prepare(&object.part(&places)),
+            Zones::Valid | Zones::Undecided => prepare(object),
+        };
         let places = |order: Vec<u32>| {
             let operation = |place: u32| register.calls[place as usize].operation;
             order.into_iter().map(operation).collect()
         };
         Ok(match decide(&register, budget, with_order)? {
             Ok(order) => Decision::Valid { order: with_order.then(|| places(order)) },
-            Err(culprit) => {
-                let Contradiction { core, at, possible } = culprit.minimal(history, object, budget);
-                let operations: Vec<_> =
-                    object.iter().map(|(place, _)| history.view(place as usize)).collect();
-                let evidence =
-                    Evidence { operations: &operations, is_whole: true, core: &core, at, possible };
-                let violation = explain(history, evidence);
-                let core = core.calls.iter().map(|call| call.operation).collect();
-                Decision::Invalid(Box::new(Refutation { core, violation }))
+            Err(conflict) => {
+                let relevant = register.relevant_to(&conflict.core);
+                let conflict = conflict.minimal(history, &object.part(&relevant), budget);
+                Decision::Invalid(Box::new(self.contradiction(object, conflict)))
             }
         })
+    }
+
+    fn contradiction(&self, object: &Object<'_>, conflict: Conflict) -> Contradiction {
+        let Conflict { core, at, possible } = conflict;
+        let operations: Vec<_> =
+            object.iter().map(|(place, _)| self.history.view(place as usize)).collect();
+        let evidence =
+            Evidence { operations: &operations, is_whole: true, core: &core, at, possible };
+        let argument = explain(self.history, evidence);
+        Contradiction { core: core.calls.iter().map(|call| call.operation).collect(), argument }
     }
 }
 
@@ -95,11 +102,11 @@ pub(crate) fn explain_register(history: &History, culprit: usize) -> Option<Viol
     let operations: Vec<_> = history.views().collect();
     let evidence =
         Evidence { operations: &operations, is_whole: false, core: &core, at, possible: None };
-    Some(explain(history, evidence))
+    Some(explain(history, evidence).violation(history, Model::CasRegister))
 }
 
 /// The proof that a register is not linearizable.
-struct Contradiction {
+struct Conflict {
     /// The operations that are not linearizable by themselves.
     core: Register,
     /// The index of the operation whose completion no order explains.
@@ -114,12 +121,12 @@ fn decide(
     register: &Register,
     budget: &Budget,
     with_order: bool,
-) -> Result<Result<Vec<u32>, Contradiction>, Exhausted> {
+) -> Result<Result<Vec<u32>, Conflict>, Exhausted> {
     match unique::blocks(register) {
         Answer::Valid(order) => return Ok(Ok(order)),
         Answer::Invalid(core) => {
             let core = register.only(|place, _| core.binary_search(&(place as u32)).is_ok());
-            return Ok(Err(Contradiction::new(core, None, budget)));
+            return Ok(Err(Conflict::new(core, None, budget)));
         }
         Answer::NotApplicable => {}
     }
@@ -128,7 +135,7 @@ fn decide(
         BeamResult::Undecided { at } => {
             // The cause is often close to the event, so look there before searching everything.
             if let Some(core) = shrink::local(register, register.calls[at].completed, budget) {
-                return Ok(Err(Contradiction::new(core, None, budget)));
+                return Ok(Err(Conflict::new(core, None, budget)));
             }
             search::exhaustive_search(register, budget, with_order)?
         }
@@ -138,12 +145,12 @@ fn decide(
         SearchResult::NotLinearizable { at, possible } => {
             let end = register.calls[at].completed;
             let core = shrink::shrink(register, at, budget);
-            Err(Contradiction::new(core, Some((end, possible)), budget))
+            Err(Conflict::new(core, Some((end, possible)), budget))
         }
     })
 }
 
-impl Contradiction {
+impl Conflict {
     /// Finds the culprit within a core. `possible` are the event at which the search of all
     /// operations ended, and the possible values just before.
     fn new(core: Register, possible: Option<(u32, Vec<Dense>)>, budget: &Budget) -> Self {

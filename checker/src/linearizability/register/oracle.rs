@@ -13,7 +13,7 @@ use super::super::objects::Objects;
 use super::super::oracle_history::{Operation, history, placed};
 use super::calls::{self, Dense, INITIAL, Register, Step};
 use super::search::{SearchResult, search};
-use super::unique::{Answer, blocks, zones};
+use super::unique::{Answer, Zones, blocks, zones};
 use crate::history::{NEVER, Outcome};
 use crate::models::Model;
 
@@ -234,9 +234,24 @@ fn judge_all(
         }
         Answer::NotApplicable => {}
     }
-    if zones(&functions, &object, history.events()).is_some() {
-        asked.zones += 1;
-        prop_assert!(expected, "zones found an order");
+    match zones(&functions, &object, history.events()) {
+        Zones::Valid => {
+            asked.zones += 1;
+            prop_assert!(expected, "zones found an order");
+        }
+        Zones::Conflict(places) => {
+            let part = Register::prepare(&history, &functions, &object.part(&places));
+            let (found, of_whole) = (blocks(&part), blocks(&register));
+            let core = |register: &Register, answer| match answer {
+                Answer::Invalid(core) => {
+                    core.iter().map(|call| register.calls[*call as usize].operation).collect()
+                }
+                _ => Vec::new(),
+            };
+            prop_assert!(!expected, "zones found a conflict");
+            prop_assert_eq!(core(&part, found), core(&register, of_whole));
+        }
+        Zones::Undecided => {}
     }
     let decided = super::decide(&register, &budget, true).unwrap();
     prop_assert_eq!(decided.is_ok(), expected);

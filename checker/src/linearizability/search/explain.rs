@@ -5,17 +5,13 @@ mod kv;
 use std::borrow::Cow;
 use std::collections::HashSet;
 
+use super::super::argument::{Argument, IMPOSSIBLE, SHOWN_MAX, noun, place_of};
 use super::super::explain_counter::SumBounds;
 use crate::history::{History, View};
 use crate::models::Model;
-use crate::text::{
-    describe, describe_operation, describe_process, object_name, operation_report, seconds,
-};
-use crate::verdict::Violation;
+use crate::text::{describe, describe_operation, describe_process};
 
-/// More operations than this do not help a reader.
-const SHOWN_MAX: usize = 12;
-/// The same for states.
+/// More states than this do not help a reader.
 const STATES_MAX: usize = 4;
 
 /// The evidence that an object is not linearizable.
@@ -33,7 +29,7 @@ pub(super) struct Evidence<'a> {
 }
 
 /// Explains why the culprit's result fits no state that the object may have been in.
-pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Violation {
+pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Argument {
     let view = |place: &u32| history.view(*place as usize);
     let Evidence { model, states, open, .. } = evidence;
     let culprit = view(&evidence.culprit);
@@ -49,34 +45,19 @@ pub(super) fn explain(history: &History, evidence: &Evidence<'_>) -> Violation {
         1 => "This operation is impossible by itself.".into(),
         count => format!("These {count} operations are not linearizable, whatever the others did."),
     });
-    let end = culprit.completed_time().unwrap_or_else(|| culprit.invoked_time());
-    let summary = format!(
-        "{}: {} at {}: {} got ok for {}",
-        object_name(culprit, noun(*model)),
-        reason.as_ref().map_or_else(|| kind(history, *model, culprit), |reason| reason.kind.into()),
-        seconds(end),
-        describe_process(culprit),
-        describe_operation(culprit)
-    );
+    let kind =
+        reason.as_ref().map_or_else(|| kind(history, *model, culprit), |reason| reason.kind.into());
     let named = reason.into_iter().flat_map(|reason| reason.named);
-    let mut operations: Vec<_> = shown(&core, culprit).into_iter().chain(named).collect();
-    operations.sort_by_key(View::invoked);
-    operations.dedup();
-    Violation {
-        summary,
-        time: Some(end),
-        key: culprit.key().map(|key| key.into_owned()),
-        explanation,
-        operations: operations.into_iter().map(operation_report).collect(),
-        cycle: vec![],
-    }
+    let shown = shown(&core, culprit).into_iter().chain(named);
+    let shown = shown.map(|operation| place_of(history, operation)).collect();
+    Argument { kind, culprit: evidence.culprit, steps: explanation, shown }
 }
 
 /// Names the violation, as far as the model tells more than that the result is impossible.
 fn kind(history: &History, model: Model, culprit: View<'_>) -> Cow<'static, str> {
     match (model, culprit.value().as_i64()) {
         (Model::Counter, Some(sum)) => SumBounds::of(history, culprit).kind(sum.into()),
-        _ => "impossible result".into(),
+        _ => IMPOSSIBLE.into(),
     }
 }
 
@@ -91,25 +72,7 @@ fn shown<'a>(core: &[View<'a>], culprit: View<'a>) -> Vec<View<'a>> {
         shown.retain(|operation| operation.invoked() < culprit.completed().unwrap_or(usize::MAX));
         shown.drain(..shown.len().saturating_sub(SHOWN_MAX));
     }
-    if !shown.contains(&culprit) {
-        shown.push(culprit);
-    }
-    shown.sort_by_key(View::invoked);
     shown
-}
-
-fn noun(model: Model) -> &'static str {
-    match model {
-        Model::MultiRegister => "the map",
-        Model::Kv => "the text",
-        Model::Counter => "the counter",
-        Model::Set => "the set",
-        Model::Queue => "the queue",
-        Model::Stack => "the stack",
-        Model::Lock | Model::Mutex => "the lock",
-        Model::List => "the list",
-        _ => "the object",
-    }
 }
 
 /// Describes the states in which an object may have been. Only the first few that differ, because

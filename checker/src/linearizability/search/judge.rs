@@ -1,7 +1,8 @@
 //! Judges an object by searching with the specification of its model.
 
+use super::super::argument::Contradiction;
 use super::super::budget::{Budget, Exhausted};
-use super::super::decision::{Decision, Refutation};
+use super::super::decision::Decision;
 use super::super::explain_lock::explain_lock;
 use super::super::minimal::{Minimal, minimal};
 use super::super::objects::Object;
@@ -61,26 +62,26 @@ impl<'a> ObjectJudge<'a> {
         object: &Object<'_>,
         budget: &Budget,
         with_order: bool,
-    ) -> Result<Decision, Exhausted> {
+    ) -> Result<Decision<Contradiction>, Exhausted> {
         with_specification!(self.model, S => decide::<S>(self, object, budget, with_order), {
             let reason = format!("a {} has no sequential specification", self.model);
             Ok(Decision::Undecided(reason))
         })
     }
 
-    /// Whether an object is certainly not linearizable.
-    pub(in super::super) fn is_violated(&self, object: &Object<'_>, budget: &Budget) -> bool {
-        with_specification!(self.model, S => is_violated::<S>(self, object, budget), false)
+    /// Whether an object is linearizable. Returns nothing if that is undecided.
+    pub(in super::super) fn test(&self, object: &Object<'_>, budget: &Budget) -> Option<bool> {
+        with_specification!(self.model, S => test::<S>(self, object, budget), None)
     }
 }
 
-fn is_violated<S: SequentialSpecification>(
+fn test<S: SequentialSpecification>(
     judge: &ObjectJudge<'_>,
     object: &Object<'_>,
     budget: &Budget,
-) -> bool {
-    let found = Calls::<S>::read(judge.history, object).map(|calls| search(&calls, budget, false));
-    matches!(found, Ok(Ok(SearchResult::NotLinearizable { .. })))
+) -> Option<bool> {
+    let calls = Calls::<S>::read(judge.history, object).ok()?;
+    Some(matches!(search(&calls, budget, false).ok()?, SearchResult::Linearizable(_)))
 }
 
 fn decide<S: SequentialSpecification>(
@@ -88,7 +89,7 @@ fn decide<S: SequentialSpecification>(
     object: &Object<'_>,
     budget: &Budget,
     with_order: bool,
-) -> Result<Decision, Exhausted> {
+) -> Result<Decision<Contradiction>, Exhausted> {
     let whole = match Calls::<S>::read(judge.history, object) {
         Ok(whole) => whole,
         Err(reason) => return Ok(Decision::Undecided(reason)),
@@ -111,7 +112,7 @@ fn decide<S: SequentialSpecification>(
     })
 }
 
-/// Builds the refutation from a core. If the core ends at the same operation as the whole object,
+/// Builds the contradiction from a core. If the core ends at the same operation as the whole object,
 /// it reports the possible states of the whole, which are fewer.
 fn convict<S: SequentialSpecification>(
     judge: &ObjectJudge<'_>,
@@ -119,14 +120,14 @@ fn convict<S: SequentialSpecification>(
     (whole, at, possible): (&Calls<S>, u32, &[S::State]),
     core: Calls<S>,
     budget: &Budget,
-) -> Refutation {
+) -> Contradiction {
     let stuck = whole.calls[at as usize].operation;
     let places = core.calls.iter().map(|call| call.operation).collect();
     let found = minimal(judge.history, judge.model, object, places, stuck);
     let Minimal { core: places, culprit } = found;
     if matches!(judge.model, Model::Lock | Model::Mutex) {
-        let violation = explain_lock(judge.history, &places, culprit);
-        return Refutation { core: places, violation };
+        let argument = explain_lock(judge.history, &places, culprit);
+        return Contradiction { core: places, argument };
     }
     let states = if culprit == stuck {
         describe_states(judge, whole, possible)
@@ -149,8 +150,8 @@ fn convict<S: SequentialSpecification>(
     };
     let open = places.iter().copied().filter(open).collect();
     let evidence = Evidence { model: judge.model, culprit, states, core: &places, open };
-    let violation = explain(judge.history, &evidence);
-    Refutation { core: places, violation }
+    let argument = explain(judge.history, &evidence);
+    Contradiction { core: places, argument }
 }
 
 fn describe_states<S: SequentialSpecification>(

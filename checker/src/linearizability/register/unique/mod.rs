@@ -16,7 +16,7 @@ mod mismatches;
 mod zones;
 
 pub(super) use self::blocks::Answer;
-pub(super) use self::zones::{zones, zones_of_all};
+pub(super) use self::zones::{Zones, zones, zones_of_all};
 use super::calls::Register;
 
 /// Judges a register whose observed values have one possible writer each.

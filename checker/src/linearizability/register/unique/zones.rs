@@ -28,7 +28,15 @@ impl Cluster {
     fn left_end(&self) -> u32 {
         self.first.min(self.last)
     }
+
+    /// Whether the write began before any read of its value completed.
+    fn is_written_in_time(&self) -> bool {
+        self.written != NEVER && self.first >= self.written
+    }
 }
+
+/// Two clusters that have no order, each by the position of its write.
+type Conflict = [u32; 2];
 
 /// If value ids exceed this limit for each operation, they are looked up by hash.
 const SPREAD: usize = 4;
@@ -37,17 +45,42 @@ const WINDOW: usize = 1 << 18;
 /// With fewer clusters in a table, comparison sort is faster.
 const FEW_PER_WINDOW: usize = 1 << 14;
 
-/// Tests whether a register is linearizable. Returns nothing if it may not be, or if the algorithm
-/// does not apply.
-pub(in super::super) fn zones(
-    functions: &[Function],
-    object: &Object<'_>,
-    events: usize,
-) -> Option<()> {
+/// What the clusters of a register show.
+#[derive(Debug, PartialEq, Eq)]
+pub(in super::super) enum Zones {
+    /// It is linearizable.
+    Valid,
+    /// Two values must each precede the other. These are the places of their operations.
+    Conflict(Vec<u32>),
+    /// It is wrong in another way, or the algorithm does not apply.
+    Undecided,
+}
+
+/// Tests whether a register is linearizable.
+pub(in super::super) fn zones(functions: &[Function], object: &Object<'_>, events: usize) -> Zones {
     let operations = || object.iter().map(|(_, operation)| operation);
-    let mut all = Clusters::new(operations(), object.len(), false)?;
-    all.gather(functions, operations())?;
-    all.follow(events)
+    let Some(mut all) = Clusters::new(operations(), object.len(), false) else {
+        return Zones::Undecided;
+    };
+    match all.gather(functions, operations()).map(|()| all.follow(events)) {
+        Some(Ok(())) => Zones::Valid,
+        Some(Err(writes)) if all.taken().all(|(_, cluster)| cluster.is_written_in_time()) => {
+            operations_on(object, writes).map_or(Zones::Undecided, Zones::Conflict)
+        }
+        _ => Zones::Undecided,
+    }
+}
+
+/// Returns the places of all operations on the values of two clusters. Returns nothing for lists
+/// and maps, because equal ones may have several ids.
+fn operations_on(object: &Object<'_>, writes: Conflict) -> Option<Vec<u32>> {
+    let [one, other] = writes.map(|written| {
+        let mut operations = object.iter().map(|(_, operation)| operation);
+        let write = operations.find(|operation| operation.invoked + 1 == written);
+        write.map_or(ValueId::NIL, |write| write.value)
+    });
+    let on_them = object.iter().filter(|(_, operation)| [one, other].contains(&operation.value));
+    (one.is_scalar() && other.is_scalar()).then(|| on_them.map(|(place, _)| place).collect())
 }
 
 /// Tests all registers of a history at once, if no value is written to two of them. Returns the
@@ -61,7 +94,7 @@ pub(in super::super) fn zones_of_all(functions: &[Function], history: &History) 
         return None; // Sparse values are better looked up register by register.
     }
     all.gather(functions, operations.iter())?;
-    all.follow(history.events())?;
+    all.follow(history.events()).ok()?;
     Some(all.initial.len())
 }
 
@@ -155,7 +188,7 @@ impl Clusters {
         self.clusters.get_mut(place)
     }
 
-    fn follow(&self, events: usize) -> Option<()> {
+    fn follow(&self, events: usize) -> Result<(), Conflict> {
         let mut orders = vec![Order::START; self.initial.len()];
         // The initial value comes first.
         let initial = orders.iter_mut().zip(&self.initial);
@@ -177,7 +210,7 @@ impl Clusters {
     }
 
     /// Visits all clusters in the order of their left ends, by comparison sort.
-    fn each_sorted(&self, take: impl FnMut(usize) -> Option<()>) -> Option<()> {
+    fn each_sorted(&self, take: impl FnMut(usize) -> Result<(), Conflict>) -> Result<(), Conflict> {
         let mut sorted: Vec<_> = self.taken().map(|(place, _)| place).collect();
         sorted.sort_unstable_by_key(|place| self.clusters[*place].left_end());
         sorted.into_iter().try_for_each(take)
@@ -188,8 +221,8 @@ impl Clusters {
     fn each_by_window(
         &self,
         events: usize,
-        mut take: impl FnMut(usize) -> Option<()>,
-    ) -> Option<()> {
+        mut take: impl FnMut(usize) -> Result<(), Conflict>,
+    ) -> Result<(), Conflict> {
         let window_of = |cluster: &Cluster| cluster.left_end() as usize / WINDOW;
         let mut ends = vec![0; events / WINDOW + 2];
         self.taken().for_each(|(_, cluster)| ends[window_of(cluster) + 1] += 1);
@@ -214,7 +247,7 @@ impl Clusters {
             }
             start = end;
         }
-        Some(())
+        Ok(())
     }
 }
 
@@ -254,24 +287,21 @@ impl Registers {
 #[derive(Clone, Copy)]
 struct Order {
     /// The forward cluster that ends last so far.
-    first: u32,
-    last: u32,
+    furthest: Cluster,
 }
 
 impl Order {
-    const START: Self = Self { first: 0, last: 0 };
+    const START: Self = Self { furthest: Cluster::INITIAL };
 
-    fn take(&mut self, cluster: &Cluster) -> Option<()> {
-        if cluster.written == NEVER || cluster.first < cluster.written {
-            return None; // Read before it was written, or never written.
+    fn take(&mut self, cluster: &Cluster) -> Result<(), Conflict> {
+        let Cluster { first, last, written } = self.furthest;
+        if !cluster.is_written_in_time() || first < cluster.last && cluster.first < last {
+            return Err([written, cluster.written]);
         }
-        if self.first < cluster.last && cluster.first < self.last {
-            return None;
+        if cluster.first < cluster.last && cluster.last > last {
+            self.furthest = *cluster;
         }
-        if cluster.first < cluster.last && cluster.last > self.last {
-            (self.first, self.last) = (cluster.first, cluster.last);
-        }
-        Some(())
+        Ok(())
     }
 }
 
@@ -301,9 +331,9 @@ mod tests {
         let (keys, registers, ranks) = (vec![], Registers::default(), None);
         let all = Clusters { clusters: taken, keys, initial, registers, ranks };
         let (mut sorted, mut by_window) = (Order::START, Order::START);
-        assert_eq!(all.each_sorted(|at| sorted.take(&clusters[at])).is_some(), expected);
+        assert_eq!(all.each_sorted(|at| sorted.take(&clusters[at])).is_ok(), expected);
         let taken = all.each_by_window(events, |at| by_window.take(&clusters[at]));
-        assert_eq!(taken.is_some(), expected);
+        assert_eq!(taken.is_ok(), expected);
     }
 
     #[test]

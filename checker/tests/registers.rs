@@ -230,8 +230,7 @@ const STALE_THEN_CORRECT: &str = "4 invoke write 4\n3 invoke read null\n3 ok rea
 
 #[test]
 fn correct_read_after_a_stale_one_is_not_accused() {
-    let another_fault = 
-        "0 invoke write 2\n0 ok write 2\n0 invoke write 3\n0 ok write 3\n2 invoke read null\n2 ok read 2";
+    let another_fault = "0 invoke write 2\n0 ok write 2\n0 invoke write 3\n0 ok write 3\n2 invoke read null\n2 ok read 2";
     for text in [STALE_THEN_CORRECT, &format!("{STALE_THEN_CORRECT}{another_fault}")] {
         let judgement = judge(&history(text), &Limits::default());
         let summary = &judgement.checks[0].violations[0].summary;

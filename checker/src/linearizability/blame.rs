@@ -109,13 +109,14 @@ impl<'a> Blame<'a> {
     fn may_lag(&self, core: &[u32], argument: &Argument, other: u32) -> bool {
         let is_read = matches!(self.view(argument.culprit).f(), "read" | "get");
         let end = self.view(other).operation().completed;
-        let is_open = |view: &View<'_>| {
-            (view.operation().invoked..view.operation().completed).contains(&end)
-        };
+        let is_open =
+            |view: &View<'_>| (view.operation().invoked..view.operation().completed).contains(&end);
         let changes = core.iter().map(|place| self.view(*place)).filter(|view| !has_result(*view));
         let changes: Vec<_> = changes.collect();
         // The core of a counter needs no add.
-        is_read && argument.kind != IMPOSSIBLE && (changes.is_empty() || changes.iter().any(is_open))
+        is_read
+            && argument.kind != IMPOSSIBLE
+            && (changes.is_empty() || changes.iter().any(is_open))
     }
 
     fn is_only_fault(&self, place: u32) -> Option<bool> {

@@ -13,7 +13,8 @@ pub(super) fn explain_lock(history: &History, core: &[u32], culprit: u32) -> Arg
     let view = |place: u32| history.view(place as usize);
     let others = core.iter().copied().filter(|other| *other != culprit);
     let shown = others.clone().rev().take(SHOWN_MAX).collect();
-    let explainer = Explainer { history, culprit: view(culprit), others: others.map(view).collect() };
+    let explainer =
+        Explainer { history, culprit: view(culprit), others: others.map(view).collect() };
     let (kind, mut steps) = explainer.argue();
     steps.insert(0, format!("{}.", describe(view(culprit))));
     Argument { kind: kind.into(), culprit, steps, shown }

@@ -31,7 +31,9 @@ enum Algorithm<'a> {
 impl<'a> Judge<'a> {
     pub(super) fn new(history: &'a History, model: Model) -> Self {
         let algorithm = match model {
-            Model::Register | Model::CasRegister => Algorithm::Register(RegisterJudge::new(history)),
+            Model::Register | Model::CasRegister => {
+                Algorithm::Register(RegisterJudge::new(history))
+            }
             model => Algorithm::Object(ObjectJudge::new(history, model)),
         };
         Self { history, model, algorithm }
@@ -55,7 +57,9 @@ impl<'a> Judge<'a> {
     ) -> Result<Decision, Exhausted> {
         Ok(match self.decide(object, budget, with_order)? {
             Decision::Valid { order } => Decision::Valid { order },
-            Decision::Invalid(found) => Decision::Invalid(self.refute(object, *found, budget).into()),
+            Decision::Invalid(found) => {
+                Decision::Invalid(self.refute(object, *found, budget).into())
+            }
             Decision::Undecided(reason) => Decision::Undecided(reason),
         })
     }

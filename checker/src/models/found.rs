@@ -122,7 +122,11 @@ impl Elements {
 }
 
 /// Visits each change that may have happened, with its key and element.
-fn each_change(history: &History, model: Model, mut visit: impl FnMut(&View<'_>, ValueId, ValueId)) {
+fn each_change(
+    history: &History,
+    model: Model,
+    mut visit: impl FnMut(&View<'_>, ValueId, ValueId),
+) {
     for view in history.views().filter(|view| view.outcome() != Outcome::Fail) {
         each_access(history, model, &view, |key, access| {
             if let Changed(element) = access {

@@ -95,11 +95,7 @@ pub(crate) fn check_described<S: Specification + Sync + ?Sized>(
     let budget = Budget::new(limits);
     let judge = search::DescribedJudge::new(history, specification, consistency);
     let decided = decide_each(history, |object| judge.judge(object, &budget, with_proofs));
-    let (report, mut proofs) = unless_nothing_succeeded(history, decided);
-    if consistency == ObjectConsistency::Sequential {
-        // No few operations prove that there is no order at all.
-        proofs.retain(|object| matches!(object.proof, Proof::Order(_)));
-    }
+    let (report, proofs) = unless_nothing_succeeded(history, decided);
     (CheckReport { name: consistency.name().into(), ..report }, proofs)
 }
 

@@ -41,6 +41,7 @@ pub mod unique_ids;
 pub mod wire_leaders;
 
 mod answers;
+mod backtracking;
 mod check_options;
 mod conditions;
 mod elements;

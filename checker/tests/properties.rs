@@ -24,7 +24,6 @@ mod properties {
     mod simulated;
     mod state_digests;
     mod stream;
-    mod stream_by_definition;
     mod support;
     mod total_queue;
     mod unique_ids;

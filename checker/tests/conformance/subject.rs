@@ -33,6 +33,12 @@ pub(crate) trait Subject {
     /// Sets what the options of a case do not say, such as the consistency.
     fn configure(&self, _settings: &mut Settings) {}
 
+    /// Whether an excerpt of the operations that a violation lists needs this one too, such as the
+    /// write of a value that they read.
+    fn is_context(&self, _op: &Op, _listed: &[&Op]) -> bool {
+        false
+    }
+
     /// Returns what the server responded to an *ok* operation, for formats with one line for each.
     fn output(&self, op: &Op) -> Value {
         if op.response == op.argument { Value::Null } else { op.response.clone() }

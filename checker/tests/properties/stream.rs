@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use checker::history::{History, Tuples};
+use checker::judge::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
@@ -41,7 +42,7 @@ fn log_that_is_read_in_order_is_valid_whatever_gaps_it_has() {
     check_valid(Model::Stream, &unknown);
     let ids = r#"[["7-1",10],["7-10",11],["8-0",12]]"#;
     let text = "1 invoke send 11 k; 1 ok send [\"7-10\",11] k;".to_string()
-        + "1 invoke send 12 k; 1 ok send [\"8-0\",12] k; 1 invoke send 10 k; 1 info send 10 k;";
+        + "1 invoke send 12 k; 1 ok send [\"8-0\",12] k; 2 invoke send 10 k; 2 info send 10 k;";
     check_valid(Model::Stream, &(text + &poll(3, "null", ids)));
 }
 
@@ -94,16 +95,17 @@ fn offset_and_value_belong_together() {
 #[test]
 fn consumer_neither_goes_back_nor_skips_what_others_got() {
     let read = || sent() + &poll(4, "0", "[[3,10],[5,11],[9,12]]");
-    let culprits = ["1 send [5,11] ok", "3 poll -> [[9,12]] ok"];
+    let culprits = ["1 send [5,11] ok", "3 poll -> [[3,10]] ok", "3 poll -> [[9,12]] ok"];
     let text = read() + &poll(3, "null", "[[3,10]]") + &poll(3, "null", "[[9,12]]");
     invalid(&text, "poll skip: offset 5", &culprits);
+    let culprits = ["1 send [5,11] ok", "3 poll -> [[9,12]] ok"];
     // It resumes at an offset, perhaps on another node.
     invalid(&(read() + &poll(3, "4", "[[9,12]]")), "poll skip: offset 5", &culprits);
     let culprits = ["3 poll -> [[3,10]] ok"];
     let back = "back to offset 3 process 3 on n3 polled offset 3";
     invalid(&(read() + &poll(3, "4", "[[3,10]]")), back, &culprits);
     let text = read() + &poll(3, "null", "[[3,10]]") + &poll(3, "null", "[[3,10]]");
-    invalid(&text, "It had got offset 3 before", &culprits);
+    invalid(&text, "It had got offset 3 before", &[culprits[0]; 2]);
     // Nobody knows where a consumer is after a poll that failed.
     let failed = "3 invoke poll null k; 3 fail poll null k;";
     let text = read() + &poll(3, "null", "[[3,10]]") + failed + &poll(3, "null", "[[9,12]]");
@@ -153,8 +155,19 @@ fn linearizable_poll_returns_what_was_acknowledged_before() {
     assert_eq!(linearizable(&text).verdict, Verdict::Valid);
 }
 
-/// Judges a recording of Jepsen's workload for Kafka, whose events are `process type f value`.
-fn of_jepsen(events: &[&str]) -> CheckReport {
+/// Checks a file as the command line does. The error says why it was rejected.
+fn of_file(text: &str, options: &str) -> Result<CheckReport, String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), text).unwrap();
+    let mut settings = Settings::default();
+    settings.base.model = Some(Model::Stream);
+    settings.options = options.parse().unwrap();
+    let analysis = analyze(file.path(), &settings).map_err(|error| error.to_string())?;
+    Ok(analysis.judged.judgement.checks[0].clone())
+}
+
+/// Writes events `process type f value` in EDN. Other fields may follow the value.
+fn edn(events: &[&str]) -> String {
     let event = |(index, event): (usize, &&str)| {
         let [process, kind, f, value] = event.splitn(4, ' ').collect::<Vec<_>>()[..] else {
             panic!("{event}")
@@ -163,10 +176,19 @@ fn of_jepsen(events: &[&str]) -> CheckReport {
             "{{:index {index}, :time {index}, :process {process}, :type :{kind}, :f :{f}, :value {value}}}\n"
         )
     };
-    let text: String = events.iter().enumerate().map(event).collect();
+    events.iter().enumerate().map(event).collect()
+}
+
+/// Checks a history of Jepsen's workload for Kafka.
+fn of_jepsen(events: &[&str]) -> CheckReport {
+    let text = edn(events);
     let history = History::from_bytes(text.as_bytes(), Tuples::Detect, Path::new("it")).unwrap();
     assert_eq!(Model::guess(&history), Model::Stream);
     checker::check(&history, Model::Stream)
+}
+
+fn summaries(report: &CheckReport) -> Vec<&str> {
+    report.violations.iter().map(|violation| violation.summary.as_str()).collect()
 }
 
 /// Transaction 0 sends to two logs. A consumer is assigned both and polls.
@@ -250,7 +272,136 @@ fn committed_offset_skips_no_entry_that_was_not_committed() {
     check_valid(Model::Stream, &(committed("0") + &text));
     // Or they name the next entry, as Kafka does.
     check_valid(Model::Stream, &(committed("3") + &text + &committed("6") + &committed("9")));
-    let culprits = ["4 committed -> 10 ok"];
+    let culprits = ["2 send [9,12] ok", "3 commit 5 ok", "4 committed -> 10 ok"];
     invalid(&(text.clone() + &committed("10")), "and nobody had committed 9", &culprits);
+    let culprits = ["4 committed -> 10 ok", "1 send [3,10] ok"];
     invalid(&(committed("10") + &text), "and nobody had committed 3", &culprits);
+}
+
+/// Consumer 9 reads logs 1 and 2 from their beginning, and gets these entries.
+fn then_polled(events: &[&str], entries: &str) -> CheckReport {
+    let seek = ["invoke", "ok"].map(|kind| format!("9 {kind} assign [1 2] :seek-to-beginning? true"));
+    let poll = format!("9 ok poll [[:poll {entries}]]");
+    of_jepsen(&[events, &[&seek[0], &seek[1], "9 invoke poll [[:poll]]", &poll]].concat())
+}
+
+#[test]
+fn consumer_that_sought_to_the_beginning_gets_the_first_entry() {
+    let sent = ["0 invoke send [[:send 1 1] [:send 1 2]]", "0 ok send [[:send 1 [0 1]] [:send 1 [1 2]]]"];
+    let report = then_polled(&sent, "{1 [[1 2]]}");
+    assert_eq!(summaries(&report), ["key 1: lost write: 1 at offset 0"]);
+}
+
+#[test]
+fn transaction_of_unknown_outcome_has_all_of_its_entries_or_none() {
+    let events = [
+        "0 invoke txn [[:send 1 10] [:send 2 20]]",
+        "0 info txn [[:send 1 [0 10]] [:send 2 [0 20]]]",
+        "1 invoke send [[:send 2 21]]",
+        "1 ok send [[:send 2 [1 21]]]",
+    ];
+    assert_eq!(then_polled(&events, "{2 [[1 21]]}").verdict, Verdict::Valid);
+    let torn = then_polled(&events, "{1 [[0 10]], 2 [[1 21]]}");
+    assert_eq!(summaries(&torn), ["key 2: lost write: 20 at offset 0"]);
+    assert!(torn.violations[0].explanation[1].contains("(key 1: 10 at offset 0)"), "{torn:#?}");
+    // Without offsets, the other entry may be behind all that was polled.
+    let events = [events[0], "0 info txn [[:send 1 10] [:send 2 20]]"];
+    assert_eq!(then_polled(&events, "{1 [[0 10]]}").verdict, Verdict::Unknown);
+}
+
+#[test]
+fn sends_of_a_transaction_keep_their_order_and_may_interleave_with_others() {
+    let sends = "txn [[:send 1 10] [:send 1 11]]";
+    let [begin, end] = ["invoke", "info"].map(|kind| format!("0 {kind} {sends}"));
+    let events = [&begin, &end, "1 invoke send [[:send 1 12]]", "1 ok send [[:send 1 [1 12]]]"];
+    assert_eq!(then_polled(&events, "{1 [[0 10] [1 12] [2 11]]}").verdict, Verdict::Valid);
+    let swapped = then_polled(&events, "{1 [[0 11] [1 12] [2 10]]}");
+    assert_eq!(summaries(&swapped), ["key 1: nonmonotonic send: offset 0 after 2"]);
+    let holed = then_polled(&events, "{1 [[1 12] [2 11]]}");
+    assert_eq!(summaries(&holed), ["key 1: lost write: 10 at an unknown offset"]);
+}
+
+#[test]
+fn transaction_commits_after_all_that_it_polled() {
+    let begin = ["0 invoke txn [[:send 1 10] [:poll]]", "1 invoke txn [[:send 2 20] [:poll]]"];
+    let own = of_jepsen(&[begin[0], "0 ok txn [[:send 1 [0 10]] [:poll {1 [[0 10]]}]]"]);
+    assert_eq!(summaries(&own), ["key 1: precommitted read: 10 at offset 0"]);
+    let first = "0 ok txn [[:send 1 [0 10]] [:poll {2 [[0 20]]}]]";
+    let second = "1 ok txn [[:send 2 [0 20]] [:poll {1 [[0 10]]}]]";
+    let labels = |report: CheckReport| {
+        let [cycle] = &report.violations[..] else { panic!("{report:#?}") };
+        cycle.cycle.iter().map(|edge| edge.label.clone()).collect::<Vec<_>>()
+    };
+    assert_eq!(labels(of_jepsen(&[begin[0], begin[1], first, second])), ["wr 1", "wr 2"]);
+    // The first was polled before the one that it depends on began.
+    let polled = ["2 invoke poll [[:poll]]", "2 ok poll [[:poll {1 [[0 10]]}]]"];
+    let sent = ["1 invoke send [[:send 2 20]]", "1 ok send [[:send 2 [0 20]]]"];
+    let report = of_jepsen(&[&begin[..1], &polled, &sent, &[first]].concat());
+    assert_eq!(labels(report), ["wr 2", "wr 1", "rt"]);
+}
+
+#[test]
+fn polls_of_one_transaction_continue_unless_its_log_was_rebalanced() {
+    let skipped = |fields: &str| {
+        let polls = format!("3 ok txn [[:poll {{0 [[0 1]]}}] [:poll {{0 [[2 4]]}}]] {fields}");
+        let subscribe = ["3 invoke subscribe [0]", "3 ok subscribe [0]"];
+        let more = ["3 invoke txn [[:poll] [:poll]]", &polls];
+        figure(&of_jepsen(&[&KAFKA[..], &subscribe, &more].concat()), "skipped")
+    };
+    assert_eq!(skipped(""), 1);
+    assert_eq!(skipped(":rebalance-log [{:type :revoked, :keys [5]}]"), 1);
+    assert_eq!(skipped(":rebalance-log [{:type :revoked, :keys (5 0)}]"), 0);
+}
+
+#[test]
+fn watch_gets_all_events_of_a_revision_and_only_overlapping_writes_share_one() {
+    let check = |writes: &[&str], f: &str, events: &str| {
+        let watch = [format!("2 invoke {f} 5"), format!("2 ok {f} {events}")];
+        of_file(&edn(&[writes, &[&watch[0], &watch[1]]].concat()), "{}").unwrap()
+    };
+    let writes = ["0 invoke put 1", "1 invoke delete nil", "0 ok put [5 1]", "1 ok delete [5 nil]"];
+    assert_eq!(check(&writes, "watch", "[[5 1] [5 nil]]").verdict, Verdict::Valid);
+    assert_eq!(figure(&check(&writes, "watch", "[[5 1]]"), "lost"), 1);
+    assert_eq!(figure(&check(&writes, "watch", "[[5 1] [5 1] [5 nil]]"), "nonmonotonic_polls"), 1);
+    assert_eq!(figure(&check(&writes, "poll", "[[5 1] [5 nil]]"), "inconsistent_offsets"), 1);
+    let one_by_one = [writes[0], writes[2], writes[1], writes[3]];
+    assert_eq!(figure(&check(&one_by_one, "watch", "[[5 1] [5 nil]]"), "inconsistent_offsets"), 1);
+}
+
+#[test]
+fn entry_that_was_polled_long_ago_and_never_again_is_unknown() {
+    let read = send(1, 10, 3) + &poll(3, "0", "[[3,10]]");
+    check_valid(Model::Stream, &(read.clone() + &poll(4, "0", "[]")));
+    let gone = read + "later;" + &poll(4, "0", "[]");
+    check_unknown(Model::Stream, &gone, "the log has lost it, or a replica lags");
+    check_valid(Model::Stream, &(gone + &poll(4, "0", "[[3,10]]")));
+}
+
+#[test]
+fn options_permit_duplicates_and_gaps() {
+    let verdict = |entries: &str, options: &str| {
+        let sent = ["0 invoke send 7", "0 ok send [1 7]", "0 invoke send 8", "0 ok send [2 8]"];
+        let polled = ["1 invoke poll 0", &format!("1 ok poll {entries}")];
+        of_file(&edn(&[&sent[..], &polled].concat()), options).unwrap().verdict
+    };
+    let (retries, compacted) = (r#"{"delivery":"at-least-once"}"#, r#"{"compacted":true}"#);
+    for (entries, permitted, other) in
+        [("[[0 7] [1 7] [2 8]]", retries, compacted), ("[[2 8]]", compacted, retries)]
+    {
+        let verdicts = [permitted, other, "{}"].map(|options| verdict(entries, options));
+        assert_eq!(verdicts, [Verdict::Valid, Verdict::Invalid, Verdict::Invalid], "{entries}");
+    }
+    assert_eq!(verdict("[[1 7]]", compacted), Verdict::Unknown);
+}
+
+#[test]
+fn offset_that_cannot_be_read_is_an_error() {
+    for (events, words) in [
+        (["0 invoke send 7", "0 ok send [1.5 7]"], "line 1: this send got the offset 1.5"),
+        (["0 invoke poll {:offset 3}", "0 ok poll []"], "line 1: this poll begins at"),
+        (["0 invoke txn [[:w 1 2]]", "0 ok txn [[:w 1 2]]"], "is not a transaction on a stream"),
+    ] {
+        let error = of_file(&edn(&events), "{}").unwrap_err();
+        assert!(error.contains(words), "{error}");
+    }
 }

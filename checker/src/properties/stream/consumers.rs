@@ -1,214 +1,181 @@
-//! Judges what consumers got: each goes through the log in order and skips nothing. What was
-//! acknowledged and no consumer got is lost if one of them got past it.
+//! Follows the consumers: each goes through a log in order and skips nothing.
 
-use rustc_hash::{FxHashMap, FxHashSet};
-
-use super::entries::Entry;
-use super::logs::Poll;
-use super::{Judge, Totals, at_key};
-use crate::history::Outcome;
+use super::analysis::Analysis;
+use super::offset::Offset;
+use super::positions::{Batch, Position};
+use crate::properties::findings::Findings;
 use crate::verdict::Violation;
 
-/// Known offsets that a consumer passed over, by rank.
-struct Jump {
-    begin: usize,
-    /// The rank of the next entry that it got.
-    end: usize,
-    /// The poll that returned that entry.
-    place: u32,
+/// A place in a log: a known offset, or the gap before it, which may hold unknown ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Slot(pub(super) usize);
+
+impl Slot {
+    pub(super) fn before(rank: u32) -> Self {
+        Self(2 * rank as usize)
+    }
+
+    pub(super) fn at(rank: u32) -> Self {
+        Self(2 * rank as usize + 1)
+    }
+
+    pub(super) fn rank(self) -> u32 {
+        (self.0 / 2) as u32
+    }
 }
 
-/// A poll that found the end of the log.
-struct End {
-    /// The rank of the first offset that it would have returned.
-    rank: usize,
-    place: u32,
+/// Where consumers have been.
+pub(super) struct Coverage<'a> {
+    /// By slot: a response that had to have whatever is there.
+    passes: Vec<Option<&'a Batch>>,
+    /// The polls that got nothing, each with the first slot that it had to cover.
+    pub(super) ends: Vec<(Slot, &'a Batch)>,
 }
 
-impl Judge<'_> {
-    /// Follows all consumers through the log.
-    pub(super) fn check_consumers(&self, totals: &mut Totals) {
-        totals.count(self);
-        // Where each consumer goes on.
-        let mut next: FxHashMap<u32, usize> = FxHashMap::default();
-        let (mut jumps, mut ends) = (Vec::new(), Vec::new());
-        for poll in &self.log.polls {
-            let from = poll.from.map(|from| self.entries.rank(from));
-            let begin = from.or_else(|| next.get(&poll.consumer).copied());
-            let entries = self.log.polled(poll);
-            if let (Some(rank), []) = (begin, entries) {
-                ends.push(End { rank, place: poll.place });
+impl<'a> Coverage<'a> {
+    pub(super) fn pass(&self, slot: Slot) -> Option<&'a Batch> {
+        self.passes[slot.0]
+    }
+}
+
+impl<'a> Analysis<'a> {
+    /// Checks every response against the position of its consumer.
+    pub(super) fn check_consumers(&self, findings: &mut Findings) -> Coverage<'a> {
+        let skippable = self.skippable();
+        let (mut spans, mut ends) = (Vec::new(), Vec::new());
+        for batch in &self.logs.batches {
+            let start = self.start(batch);
+            if batch.polled.is_empty() {
+                ends.extend(start.map(|start| (start, batch)));
             }
-            if let Some(end) = self.follow(poll, begin, &mut jumps, totals) {
-                next.insert(poll.consumer, end);
-            }
+            self.follow(batch, start, &skippable, &mut spans, findings);
         }
-        self.add_skips(&jumps, totals);
-        if self.end {
-            self.check_missing(jumps, &ends, totals);
+        spans.sort_by_key(|(first, _, _)| *first);
+        let mut passes = vec![None; Slot::before(self.logs.entries.ranks()).0];
+        let mut filled = 0;
+        for (Slot(first), Slot(last), batch) in spans {
+            let new = first.max(filled)..(last + 1).max(filled);
+            filled = new.end;
+            passes[new].fill(Some(batch));
         }
-        if self.linearizable {
-            self.check_ends(&ends, totals);
+        Coverage { passes, ends }
+    }
+
+    /// Describes where a poll had to begin.
+    pub(super) fn position(&self, batch: &Batch) -> Option<String> {
+        let offset = |polled: u32| self.logs.entries[self.logs.polled[polled as usize]].offset;
+        match batch.position {
+            Position::Anywhere => None,
+            Position::Beginning => Some("It had sought to the beginning of the log.".into()),
+            Position::At(from) => Offset::of(self.history.values(), from)
+                .map(|from| format!("It had to go on from offset {from}.")),
+            Position::After(last) => Some(format!("It had got offset {} before.", offset(last))),
+            Position::Before(next) => Some(format!("It got offset {} later.", offset(next))),
         }
     }
 
-    /// Follows one poll from the rank at which it begins, if that is known. Returns where the next
-    /// one begins.
+    /// Returns a poll, and the operation that shows where it had to begin.
+    pub(super) fn with_cause(&self, batch: &Batch) -> Vec<u32> {
+        let cause = (batch.position != Position::Anywhere).then_some(batch.cause);
+        cause.into_iter().chain([batch.place]).collect()
+    }
+
+    /// Returns the first slot that a response had to cover, if that is known.
+    fn start(&self, batch: &Batch) -> Option<Slot> {
+        let entries = &self.logs.entries;
+        let rank = |polled: u32| entries[self.logs.polled[polled as usize]].rank;
+        let first = entries.ranks_of(batch.log).start;
+        Some(match batch.position {
+            Position::Anywhere => return None,
+            Position::Beginning => Slot::before(first),
+            Position::After(last) => Slot::before(rank(last) + 1),
+            Position::Before(next) => Slot::at(rank(next)),
+            Position::At(from) => {
+                let from = Offset::of(self.history.values(), from)?;
+                let next = entries.rank_from(batch.log, from);
+                let has_whole_gap = match next == first {
+                    true => from.is_first(),
+                    false => from.follows(entries.offset(next - 1)),
+                };
+                if has_whole_gap { Slot::before(next) } else { Slot::at(next) }
+            }
+        })
+    }
+
+    /// Checks one response, and adds the spans of slots that it covers.
     fn follow(
         &self,
-        poll: &Poll,
-        begin: Option<usize>,
-        jumps: &mut Vec<Jump>,
-        totals: &mut Totals,
-    ) -> Option<usize> {
-        let mut next = begin;
-        for (offset, _) in self.log.polled(poll) {
-            // Usually the consumer gets the next entry, and nothing has to be searched.
-            let is_next = |next: &usize| self.entries.offsets.get(*next) == Some(offset);
-            let rank = next.filter(is_next).unwrap_or_else(|| self.entries.rank(*offset));
-            match next {
-                Some(next) if rank < next => totals.findings.add("nonmonotonic poll", || {
-                    let summary = format!("nonmonotonic poll: back to offset {offset}");
-                    let last = match (next.checked_sub(1), poll.from) {
-                        (_, Some(from)) => format!("It had to go on from offset {from}."),
-                        (last, None) => {
-                            let last = self.entries.offsets[last.unwrap_or_default()];
-                            format!("It had got offset {last} before.")
-                        }
-                    };
-                    let steps =
-                        vec![self.told(poll.place, &format!("polled offset {offset}")), last];
-                    self.violation(poll.place, &summary, steps, &[])
-                }),
-                Some(next) if rank > next => {
-                    jumps.push(Jump { begin: next, end: rank, place: poll.place });
-                }
-                _ => {}
+        batch: &'a Batch,
+        mut next: Option<Slot>,
+        skippable: &[u32],
+        spans: &mut Vec<(Slot, Slot, &'a Batch)>,
+        findings: &mut Findings,
+    ) {
+        let mut previous = None;
+        for events in self.logs.polled(batch).chunk_by(|a, b| self.logs.share_revision(*a, *b)) {
+            let rank = self.logs.entries[events[0]].rank;
+            let start = next.unwrap_or_else(|| Slot::at(rank));
+            let goes_back = rank < start.rank();
+            if goes_back {
+                findings.add("nonmonotonic poll", || self.went_back(batch, previous, rank));
+            } else if skippable[start.rank() as usize] < skippable[rank as usize] {
+                findings.add("poll skip", || self.skipped(batch, previous, start.rank(), rank));
             }
-            next = Some(rank + 1);
-        }
-        next
-    }
-
-    /// Adds the jumps over entries that another consumer got. Until the end of the history, the
-    /// others may still be polled, and count as well.
-    fn add_skips(&self, jumps: &[Jump], totals: &mut Totals) {
-        if jumps.is_empty() {
-            return;
-        }
-        // The first entry at each offset that shows that something was skipped.
-        let shows = |entry: &&Entry| entry.is_polled || !self.end;
-        let shown: Vec<_> = self.entries.all.iter().filter(shows).collect();
-        for jump in jumps {
-            let [begin, end] = [jump.begin, jump.end].map(|rank| self.entries.offsets[rank]);
-            let [first, last] =
-                [begin, end].map(|end| shown.partition_point(|entry| entry.offset < end));
-            let [skipped, ..] = &shown[first..last] else { continue };
-            totals.findings.add("poll skip", || {
-                let summary = format!("poll skip: offset {}", skipped.offset);
-                let count = last - first;
-                let went_on = match count {
-                    1 => format!("went on with offset {end}"),
-                    _ => {
-                        format!("skipped it and {} more, and went on with offset {end}", count - 1)
-                    }
-                };
-                let steps = vec![self.found(skipped), self.told(jump.place, &went_on)];
-                self.violation(jump.place, &summary, steps, &[skipped.place])
-            });
+            match spans.last_mut().filter(|_| previous.is_some() && !goes_back) {
+                Some((_, last, _)) => *last = Slot::at(rank),
+                None => spans.push((start.min(Slot::at(rank)), Slot::at(rank), batch)),
+            }
+            (previous, next) = (Some(rank), Some(Slot::before(rank + 1)));
         }
     }
 
-    /// Judges what was acknowledged and never polled.
-    fn check_missing(&self, mut jumps: Vec<Jump>, ends: &[End], totals: &mut Totals) {
-        let polled = self.entries.all.iter().filter(|entry| entry.is_polled);
-        let polled_values: FxHashSet<u32> = polled.clone().map(|entry| entry.value).collect();
-        // A consumer that got another value at the offset got past it, too.
-        let others: FxHashMap<_, _> = polled.map(|entry| (entry.offset, entry.place)).collect();
-        jumps.sort_by_key(|jump| jump.begin);
-        let mut jumps = jumps.iter().peekable();
-        let (mut furthest, mut rank): (Option<&Jump>, usize) = (None, 0);
-        let mut unseen = Vec::new();
-        for entry in &self.entries.all {
-            rank += usize::from(self.entries.offsets[rank] != entry.offset);
-            while let Some(jump) = jumps.next_if(|jump| jump.begin <= rank) {
-                furthest = furthest.filter(|other| other.end >= jump.end).or(Some(jump));
-            }
-            if polled_values.contains(&entry.value) {
-                continue;
-            }
-            let passed = furthest.filter(|jump| rank < jump.end).map(|jump| jump.place);
-            match passed.or_else(|| others.get(&entry.offset).copied()) {
-                Some(by) => totals.findings.add("lost write", || self.lost(entry, by)),
-                None => unseen.push((rank, entry)),
-            }
-        }
-        let untold = self.log.sends.iter().filter(|send| {
-            let is_ok = self.operation(send.place).outcome == Outcome::Ok;
-            is_ok && send.offset.is_none() && !polled_values.contains(&send.value)
-        });
-        let count = unseen.len() + untold.count();
-        totals.unseen += count;
-        totals.doubts.extend(self.doubt(count, &unseen, ends));
-    }
-
-    fn lost(&self, entry: &Entry, by: u32) -> Violation {
-        let value = self.values.words(entry.value as usize);
-        let summary = format!("lost write: {value} at offset {}", entry.offset);
-        let past = format!("got past offset {} without it", entry.offset);
-        let nobody = "No consumer ever got it.".to_string();
-        let steps = vec![self.found(entry), self.told(by, &past), nobody];
-        let ended = |place: &u32| self.operation(*place).completed;
-        let last = [by, entry.place].into_iter().max_by_key(ended).unwrap_or(by);
-        self.violation(last, &summary, steps, &[entry.place, by])
-    }
-
-    /// Says what nobody has polled, and whether somebody looked for it.
-    fn doubt(&self, count: usize, unseen: &[(usize, &Entry)], ends: &[End]) -> Option<String> {
-        if count == 0 {
-            return None;
-        }
-        let looked = unseen.first().and_then(|(rank, entry)| {
-            let known = self.operation(entry.place).completed;
-            ends.iter().find(|end| end.rank <= *rank && self.operation(end.place).invoked > known)
-        });
-        let entries = if count == 1 { "1 entry".into() } else { format!("{count} entries") };
-        let why = match looked {
-            Some(end) => {
-                let line = self.view(end.place).line();
-                format!("although the poll in line {line} went to the end of the log after that")
-            }
-            None => "and no consumer got past them".into(),
+    /// For each rank, counts the entries before it that no consumer may skip.
+    fn skippable(&self) -> Vec<u32> {
+        let entries = &self.logs.entries;
+        let count = |sum: &mut u32, rank| {
+            let own = entries.at(rank).filter(|entry| self.shows_skip(*entry)).count();
+            Some(std::mem::replace(sum, *sum + own as u32))
         };
-        Some(format!("{}{entries} acknowledged and never polled, {why}", at_key(&self.log.key)))
+        (0..entries.ranks()).scan(0, count).collect()
     }
 
-    /// Looks for polls that returned nothing although something had been acknowledged.
-    fn check_ends(&self, ends: &[End], totals: &mut Totals) {
-        let told = self.log.sends.iter().filter_map(|send| Some((send.offset?, send.place)));
-        let mut told: Vec<_> = told.collect();
-        told.sort_by_key(|(_, place)| self.operation(*place).completed);
-        // The greatest offset so far, by completion.
-        let mut greatest = told.clone();
-        for place in 1..greatest.len() {
-            greatest[place] = greatest[place].max(greatest[place - 1]);
+    /// An entry that nobody polled is lost and not skipped, but only the end of a history shows it.
+    fn shows_skip(&self, entry: u32) -> bool {
+        let is_pending = !self.is_complete && self.exists(entry);
+        !self.options.compacted && (self.logs.entries[entry].is_polled() || is_pending)
+    }
+
+    /// Describes where the consumer was: behind `previous` of the same response, or at its start.
+    fn came_from(&self, batch: &Batch, previous: Option<u32>) -> (Option<String>, Vec<u32>) {
+        match previous.map(|rank| self.logs.entries.offset(rank)) {
+            Some(last) => (Some(format!("It had got offset {last} before.")), vec![]),
+            None => (self.position(batch), self.with_cause(batch)),
         }
-        for end in ends {
-            let invoked = self.operation(end.place).invoked;
-            let before =
-                told.partition_point(|(_, place)| self.operation(*place).completed < invoked);
-            let Some((offset, send)) = before.checked_sub(1).map(|last| greatest[last]) else {
-                continue;
-            };
-            if self.entries.rank(offset) < end.rank {
-                continue;
-            }
-            totals.findings.add("stale poll", || {
-                let summary = format!("stale poll: nothing at offset {offset}");
-                let sent = self.told(send, &format!("was told that its entry has offset {offset}"));
-                let steps = vec![sent, self.told(end.place, "found the end of the log before it")];
-                self.violation(end.place, &summary, steps, &[send])
-            });
-        }
+    }
+
+    fn went_back(&self, batch: &Batch, previous: Option<u32>, rank: u32) -> Violation {
+        let offset = self.logs.entries.offset(rank);
+        let summary = format!("nonmonotonic poll: back to offset {offset}");
+        let (position, shown) = self.came_from(batch, previous);
+        let mut steps = vec![self.step(batch.place, &format!("polled offset {offset}"))];
+        steps.extend(position);
+        self.violation(batch.log, batch.place, &summary, steps, &shown)
+    }
+
+    fn skipped(&self, batch: &Batch, previous: Option<u32>, from: u32, to: u32) -> Violation {
+        let entries = &self.logs.entries;
+        let mut skipped = entries.within(from..to).filter(|entry| self.shows_skip(*entry));
+        let (first, end) = (skipped.next().unwrap_or_default(), entries.offset(to));
+        let went_on = match skipped.count() {
+            0 => format!("went on with offset {end}"),
+            more => format!("skipped it and {more} more, and went on with offset {end}"),
+        };
+        let (position, mut shown) = self.came_from(batch, previous);
+        let mut steps = Vec::new();
+        shown.extend(self.evidence(first, &mut steps));
+        steps.push(self.step(batch.place, &went_on));
+        steps.extend(position);
+        let summary = format!("poll skip: offset {}", entries[first].offset);
+        self.violation(batch.log, batch.place, &summary, steps, &shown)
     }
 }

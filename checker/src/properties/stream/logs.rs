@@ -1,45 +1,32 @@
-//! Reads the operations on logs, in both forms in which people record them.
-//!
-//! With a key: `send` of `value`, which returns `[offset, value]`, and `poll` from an offset, which
-//! returns `[[offset, value], …]`. Or as Jepsen does, with steps that have keys of their own:
-//! `["send", key, [offset, value]]` and `["poll", {key: [[offset, value], …]}]`.
-
-use std::ops::Range;
+//! Collects what a history says about its logs: sends, entries, and the responses of polls.
 
 use rustc_hash::FxHashMap;
 
-use super::super::elements::Elements;
-use super::offset::Offset;
-use crate::history::{History, Operation, Outcome, Shape, ValueId, Values};
+use super::entries::{Entries, Identity, Interner};
+use super::positions::{Batch, Consumer, Position};
+use super::steps::{Call, Role, Step, start};
+use crate::history::{Field, History, Outcome, Shape, ValueId, Values};
+use crate::properties::elements::Elements;
 
 /// The logs of a history.
 pub(super) struct Logs<'a> {
-    pub(super) logs: Vec<Log>,
+    pub(super) keys: Keys,
     /// The numbers of all values that were sent or polled.
     pub(super) values: Elements<'a>,
-    /// Answers that could not be read.
-    pub(super) doubts: Vec<String>,
-    /// The number of each log by its key.
-    pub(super) by_key: FxHashMap<ValueId, usize>,
-    history: &'a History,
-    /// Keys are texts in a map, and may be numbers elsewhere.
-    by_name: FxHashMap<String, usize>,
-    /// The values of invocations, where completions have others.
-    arguments: FxHashMap<usize, ValueId>,
-    consumers: Consumers,
-}
-
-/// One log.
-#[derive(Default)]
-pub(super) struct Log {
-    /// Its name; empty in a history without keys.
-    pub(super) key: String,
     /// In the order of their invocations.
     pub(super) sends: Vec<Send>,
-    /// In the order of their invocations.
-    pub(super) polls: Vec<Poll>,
-    /// What all polls returned.
-    entries: Vec<(Offset, u32)>,
+    pub(super) batches: Vec<Batch>,
+    /// The entries of all batches.
+    pub(super) polled: Vec<u32>,
+    pub(super) entries: Entries,
+    /// The event at which each operation ended, also with an unknown outcome.
+    pub(super) ends: Vec<u32>,
+    /// Whether offsets are revisions, which the events of one transaction share.
+    pub(super) has_revisions: bool,
+    /// Whether operations have Jepsen's form.
+    pub(super) has_steps: bool,
+    /// Responses that could not be read.
+    pub(super) doubts: Vec<String>,
 }
 
 /// An attempt to append a value.
@@ -47,264 +34,325 @@ pub(super) struct Log {
 pub(super) struct Send {
     /// The operation.
     pub(super) place: u32,
+    pub(super) log: u32,
     pub(super) value: u32,
-    /// Where it was appended, if the system said so.
-    pub(super) offset: Option<Offset>,
-}
-
-/// The entries that a poll returned from one log.
-#[derive(Clone, Debug)]
-pub(super) struct Poll {
-    /// The operation.
-    pub(super) place: u32,
-    /// Goes on where the last poll of the same number ended.
-    pub(super) consumer: u32,
-    /// Where it was to begin, if the client said so.
-    pub(super) from: Option<Offset>,
-    entries: Range<usize>,
-}
-
-impl Log {
-    /// Returns the offsets and values that a poll returned.
-    pub(super) fn polled(&self, poll: &Poll) -> &[(Offset, u32)] {
-        &self.entries[poll.entries.clone()]
-    }
+    /// The entry, if the send did not fail and got an offset.
+    pub(super) entry: Option<u32>,
 }
 
 impl<'a> Logs<'a> {
     pub(super) fn of(history: &'a History) -> Self {
-        let mut logs = Self {
-            logs: Vec::new(),
-            values: Elements::new(history.values(), history.operations().len()),
-            doubts: Vec::new(),
+        let mut reader = Reader::new(history);
+        Call::all(history).for_each(|call| reader.take(call));
+        reader.finish()
+    }
+
+    /// Returns the entries that a poll got from one log.
+    pub(super) fn polled(&self, batch: &Batch) -> &[u32] {
+        &self.polled[batch.polled.start as usize..batch.polled.end as usize]
+    }
+
+    /// Whether two entries may be events of one revision.
+    pub(super) fn share_revision(&self, a: u32, b: u32) -> bool {
+        let (a, b) = (&self.entries[a], &self.entries[b]);
+        self.has_revisions && a.rank == b.rank && !a.offset.is_id()
+    }
+}
+
+/// Numbers the logs.
+#[derive(Default)]
+pub(super) struct Keys {
+    /// The name of each log; empty in a history without keys.
+    pub(super) names: Vec<String>,
+    by_id: FxHashMap<ValueId, u32>,
+    /// Keys are strings in a map, and may be numbers elsewhere.
+    by_name: FxHashMap<String, u32>,
+}
+
+impl Keys {
+    pub(super) fn get(&self, values: &Values, key: ValueId) -> Option<u32> {
+        self.by_id.get(&key).or_else(|| self.by_name.get(&name(values, key))).copied()
+    }
+
+    fn number(&mut self, values: &Values, key: ValueId) -> u32 {
+        *self.by_id.entry(key).or_insert_with(|| {
+            *self.by_name.entry(name(values, key)).or_insert_with_key(|name| {
+                self.names.push(name.clone());
+                self.names.len() as u32 - 1
+            })
+        })
+    }
+}
+
+fn name(values: &Values, key: ValueId) -> String {
+    if key == ValueId::NIL { String::new() } else { values.words(key) }
+}
+
+struct Reader<'a> {
+    history: &'a History,
+    keys: Keys,
+    values: Elements<'a>,
+    sends: Vec<Send>,
+    /// The offset that each send got, or null.
+    offsets: Vec<ValueId>,
+    batches: Vec<Batch>,
+    polled: Vec<u32>,
+    entries: Interner,
+    ends: Vec<u32>,
+    has_revisions: bool,
+    has_steps: bool,
+    doubts: Vec<String>,
+    consumers: FxHashMap<u32, Consumer>,
+    seeks: Field,
+    rebalances: Field,
+}
+
+impl<'a> Reader<'a> {
+    fn new(history: &'a History) -> Self {
+        Self {
             history,
-            by_key: FxHashMap::default(),
-            by_name: FxHashMap::default(),
-            arguments: history.arguments().collect(),
-            consumers: Consumers::default(),
-        };
-        let roles = history.by_function(Role::Other, Role::of);
-        for (place, operation) in history.operations().iter().enumerate() {
-            logs.take(place as u32, operation, roles[operation.function as usize]);
+            keys: Keys::default(),
+            values: Elements::new(history.values(), history.operations().len()),
+            sends: Vec::new(),
+            offsets: Vec::new(),
+            batches: Vec::new(),
+            polled: Vec::new(),
+            entries: Interner::default(),
+            ends: history.ends(),
+            // A history keeps the name although its watches have become polls.
+            has_revisions: history.function("watch").is_some(),
+            has_steps: false,
+            doubts: Vec::new(),
+            consumers: FxHashMap::default(),
+            seeks: history.field("seek_to_beginning"),
+            rebalances: history.field("rebalance_log"),
         }
-        logs
     }
 
-    fn take(&mut self, place: u32, operation: &Operation, role: Role) {
-        let values = self.history.values();
-        let steps = values.list(operation.value).filter(|steps| are_steps(values, steps));
-        match (role, steps) {
-            (Role::Other, _) => {}
-            (Role::Assign | Role::Subscribe, _) => {
-                if operation.outcome != Outcome::Fail {
-                    self.consumers.assign(operation.process, role == Role::Subscribe);
-                }
+    fn take(&mut self, call: Call<'a>) {
+        let has_failed = call.operation.outcome == Outcome::Fail;
+        if matches!(call.role, Role::Assign | Role::Subscribe) && !has_failed {
+            return self.assign(call);
+        }
+        let mut has_polled = false;
+        for step in call.steps() {
+            match step {
+                Step::Send { key, value, offset } => self.send(call, key, value, offset),
+                Step::Poll { key, from, entries } => self.poll(call, key, from, entries),
+                Step::PollAll { entries } => self.poll_all(call, entries),
             }
-            (_, Some(steps)) => steps.iter().for_each(|step| self.take_step(place, *step)),
-            (Role::Send, None) => self.take_send(place, operation),
-            (Role::Poll, None) => self.take_poll(place, operation),
-            (Role::Transaction, None) => {}
+            has_polled |= !matches!(step, Step::Send { .. });
         }
-        // What it returned is not recorded. An aborted transaction begins again at the same place.
-        if role == Role::Poll && operation.outcome == Outcome::Fail {
-            self.consumers.jump(operation.process);
+        self.has_steps = self.has_steps || call.has_steps();
+        if has_polled {
+            let consumer = self.consumers.entry(call.operation.process).or_default();
+            consumer.roll_back();
+            if consumer.is_subscribed {
+                consumer.reset(&mut self.batches);
+            }
         }
     }
 
-    fn take_send(&mut self, place: u32, operation: &Operation) {
-        let (values, answer) = (self.history.values(), operation.value);
-        let argument = self.arguments.get(&(place as usize)).copied().unwrap_or(answer);
-        let is_plain = operation.outcome != Outcome::Ok || values.same(argument, answer);
-        let (value, offset) = if is_plain { (answer, None) } else { placed(values, answer) };
-        let log = self.log(operation.key);
-        self.add_send(log, place, value, offset);
-    }
-
-    fn add_send(&mut self, log: usize, place: u32, value: ValueId, offset: Option<Offset>) {
-        let value = self.values.number(value) as u32;
-        self.logs[log].sends.push(Send { place, value, offset });
-    }
-
-    fn take_poll(&mut self, place: u32, operation: &Operation) {
-        let log = self.log(operation.key);
-        if operation.outcome != Outcome::Ok {
+    fn assign(&mut self, call: Call<'a>) {
+        let values = self.history.values();
+        let consumer = self.consumers.entry(call.operation.process).or_default();
+        consumer.reset(&mut self.batches);
+        consumer.is_subscribed = call.role == Role::Subscribe;
+        if consumer.is_subscribed || !self.seeks.is_set(call.place as usize) {
             return;
         }
-        let values = self.history.values();
-        let argument = self.arguments.get(&(place as usize));
-        let from = argument.and_then(|from| Offset::of(values, *from));
-        match values.list(operation.value) {
-            Some(entries) => self.add_poll(log, place, from, entries),
-            None => {
-                // Without a value nobody knows what it returned.
-                if operation.value != ValueId::NIL && Offset::of(values, operation.value).is_none()
-                {
-                    self.doubt(place);
-                }
-                self.consumers.jump(operation.process);
-            }
+        let named = [call.operation.key, call.argument, call.operation.value];
+        let Some(named) = named.iter().find(|named| **named != ValueId::NIL) else {
+            return consumer.rewind(call.place);
+        };
+        for key in values.list(*named).unwrap_or_else(|| std::slice::from_ref(named)) {
+            consumer.seek(self.keys.number(values, *key), Position::Beginning, call.place);
         }
     }
 
-    /// Adds what a poll returned. Behind an entry without an offset the consumer may be anywhere.
-    fn add_poll(&mut self, log: usize, place: u32, from: Option<Offset>, entries: &[ValueId]) {
-        let process = self.history.operations()[place as usize].process;
-        let consumer = self.consumers.next(process);
+    fn send(&mut self, call: Call<'a>, key: ValueId, value: ValueId, offset: ValueId) {
+        let log = self.keys.number(self.history.values(), key);
+        let value = self.values.number(value) as u32;
+        self.sends.push(Send { place: call.place, log, value, entry: None });
+        self.offsets.push(offset);
+    }
+
+    fn poll(&mut self, call: Call<'a>, key: ValueId, from: ValueId, entries: ValueId) {
         let values = self.history.values();
-        let read = |entry: &ValueId| {
-            let (offset, value) = values.pair(*entry)?;
-            Some((Offset::of(values, offset)?, value))
+        let log = self.keys.number(values, key);
+        if let Some(position) = start(values, from) {
+            self.consumer(call).seek(log, position, call.place);
+        }
+        let is_read = entries != ValueId::NIL && self.batch(call, log, entries);
+        // A failed poll may have moved the consumer, and no transaction takes that back.
+        if !is_read || !call.is_ok() {
+            self.reset(call);
+        }
+    }
+
+    fn poll_all(&mut self, call: Call<'a>, entries: ValueId) {
+        let values = self.history.values();
+        let Shape::Map(by_key) = values.shape(entries) else {
+            if entries != ValueId::NIL {
+                self.doubt(call);
+            }
+            if call.is_ok() || call.role == Role::Poll {
+                self.reset(call);
+            }
+            return self.rebalance(call);
         };
-        let begin = self.logs[log].entries.len();
-        for (offset, value) in entries.iter().map_while(read) {
+        self.rebalance(call);
+        self.consumer(call).begin_poll();
+        let mut is_read = true;
+        for of_log in by_key.chunks_exact(2) {
+            let log = self.keys.number(values, of_log[0]);
+            is_read &= self.batch(call, log, of_log[1]);
+        }
+        match (is_read, call.is_ok()) {
+            (false, _) => self.reset(call),
+            (true, true) => self.consumer(call).end_poll(call.place),
+            (true, false) => {}
+        }
+    }
+
+    /// Lets the consumer continue anywhere in the logs that the system moved during an operation.
+    fn rebalance(&mut self, call: Call<'a>) {
+        let values = self.history.values();
+        let events = values.list(self.rebalances.get(call.place as usize)).unwrap_or_default();
+        for key in events.iter().flat_map(|event| rebalanced_keys(values, *event)) {
+            let log = self.keys.number(values, *key);
+            self.consumer(call).seek(log, Position::Anywhere, call.place);
+        }
+    }
+
+    /// Adds what a poll got from one log. Returns whether all of it could be read.
+    fn batch(&mut self, call: Call<'a>, log: u32, entries: ValueId) -> bool {
+        let list = self.history.values().list(entries);
+        let begin = self.polled.len();
+        self.add_polled(call.place, log, list.unwrap_or_default());
+        let is_read = list.is_some_and(|list| list.len() == self.polled.len() - begin);
+        if begin < self.polled.len() || (is_read && call.is_ok()) {
+            let consumer = self.consumers.entry(call.operation.process).or_default();
+            if call.operation.outcome == Outcome::Fail {
+                consumer.save(log);
+            }
+            let polled = begin as u32..self.polled.len() as u32;
+            consumer.take(call.place, log, polled, &mut self.batches);
+        }
+        if !is_read {
+            self.doubt(call);
+        }
+        is_read
+    }
+
+    /// Adds entries up to the first one that is not `[offset, value]`.
+    fn add_polled(&mut self, place: u32, log: u32, entries: &[ValueId]) {
+        let values = self.history.values();
+        let mut revision = Revision::default();
+        for (offset, value) in entries.iter().map_while(|entry| values.pair(*entry)) {
+            let Some((offset, id)) = self.entries.offset(values, offset) else { return };
             let value = self.values.number(value) as u32;
-            self.logs[log].entries.push((offset, value));
-        }
-        let end = self.logs[log].entries.len();
-        self.logs[log].polls.push(Poll { place, consumer, from, entries: begin..end });
-        if end - begin < entries.len() {
-            self.doubt(place);
-            self.consumers.jump(process);
+            let may_repeat = self.has_revisions && !offset.is_id();
+            let repeats = if may_repeat { revision.repeats(id, value) } else { 0 };
+            let entry = self.entries.number(Identity { log, offset: id, value, repeats }, offset);
+            let [first, last] = self.entries.all[entry as usize].polls.get_or_insert([place; 2]);
+            let end = |place: u32| self.ends[place as usize];
+            *first = if end(place) < end(*first) { place } else { *first };
+            *last = if end(place) > end(*last) { place } else { *last };
+            self.polled.push(entry);
         }
     }
 
-    /// Adds a step of a transaction, or of an operation that Jepsen recorded.
-    fn take_step(&mut self, place: u32, step: ValueId) {
-        let values = self.history.values();
-        let operation = &self.history.operations()[place as usize];
-        let is_ok = operation.outcome == Outcome::Ok;
-        match values.list(step).unwrap_or_default() {
-            [_, key, value] => {
-                let (value, offset) = if is_ok { placed(values, *value) } else { (*value, None) };
-                let log = self.log(*key);
-                self.add_send(log, place, value, offset);
-            }
-            [_, polled] if is_ok => match values.shape(*polled) {
-                Shape::Map(polled) => {
-                    for of_log in polled.chunks_exact(2) {
-                        let log = self.log(of_log[0]);
-                        match values.list(of_log[1]) {
-                            Some(entries) => self.add_poll(log, place, None, entries),
-                            None => self.doubt(place),
-                        }
-                    }
+    /// Adds the entries of the sends that got an offset. Acknowledged ones come first, because the
+    /// others may not exist.
+    fn add_sent(&mut self) {
+        let (values, operations) = (self.history.values(), self.history.operations());
+        let mut counts: FxHashMap<Identity, u32> = FxHashMap::default();
+        for outcome in [Outcome::Ok, Outcome::Info] {
+            let sends = (0..).zip(&mut self.sends).zip(&self.offsets);
+            for ((number, send), offset) in sends {
+                let has_outcome = operations[send.place as usize].outcome == outcome;
+                let read = has_outcome.then(|| self.entries.offset(values, *offset)).flatten();
+                let Some((offset, id)) = read else { continue };
+                let first = Identity { log: send.log, offset: id, value: send.value, repeats: 0 };
+                let mut entry = self.entries.number(first, offset);
+                let is_taken = self.entries.all[entry as usize].send.is_some();
+                if is_taken && self.has_revisions && !offset.is_id() {
+                    let repeats = *counts.entry(first).and_modify(|count| *count += 1).or_insert(1);
+                    entry = self.entries.number(Identity { repeats, ..first }, offset);
                 }
-                _ => self.doubt(place),
-            },
-            // Nobody knows what it returned.
-            _ if is_ok => self.consumers.jump(operation.process),
-            _ => {}
+                self.entries.all[entry as usize].send.get_or_insert(number);
+                send.entry = Some(entry);
+            }
         }
     }
 
-    /// Returns the number of the log with this key.
-    fn log(&mut self, key: ValueId) -> usize {
-        if let Some(log) = self.by_key.get(&key) {
-            return *log;
+    fn finish(mut self) -> Logs<'a> {
+        let mut consumers: Vec<_> = self.consumers.drain().collect();
+        consumers.sort_unstable_by_key(|(process, _)| *process);
+        consumers.iter_mut().for_each(|(_, consumer)| consumer.reset(&mut self.batches));
+        self.add_sent();
+        let Self { keys, values, mut sends, batches, mut polled, ends, doubts, .. } = self;
+        let (entries, renumbered) = self.entries.sort(keys.names.len() as u32);
+        let sent = sends.iter_mut().filter_map(|send| send.entry.as_mut());
+        sent.chain(&mut polled).for_each(|entry| *entry = renumbered[*entry as usize]);
+        let (has_revisions, has_steps) = (self.has_revisions, self.has_steps);
+        Logs {
+            keys,
+            values,
+            sends,
+            batches,
+            polled,
+            entries,
+            ends,
+            has_revisions,
+            has_steps,
+            doubts,
         }
-        let name = match key {
-            ValueId::NIL => String::new(),
-            key => self.history.values().words(key),
-        };
-        let logs = &mut self.logs;
-        let log = *self.by_name.entry(name.clone()).or_insert_with(|| {
-            logs.push(Log { key: name, ..Log::default() });
-            logs.len() - 1
-        });
-        self.by_key.insert(key, log);
-        log
     }
 
-    fn doubt(&mut self, place: u32) {
-        let line = self.history.view(place as usize).line();
-        let reason = "returned something else than a list of [offset, value]";
-        self.doubts.push(format!("the poll in line {line} {reason}"));
+    fn consumer(&mut self, call: Call<'a>) -> &mut Consumer {
+        self.consumers.entry(call.operation.process).or_default()
     }
-}
 
-/// What an operation does.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Role {
-    Send,
-    Poll,
-    Transaction,
-    Assign,
-    Subscribe,
-    Other,
-}
+    fn reset(&mut self, call: Call<'a>) {
+        self.consumers.entry(call.operation.process).or_default().reset(&mut self.batches);
+    }
 
-impl Role {
-    fn of(f: &str) -> Self {
-        match f {
-            "send" => Self::Send,
-            "poll" => Self::Poll,
-            "txn" => Self::Transaction,
-            "assign" => Self::Assign,
-            "subscribe" => Self::Subscribe,
-            _ => Self::Other,
+    /// Notes a response that could not be read. That of a failure may be an error message.
+    fn doubt(&mut self, call: Call<'a>) {
+        if call.is_ok() {
+            let line = self.history.view(call.place as usize).line();
+            let reason = "returned something else than a list of [offset, value]";
+            self.doubts.push(format!("the poll in line {line} {reason}"));
         }
     }
 }
 
-/// Whether a list consists of steps: `["send", key, value]` and `["poll"]`.
-fn are_steps(values: &Values, steps: &[ValueId]) -> bool {
-    let is_step = |step: &ValueId| match values.list(*step) {
-        Some([f, _, _]) => values.as_text(*f) == Some("send"),
-        Some([f] | [f, _]) => values.as_text(*f) == Some("poll"),
-        _ => false,
-    };
-    !steps.is_empty() && steps.iter().all(is_step)
+/// Returns the keys of an event of Jepsen's `:rebalance-log`: `{"keys": [1, 2]}`.
+fn rebalanced_keys(values: &Values, event: ValueId) -> &[ValueId] {
+    let Shape::Map(fields) = values.shape(event) else { return &[] };
+    let keys = fields.chunks_exact(2).find(|field| values.as_text(field[0]) == Some("keys"));
+    keys.and_then(|field| values.list(field[1])).unwrap_or_default()
 }
 
-/// Splits `[offset, value]`. An offset that the producer does not know is null.
-fn placed(values: &Values, answer: ValueId) -> (ValueId, Option<Offset>) {
-    match values.pair(answer) {
-        Some((ValueId::NIL, value)) => (value, None),
-        Some((offset, value)) => match Offset::of(values, offset) {
-            Some(offset) => (value, Some(offset)),
-            None => (answer, None),
-        },
-        None => (answer, None),
-    }
-}
-
-/// Numbers the consumers. Each goes on where its last poll ended. A process that may begin anywhere
-/// becomes another consumer.
+/// Counts equal events within the revision that a response is at.
 #[derive(Default)]
-struct Consumers {
-    current: FxHashMap<u32, Consumer>,
-    count: u32,
+struct Revision {
+    /// The revision and its first value.
+    first: Option<(ValueId, u32)>,
+    /// The values behind the first. Most revisions have none, and need no table.
+    others: FxHashMap<u32, u32>,
 }
 
-#[derive(Clone, Copy)]
-struct Consumer {
-    number: u32,
-    /// The system may give the log to another consumer between any two polls, and take it back.
-    is_subscribed: bool,
-}
-
-impl Consumers {
-    /// Returns the consumer of the next poll of a process.
-    fn next(&mut self, process: u32) -> u32 {
-        let count = &mut self.count;
-        let consumer = self.current.entry(process).or_insert_with(|| {
-            *count += 1;
-            Consumer { number: *count, is_subscribed: false }
-        });
-        if consumer.is_subscribed {
-            *count += 1;
-            consumer.number = *count;
-        }
-        consumer.number
-    }
-
-    fn assign(&mut self, process: u32, is_subscribed: bool) {
-        self.count += 1;
-        self.current.insert(process, Consumer { number: self.count, is_subscribed });
-    }
-
-    fn jump(&mut self, process: u32) {
-        let current = self.current.get(&process);
-        self.assign(process, current.is_some_and(|consumer| consumer.is_subscribed));
+impl Revision {
+    /// Adds an event, and returns how many equal ones precede it.
+    fn repeats(&mut self, revision: ValueId, value: u32) -> u32 {
+        let Some((_, first)) = self.first.filter(|(current, _)| *current == revision) else {
+            *self = Self { first: Some((revision, value)), others: FxHashMap::default() };
+            return 0;
+        };
+        let count = self.others.entry(value).or_insert_with(|| u32::from(value == first));
+        std::mem::replace(count, *count + 1)
     }
 }

@@ -2,130 +2,87 @@
 //!
 //! A `send` appends an entry and may return its offset. A `poll` returns entries with their
 //! offsets, and a consumer goes on where its last poll ended. The anomalies have the names of
-//! Jepsen's checker for Kafka (`jepsen.tests.kafka`).
+//! Jepsen's checker for Kafka (`jepsen.tests.kafka`); `docs/streams.md` lists them.
 //!
 //! Offsets may have gaps, because transactions, compaction and other keys take some. So an entry is
-//! missing only where a producer or a consumer knows of one. And it is lost only if a consumer got
-//! past it, because a log that nobody read to its end may still have it.
+//! missing only where a producer or a consumer knows of one.
+//!
+//! `logs` reads the history, `senders` matches entries with sends, and each rule is a method of
+//! `Analysis` in a file of its own.
 
+mod analysis;
 mod commits;
 mod consumers;
+mod ends;
 mod entries;
+mod flow;
 mod logs;
+mod missing;
 mod offset;
 pub(crate) mod options;
+mod origins;
+mod positions;
 mod producers;
+mod senders;
+mod steps;
 pub(crate) mod syntax;
-
-use std::collections::BTreeMap;
+mod unplaced;
 
 use serde_json::json;
 
-use self::entries::Entries;
-use self::logs::{Log, Logs};
+use self::analysis::Analysis;
+use self::logs::Logs;
 use self::options::StreamOptions;
+use self::senders::{Rules, Senders};
 use super::counted;
-use super::elements::Elements;
-use super::findings::{Findings, at_key, violation};
-use crate::history::{History, Operation, Outcome, View};
-use crate::text::{describe_interval, describe_process};
-use crate::verdict::{CheckReport, Violation};
+use super::findings::Findings;
+use crate::history::{History, Outcome};
+use crate::verdict::{CheckReport, Verdict};
 
 /// Name of the check.
 pub const NAME: &str = "stream";
 
-/// Judges every log of a history. If `linearizable`, a poll returns everything that was
+/// Checks every log of a history. If `linearizable`, a poll returns everything that was
 /// acknowledged before it began, and later sends have greater offsets.
 pub fn check(history: &History, linearizable: bool) -> CheckReport {
-    check_with(history, &StreamOptions { linearizable, ..StreamOptions::default() })
+    check_with(history, &linearizable.into())
 }
 
-/// Checks every log of a history.
+/// Like [`check`], with all options.
 pub(crate) fn check_with(history: &History, options: &StreamOptions) -> CheckReport {
-    report(history, options.linearizable, true)
+    report(history, *options, true)
 }
 
-/// Judges a history that is still being recorded. What nobody has polled may still be polled.
-pub(super) fn check_so_far(history: &History, linearizable: bool) -> CheckReport {
-    report(history, linearizable, false)
+/// Checks a history that is still being recorded. What nobody has polled may still be polled.
+pub(super) fn check_so_far(history: &History, options: impl Into<StreamOptions>) -> CheckReport {
+    report(history, options.into(), false)
 }
 
-fn report(history: &History, linearizable: bool, end: bool) -> CheckReport {
-    let Logs { logs, values, doubts, by_key, .. } = Logs::of(history);
-    let mut totals = Totals { doubts, ..Totals::default() };
-    let mut offsets = Vec::new();
-    for log in &logs {
-        let entries = Entries::of(history, log);
-        let judge = Judge { history, values: &values, log, entries, linearizable, end };
-        judge.check_offsets(&mut totals);
-        judge.check_senders(&mut totals);
-        judge.check_order_of_sends(&mut totals);
-        judge.check_consumers(&mut totals);
-        offsets.push(judge.entries.offsets);
+/// Violations follow from what is certain. A pass needs a send for every entry, which may take
+/// guesses.
+fn report(history: &History, options: StreamOptions, is_complete: bool) -> CheckReport {
+    let logs = Logs::of(history);
+    let analyze = |guesses| {
+        let rules = Rules { at_least_once: options.at_least_once, guesses };
+        let senders = Senders::of(history, &logs, rules);
+        Analysis { history, logs: &logs, senders, options, is_complete }
+    };
+    let certain = analyze(false);
+    let report = certain.report(None);
+    if report.verdict == Verdict::Invalid || !is_complete || !certain.senders.needs_guesses() {
+        return report;
     }
-    let offsets_of = |key| by_key.get(&key).map_or(&[][..], |log| &offsets[*log]);
-    commits::check(history, offsets_of, &mut totals.findings);
-    totals.report(logs.len())
-}
-
-/// Judges one log.
-struct Judge<'a> {
-    history: &'a History,
-    values: &'a Elements<'a>,
-    log: &'a Log,
-    entries: Entries,
-    linearizable: bool,
-    /// Whether the history is complete.
-    end: bool,
-}
-
-impl<'a> Judge<'a> {
-    fn operation(&self, place: u32) -> &'a Operation {
-        &self.history.operations()[place as usize]
-    }
-
-    fn view(&self, place: u32) -> View<'a> {
-        self.history.view(place as usize)
-    }
-
-    /// Says that somebody did something, and when.
-    fn told(&self, place: u32, what: &str) -> String {
-        let view = self.view(place);
-        format!("{} {what}, {}.", describe_process(view), describe_interval(view))
-    }
-
-    /// Builds a violation that the operation at `culprit` completes.
-    fn violation(
-        &self,
-        culprit: u32,
-        summary: &str,
-        steps: Vec<String>,
-        shown: &[u32],
-    ) -> Violation {
-        let shown = shown.iter().map(|place| self.view(*place)).collect();
-        let found = violation(self.view(culprit), summary, steps, shown);
-        if found.key.is_some() || self.log.key.is_empty() {
-            return found;
-        }
-        // The steps of a transaction have keys of their own.
-        let summary = at_key(&self.log.key) + &found.summary;
-        Violation { summary, key: Some(self.log.key.clone()), ..found }
-    }
-}
-
-/// What all logs of a history show.
-#[derive(Default)]
-struct Totals {
-    findings: Findings,
-    doubts: Vec<String>,
-    attempted: usize,
-    acknowledged: usize,
-    polled: usize,
-    unseen: usize,
+    let guessed = analyze(true).report(None);
+    let Some(violation) = guessed.violations.first() else { return guessed };
+    certain.report(Some(format!(
+        "several sends or entries have the same value, and the likeliest match has a violation \
+         ({}); record offsets, or send each value once",
+        violation.summary
+    )))
 }
 
 /// The kinds of violations, with the names of their figures.
-const KINDS: [(&str, &str); 11] = [
+const KINDS: [(&str, &str); 13] = [
     ("lost write", "lost"),
     ("duplicate", "duplicate"),
     ("inconsistent offset", "inconsistent_offsets"),
@@ -137,38 +94,53 @@ const KINDS: [(&str, &str); 11] = [
     ("never sent", "never_sent"),
     ("stale poll", "stale"),
     (commits::KIND, "committed_too_high"),
+    (flow::OWN_READ, "precommitted_reads"),
+    (flow::CYCLE, "cycles"),
 ];
 
-impl Totals {
-    fn count(&mut self, judge: &Judge<'_>) {
-        let outcome = |place: u32| judge.operation(place).outcome;
-        let sends = judge.log.sends.iter().map(|send| outcome(send.place));
-        self.attempted += sends.clone().count();
-        self.acknowledged += sends.filter(|outcome| *outcome == Outcome::Ok).count();
-        self.polled += judge.entries.polled();
+impl Analysis<'_> {
+    /// Applies all rules.
+    fn report(&self, doubt: Option<String>) -> CheckReport {
+        let mut findings = Findings::default();
+        let mut doubts: Vec<_> = doubt.into_iter().chain(self.logs.doubts.clone()).collect();
+        self.check_offsets(&mut findings);
+        self.check_senders(&mut findings);
+        self.check_order_of_sends(&mut findings);
+        let coverage = self.check_consumers(&mut findings);
+        let mut unseen = Vec::new();
+        if self.is_complete {
+            unseen = self.check_missing(&coverage, &mut findings);
+            doubts.extend(self.describe_unseen(&unseen, &coverage));
+            doubts.extend(self.describe_vanished(&coverage));
+        }
+        if self.options.linearizable {
+            self.check_stale_polls(&coverage, &mut findings);
+        }
+        self.check_flow(&mut findings);
+        self.check_commits(&mut findings);
+        self.summarize(findings, doubts, unseen.iter().map(|unseen| unseen.count).sum())
     }
 
-    fn report(mut self, logs: usize) -> CheckReport {
-        if self.polled == 0 {
-            self.doubts.insert(0, "no entry was polled".into());
+    fn summarize(&self, findings: Findings, mut doubts: Vec<String>, unseen: usize) -> CheckReport {
+        let Logs { sends, entries, keys, .. } = self.logs;
+        let outcomes = sends.iter().map(|send| self.operation(send.place).outcome);
+        let acknowledged = outcomes.filter(|outcome| *outcome == Outcome::Ok).count();
+        let polled = entries.all.iter().filter(|entry| entry.is_polled()).count();
+        if polled == 0 {
+            doubts.insert(0, "no entry was polled".into());
         }
-        let scope = format!(
-            "{} acknowledged of {} sent, {} polled from {}",
-            self.acknowledged,
-            self.attempted,
-            self.polled,
-            counted(logs, "log")
-        );
+        let (attempted, logs) = (sends.len(), counted(keys.names.len(), "log"));
+        let scope =
+            format!("{acknowledged} acknowledged of {attempted} sent, {polled} polled from {logs}");
         let counts = [
-            ("attempted", self.attempted),
-            ("acknowledged", self.acknowledged),
-            ("polled", self.polled),
-            ("unseen", self.unseen),
+            ("attempted", attempted),
+            ("acknowledged", acknowledged),
+            ("polled", polled),
+            ("unseen", unseen),
         ];
-        let found = KINDS.map(|(kind, name)| (name, self.findings.count(kind)));
+        let found = KINDS.map(|(kind, name)| (name, findings.count(kind)));
         let figures = counts.into_iter().chain(found);
-        let figures: BTreeMap<_, _> =
-            figures.map(|(name, count)| (name.to_string(), json!(count))).collect();
-        self.findings.report(NAME, scope, &self.doubts, figures)
+        let figures = figures.map(|(name, count)| (name.to_string(), json!(count))).collect();
+        findings.report(NAME, scope, &doubts, figures)
     }
 }

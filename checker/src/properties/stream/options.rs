@@ -11,3 +11,10 @@ pub(crate) struct StreamOptions {
     /// The log may drop entries that later ones replace.
     pub(crate) compacted: bool,
 }
+
+/// The released interface has one option.
+impl From<bool> for StreamOptions {
+    fn from(linearizable: bool) -> Self {
+        Self { linearizable, ..Self::default() }
+    }
+}

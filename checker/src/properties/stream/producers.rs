@@ -1,66 +1,65 @@
-//! Judges the order of sends: what a producer sends later stands behind what it sent before.
+//! Checks the order of sends: what a producer sends later stands behind what it sent before.
 
 use rustc_hash::FxHashMap;
 
-use super::logs::Send;
-use super::offset::Offset;
-use super::{Judge, Totals};
+use super::analysis::Analysis;
+use crate::properties::findings::Findings;
+use crate::verdict::Violation;
 
-impl Judge<'_> {
-    /// Checks that the offsets of each process grow, and those of all processes together if the log
-    /// is linearizable.
-    pub(super) fn check_order_of_sends(&self, totals: &mut Totals) {
-        let told = || self.log.sends.iter().filter_map(|send| Some((send.offset?, send)));
-        let mut last: FxHashMap<u32, (Offset, &Send)> = FxHashMap::default();
-        for (offset, send) in told() {
-            let process = self.operation(send.place).process;
-            if let Some(before) = last.insert(process, (offset, send))
-                && offset < before.0
-            {
-                self.add_nonmonotonic_send(before, (offset, send), totals);
+impl Analysis<'_> {
+    /// Checks that the offsets of each process grow, also within a transaction. In a linearizable
+    /// log, a send also stands behind all that was acknowledged or polled before it began.
+    pub(super) fn check_order_of_sends(&self, findings: &mut Findings) {
+        let entries = &self.logs.entries;
+        let first_visible = self.options.linearizable.then(|| self.first_visible());
+        let mut last: FxHashMap<(u32, u32), (u32, u32)> = FxHashMap::default();
+        for (number, send) in (0..).zip(&self.logs.sends) {
+            let Some(entry) = self.senders.entry(number) else { continue };
+            if self.view(send.place).is_initial() {
+                continue;
             }
-        }
-        if self.linearizable {
-            self.check_real_time(told().collect(), totals);
-        }
-    }
-
-    /// Looks for sends that began after that of another process had ended, and have a smaller
-    /// offset.
-    fn check_real_time(&self, mut sends: Vec<(Offset, &Send)>, totals: &mut Totals) {
-        sends.sort_by_key(|(offset, _)| *offset);
-        let begun = |send: &Send| self.operation(send.place).invoked;
-        // Of the sends with smaller offsets, the one that began last.
-        let mut latest: Option<(Offset, &Send)> = None;
-        for (offset, send) in sends {
-            let own = self.operation(send.place);
-            let is_too_late = |(smaller, later): &(Offset, &Send)| {
-                let other = self.operation(later.place);
-                *smaller < offset && other.invoked > own.completed && other.process != own.process
-            };
-            if let Some(later) = latest.filter(is_too_late) {
-                self.add_nonmonotonic_send((offset, send), later, totals);
-            }
-            if latest.is_none_or(|(_, latest)| begun(latest) < begun(send)) {
-                latest = Some((offset, send));
+            let (own, process) = ((send.place, entry), self.operation(send.place).process);
+            let before = last.insert((send.log, process), own);
+            let before = before.filter(|(_, before)| entries[*before].rank > entries[entry].rank);
+            if let Some(before) = before.or_else(|| self.overtaken(own, first_visible.as_ref()?)) {
+                findings.add("nonmonotonic send", || self.nonmonotonic_send(before, own));
             }
         }
     }
 
-    fn add_nonmonotonic_send(
-        &self,
-        before: (Offset, &Send),
-        after: (Offset, &Send),
-        totals: &mut Totals,
-    ) {
-        totals.findings.add("nonmonotonic send", || {
-            let sent = |(offset, send): (Offset, &Send)| {
-                let value = self.values.words(send.value as usize);
-                self.told(send.place, &format!("sent {value}, which got offset {offset}"))
-            };
-            let summary = format!("nonmonotonic send: offset {} after {}", after.0, before.0);
-            let steps = vec![sent(before), sent(after)];
-            self.violation(after.1.place, &summary, steps, &[before.1.place])
-        });
+    /// Finds an entry with a greater offset that was visible before a send began, and the operation
+    /// that shows it.
+    fn overtaken(&self, (place, entry): (u32, u32), first_visible: &[u32]) -> Option<(u32, u32)> {
+        let (entries, own) = (&self.logs.entries, self.operation(place));
+        let next = entries[entry].rank + 1;
+        let has_next = entries.ranks_of(entries[entry].log).contains(&next);
+        let greater = *first_visible.get(next as usize).filter(|_| has_next)?;
+        let (event, witness) = self.visible(greater);
+        // The order of one producer is checked above.
+        let is_own = self.operation(witness).process == own.process
+            && entries[greater].first_poll() != Some(witness);
+        (event < own.invoked && !is_own).then_some((witness, greater))
+    }
+
+    /// Each argument is an operation and its entry.
+    fn nonmonotonic_send(&self, before: (u32, u32), after: (u32, u32)) -> Violation {
+        let entries = &self.logs.entries;
+        let [greater, less] = [before.1, after.1].map(|entry| entries[entry].offset);
+        let summary = format!("nonmonotonic send: offset {less} after {greater}");
+        let (mut steps, mut shown) = (Vec::new(), Vec::new());
+        for (place, entry) in [before, after] {
+            let poll = entries[entry].first_poll();
+            let has_offset = entries[entry].send.is_some_and(|it| self.send(it).place == place);
+            if has_offset || poll == Some(place) {
+                steps.push(self.showed(place, entry));
+                shown.extend(self.commit_evidence(place, &mut steps));
+            } else {
+                steps.push(self.step(place, &format!("sent {}", self.value(entry))));
+                steps.extend(poll.map(|poll| self.showed(poll, entry)));
+                shown.extend(poll);
+            }
+            shown.push(place);
+        }
+        self.violation(entries[after.1].log, self.last(&shown), &summary, steps, &shown)
     }
 }

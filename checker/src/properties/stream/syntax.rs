@@ -1,22 +1,79 @@
 //! How the lines of a history are read as operations of a stream.
 
-use crate::history::{Recorded, ValueId, Values};
+use super::offset::Offset;
+use super::steps::{Call, Role, Step, start};
+use crate::history::{History, Recorded, ValueId, Values};
 use crate::models::{self, Completion, Model, Syntax};
+use crate::text::describe_value;
 
 /// What the model reads.
 pub(crate) const SYNTAX: Syntax = Syntax {
     aliases: &[
-        ("send", &["write", "produce"]),
+        ("send", &["write", "produce", "put", "delete", "del"]),
         ("poll", &["watch", "consume"]),
+        // Jepsen's clients start again after these.
         ("assign", &["crash", "debug-topic-partitions"]),
     ],
-    fields: &["seek_to_beginning"],
+    fields: &["seek_to_beginning", "rebalance_log"],
     options: &["linearizable", "delivery", "compacted"],
-    validate: |history, _| models::agree(history, Model::Stream),
+    validate: |history, _| validate(history),
     complete,
 };
 
+const OFFSETS: &str = "an offset is a whole number, also as a string, or an ID such as \"1700-0\"";
+
+fn validate(history: &History) -> Result<(), String> {
+    models::agree(history, Model::Stream)?;
+    let values = history.values();
+    for call in Call::all(history) {
+        let error = unreadable_transaction(values, call)
+            .or_else(|| call.steps().find_map(|step| unreadable_offset(values, step)));
+        if let Some(error) = error {
+            return Err(format!("line {}: {error}", history.view(call.place as usize).line()));
+        }
+    }
+    Ok(())
+}
+
+fn unreadable_transaction(values: &Values, call: Call<'_>) -> Option<String> {
+    let value = call.operation.value;
+    let is_empty = value == ValueId::NIL || values.list(value).is_some_and(<[_]>::is_empty);
+    (call.role == Role::Transaction && !is_empty && !call.has_steps()).then(|| {
+        let value = describe_value(&values.json(value));
+        format!(
+            "{value} is not a transaction on a stream; its steps are [\"send\", key, value] and \
+             [\"poll\"]"
+        )
+    })
+}
+
+fn unreadable_offset(values: &Values, step: Step) -> Option<String> {
+    let shown = |id| describe_value(&values.json(id));
+    match step {
+        Step::Send { offset: ValueId::NIL, .. } | Step::Poll { from: ValueId::NIL, .. } => None,
+        Step::Send { offset, .. } if Offset::of(values, offset).is_none() => Some(format!(
+            "this send got the offset {}; {OFFSETS}, or null if it is not known",
+            shown(offset)
+        )),
+        Step::Poll { from, .. } if start(values, from).is_none() => Some(format!(
+            "this poll begins at {}; {OFFSETS}, or null to continue behind the last poll",
+            shown(from)
+        )),
+        _ => None,
+    }
+}
+
+/// The output of a send is its offset, with or without the value, or says whether it succeeded.
 fn complete(values: &mut Values, f: &str, Recorded { argument, response }: Recorded) -> Completion {
-    let is_offset = f == "send" && response != ValueId::NIL && response.is_scalar();
-    Completion::Ok(if is_offset { values.push_list(&[response, argument]) } else { response })
+    match (f, response) {
+        ("send" | "txn" | "assign" | "subscribe" | "commit", ValueId::TRUE) => {
+            Completion::Ok(ValueId::NIL)
+        }
+        ("send", _) if Offset::of(values, response).is_some() => {
+            Completion::Ok(values.push_list(&[response, argument]))
+        }
+        ("send", _) if response == argument => Completion::Ok(response),
+        ("send" | "txn" | "assign" | "subscribe" | "commit", ValueId::FALSE) => Completion::Info,
+        _ => Completion::Ok(response),
+    }
 }

@@ -280,14 +280,16 @@ fn committed_offset_skips_no_entry_that_was_not_committed() {
 
 /// Consumer 9 reads logs 1 and 2 from their beginning, and gets these entries.
 fn then_polled(events: &[&str], entries: &str) -> CheckReport {
-    let seek = ["invoke", "ok"].map(|kind| format!("9 {kind} assign [1 2] :seek-to-beginning? true"));
+    let seek =
+        ["invoke", "ok"].map(|kind| format!("9 {kind} assign [1 2] :seek-to-beginning? true"));
     let poll = format!("9 ok poll [[:poll {entries}]]");
     of_jepsen(&[events, &[&seek[0], &seek[1], "9 invoke poll [[:poll]]", &poll]].concat())
 }
 
 #[test]
 fn consumer_that_sought_to_the_beginning_gets_the_first_entry() {
-    let sent = ["0 invoke send [[:send 1 1] [:send 1 2]]", "0 ok send [[:send 1 [0 1]] [:send 1 [1 2]]]"];
+    let sent =
+        ["0 invoke send [[:send 1 1] [:send 1 2]]", "0 ok send [[:send 1 [0 1]] [:send 1 [1 2]]]"];
     let report = then_polled(&sent, "{1 [[1 2]]}");
     assert_eq!(summaries(&report), ["key 1: lost write: 1 at offset 0"]);
 }

@@ -41,7 +41,8 @@ impl<'a> Analysis<'a> {
 
     /// Whether an operation is known to have taken effect.
     pub(super) fn has_committed(&self, place: u32) -> bool {
-        self.operation(place).outcome == Outcome::Ok || self.senders.proof_of_commit(place).is_some()
+        self.operation(place).outcome == Outcome::Ok
+            || self.senders.proof_of_commit(place).is_some()
     }
 
     /// Whether an entry must be in the log. One that a transaction of unknown outcome got need not.

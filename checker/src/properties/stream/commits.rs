@@ -45,7 +45,8 @@ impl Analysis<'_> {
     fn offsets_of(&self, f: &str, counts: fn(Outcome) -> bool) -> Vec<(u32, u32, Offset)> {
         let (function, values) = (self.history.function(f), self.history.values());
         let operations = (0..).zip(self.history.operations());
-        let named = operations.filter(|(_, it)| Some(it.function) == function && counts(it.outcome));
+        let named =
+            operations.filter(|(_, it)| Some(it.function) == function && counts(it.outcome));
         let read = |(place, operation): (u32, &Operation)| {
             let log = self.logs.keys.get(values, operation.key)?;
             Some((place, log, Offset::of(values, operation.value)?))

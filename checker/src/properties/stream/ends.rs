@@ -37,7 +37,8 @@ impl Analysis<'_> {
                 let seen = self.history.time(self.end(first) as usize);
                 let lag = self.view(batch.place).invoked_time().saturating_sub(seen);
                 if lag >= ORDINARY_LAG {
-                    doubts[batch.log as usize].get_or_insert_with(|| self.vanished(entry, batch, lag));
+                    doubts[batch.log as usize]
+                        .get_or_insert_with(|| self.vanished(entry, batch, lag));
                 }
             }
         }
@@ -68,8 +69,10 @@ impl Analysis<'_> {
         let entries = &self.logs.entries;
         let mut missed = entries.within(rank..entries.ranks_of(batch.log).end);
         let entry = missed.rfind(|entry| self.was_visible(*entry, batch)).unwrap_or_default();
-        let (witness, summary) =
-            (self.visible(entry).1, format!("stale poll: nothing at offset {}", entries[entry].offset));
+        let (witness, summary) = (
+            self.visible(entry).1,
+            format!("stale poll: nothing at offset {}", entries[entry].offset),
+        );
         let ended = self.step(batch.place, "found the end of the log before it");
         let mut steps = vec![self.showed(witness, entry), ended];
         steps.extend(self.position(batch));

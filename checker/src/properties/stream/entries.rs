@@ -113,7 +113,15 @@ impl Interner {
         *self.numbers.entry(identity).or_insert_with(|| {
             let Identity { log, value, repeats, .. } = identity;
             let is_repeat = repeats > 0;
-            self.all.push(Entry { offset, log, value, rank: 0, is_repeat, send: None, polls: None });
+            self.all.push(Entry {
+                offset,
+                log,
+                value,
+                rank: 0,
+                is_repeat,
+                send: None,
+                polls: None,
+            });
             self.all.len() as u32 - 1
         })
     }

@@ -17,7 +17,11 @@ pub(super) struct Unseen {
 
 impl Analysis<'_> {
     /// Adds the lost entries, and returns the unseen ones by log.
-    pub(super) fn check_missing(&self, coverage: &Coverage<'_>, findings: &mut Findings) -> Vec<Unseen> {
+    pub(super) fn check_missing(
+        &self,
+        coverage: &Coverage<'_>,
+        findings: &mut Findings,
+    ) -> Vec<Unseen> {
         let mut unseen = vec![Unseen::default(); self.logs.keys.names.len()];
         let entries = &self.logs.entries;
         let last_polled = self.last_polled();
@@ -40,7 +44,11 @@ impl Analysis<'_> {
     }
 
     /// Says what nobody has polled, and whether somebody looked for it.
-    pub(super) fn describe_unseen(&self, unseen: &[Unseen], coverage: &Coverage<'_>) -> Vec<String> {
+    pub(super) fn describe_unseen(
+        &self,
+        unseen: &[Unseen],
+        coverage: &Coverage<'_>,
+    ) -> Vec<String> {
         let mut looked = vec![None; unseen.len()];
         for (start, batch) in &coverage.ends {
             let Some(first) = unseen[batch.log as usize].first else { continue };

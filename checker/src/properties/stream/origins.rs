@@ -57,7 +57,8 @@ impl Analysis<'_> {
             *size = entries.at(rank).filter(|entry| self.exists(*entry)).count();
         }
         for batch in self.logs.batches.iter().filter(|_| self.logs.has_revisions) {
-            for events in self.logs.polled(batch).chunk_by(|a, b| self.logs.share_revision(*a, *b)) {
+            for events in self.logs.polled(batch).chunk_by(|a, b| self.logs.share_revision(*a, *b))
+            {
                 let rank = entries[events[0]].rank as usize;
                 if events.len() < sizes[rank] {
                     partial[rank].get_or_insert(batch.place);
@@ -87,7 +88,9 @@ impl Analysis<'_> {
         match reason {
             [] => {}
             [poll] => steps.push(self.step(*poll, "got only a part of that revision")),
-            _ => steps.push("One send ended before the other began: no transaction has both.".into()),
+            _ => {
+                steps.push("One send ended before the other began: no transaction has both.".into())
+            }
         }
         shown.extend(reason);
         self.violation(entry.log, self.last(&shown), &summary, steps, &shown)
@@ -134,7 +137,12 @@ impl Analysis<'_> {
 
     /// Returns the send that got an entry only after it was polled, unless the sends until then
     /// are too few for the entries in any case.
-    fn late_sender(&self, entry: u32, same: &[u32], sent: impl Iterator<Item = u32>) -> Option<u32> {
+    fn late_sender(
+        &self,
+        entry: u32,
+        same: &[u32],
+        sent: impl Iterator<Item = u32>,
+    ) -> Option<u32> {
         let known = self.known(entry);
         let seen = same.iter().filter(|it| self.exists(**it) && self.known(**it) <= known).count();
         let begun = sent.filter(|place| self.operation(*place).invoked < known).count();

@@ -143,7 +143,8 @@ impl Consumer {
 
     /// The first entries of a consumer show where it was when it got nothing.
     fn revealed(&self, batch: &Batch, cursor: &Cursor) -> Option<Batch> {
-        let first = batch.polled.clone().next().filter(|_| cursor.position == Position::Anywhere)?;
+        let first =
+            batch.polled.clone().next().filter(|_| cursor.position == Position::Anywhere)?;
         let place = self.last_omission(cursor).or(cursor.empty)?;
         let position = Position::Before(first);
         Some(Batch { place, log: batch.log, position, cause: batch.place, polled: 0..0 })

@@ -100,7 +100,8 @@ impl Matcher<'_> {
     /// Matches the polled entries that no acknowledged offset explains.
     fn match_by_value(&mut self) {
         let Logs { entries, sends, .. } = self.logs;
-        let is_free = |entry: &u32| entries[*entry].is_polled() && self.found.sender(*entry).is_none();
+        let is_free =
+            |entry: &u32| entries[*entry].is_polled() && self.found.sender(*entry).is_none();
         let mut free: Vec<_> = (0..entries.all.len() as u32).filter(is_free).collect();
         if free.is_empty() {
             return;

@@ -116,14 +116,14 @@ impl<'a> Call<'a> {
     }
 
     fn poll(self, key: ValueId) -> Step {
-                // Some recorders repeat the result in the invocation, or the offset as the result.
-                let is_result = self.values.list(self.argument).is_some();
-                let from = if is_result { ValueId::NIL } else { self.argument };
-                let is_echo = self.response == from || Offset::of(self.values, self.response).is_some();
-                let entries = if is_echo { ValueId::NIL } else { self.response };
-                let is_in_argument = is_result && self.is_ok() && entries == ValueId::NIL;
-                let entries = if is_in_argument { self.argument } else { entries };
-                Step::Poll { key, from, entries }
+        // Some recorders repeat the result in the invocation, or the offset as the result.
+        let is_result = self.values.list(self.argument).is_some();
+        let from = if is_result { ValueId::NIL } else { self.argument };
+        let is_echo = self.response == from || Offset::of(self.values, self.response).is_some();
+        let entries = if is_echo { ValueId::NIL } else { self.response };
+        let is_in_argument = is_result && self.is_ok() && entries == ValueId::NIL;
+        let entries = if is_in_argument { self.argument } else { entries };
+        Step::Poll { key, from, entries }
     }
 
     fn step(self, begun: ValueId, ended: Option<ValueId>) -> Step {

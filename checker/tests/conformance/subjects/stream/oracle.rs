@@ -55,13 +55,15 @@ impl<'a> Search<'a> {
         };
         let op = self.requests[request].op;
         let is_first = next == 0 || self.sends[next - 1].request != request;
-        let others = next + self.sends[next..].iter().take_while(|it| it.request == request).count();
+        let others =
+            next + self.sends[next..].iter().take_while(|it| it.request == request).count();
         if is_first && !op.is_ok() && self.place(others) {
             return true;
         }
         // Behind all offsets that the history names, one is as good as another.
         let beyond = self.log.iter().map(|record| record.offset).fold(self.last, u32::max) + 1;
-        let offsets = offset.map_or_else(|| (0..=self.last).chain([beyond]).collect(), |it| vec![it]);
+        let offsets =
+            offset.map_or_else(|| (0..=self.last).chain([beyond]).collect(), |it| vec![it]);
         op.outcome != Outcome::Fail
             && offsets.into_iter().any(|offset| {
                 let record = Record { key, offset, value, request: Some(request) };
@@ -111,14 +113,18 @@ impl<'a> Search<'a> {
 
     fn follows_its_producer(&self, record: &Record<'_>) -> bool {
         let process = |record: &Record<'_>| record.request.map(|it| self.requests[it].op.process);
-        let own = self.log.iter().filter(|it| it.key == record.key && process(it) == process(record));
+        let own =
+            self.log.iter().filter(|it| it.key == record.key && process(it) == process(record));
         own.into_iter().all(|earlier| earlier.offset <= record.offset)
     }
 
     /// The events of one revision happen at one moment.
     fn has_room(&self, record: &Record<'_>) -> bool {
         self.at(record.key, record.offset).all(|other| {
-            let ops = record.request.zip(other.request).map(|(a, b)| [a, b].map(|it| self.requests[it].op));
+            let ops = record
+                .request
+                .zip(other.request)
+                .map(|(a, b)| [a, b].map(|it| self.requests[it].op));
             self.has_revisions && ops.is_none_or(|[a, b]| !a.precedes(b) && !b.precedes(a))
         })
     }
@@ -209,13 +215,18 @@ impl<'a> Search<'a> {
             Step::Poll { key, from, entries } => {
                 let known = from.map(|from| vec![from]).or_else(|| consumer.positions[*key].take());
                 let mut positions = known.unwrap_or_else(|| (0..=self.last + 16).collect());
-                let sees_all = self.kind.linearizable && request.op.is_ok() && !consumer.is_subscribed;
+                let sees_all =
+                    self.kind.linearizable && request.op.is_ok() && !consumer.is_subscribed;
                 positions.retain(|position| match entries.is_empty() {
-                    true => !sees_all || times[*key].range(position..).all(|it| *it.1 >= request.op.start),
+                    true => {
+                        !sees_all
+                            || times[*key].range(position..).all(|it| *it.1 >= request.op.start)
+                    }
                     false => self.returns(*key, *position, entries),
                 });
                 let is_possible = !positions.is_empty();
-                consumer.positions[*key] = Some(entries.last().map_or(positions, |it| vec![it.0 + 1]));
+                consumer.positions[*key] =
+                    Some(entries.last().map_or(positions, |it| vec![it.0 + 1]));
                 return is_possible;
             }
         }

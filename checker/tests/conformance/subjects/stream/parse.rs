@@ -18,8 +18,16 @@ pub(super) struct Request<'a> {
 }
 
 pub(super) enum Step<'a> {
-    Send { key: usize, value: &'a Value, offset: Option<u32> },
-    Poll { key: usize, from: Option<u32>, entries: Vec<Entry<'a>> },
+    Send {
+        key: usize,
+        value: &'a Value,
+        offset: Option<u32>,
+    },
+    Poll {
+        key: usize,
+        from: Option<u32>,
+        entries: Vec<Entry<'a>>,
+    },
     /// A poll whose result was not recorded.
     LostPoll,
     /// With the keys in which the consumer seeks to the beginning.

@@ -190,7 +190,10 @@ impl Server<'_> {
     fn step(&mut self, slot: &Slot, step: &Step) -> (Value, Value) {
         if let Some((key, offset, value)) = step {
             let offset = if self.random.one_in(10) { Value::Null } else { self.offset(*offset) };
-            return (json!(["send", KEYS[*key], value]), json!(["send", KEYS[*key], [offset, value]]));
+            return (
+                json!(["send", KEYS[*key], value]),
+                json!(["send", KEYS[*key], [offset, value]]),
+            );
         }
         let mut by_key = Map::new();
         for (key, name) in KEYS.into_iter().enumerate() {
@@ -217,7 +220,8 @@ impl Server<'_> {
 
     fn append(&mut self, slot: &Slot, key: usize, value: Value, pending: Option<u64>) -> u64 {
         let revision = &self.state.revision[key];
-        let overlaps = revision.iter().all(|other| slot.start < other.end && other.start < slot.end);
+        let overlaps =
+            revision.iter().all(|other| slot.start < other.end && other.start < slot.end);
         let joins = self.kind.has_revisions && !revision.is_empty() && overlaps;
         let gap = u64::from(self.random.one_in(4));
         let offset = if joins { self.end(key) - 1 } else { self.end(key) + gap };

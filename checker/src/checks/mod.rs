@@ -1,1 +1,120 @@
-//! The interface of a check, and the table of all checks.
+//! One interface for all checks, as Jepsen's `Checker`, and the table that lists them.
+//!
+//! `table.rs` has a row for each check, which says when it runs. `select.rs` chooses the rows for a
+//! history or a run, and `compose.rs` runs them. A check that panics is *unknown*, and the others
+//! still report.
+
+mod compose;
+mod input;
+mod models;
+mod notices;
+mod runs;
+mod select;
+mod table;
+#[cfg(test)]
+mod tests;
+mod traces;
+
+pub(crate) use self::compose::{Proofs, compose, isolated};
+pub(crate) use self::input::{Input, Run};
+pub(crate) use self::select::{check_model, of_history, of_model, of_plan, of_run};
+use crate::certificate::ObjectProof;
+use crate::models::Model;
+use crate::trace;
+use crate::transactions::{Consistency, Drawing, InvalidTransaction};
+use crate::verdict::{CheckReport, Verdict};
+
+/// A check of a history or of a run.
+trait Check: Sync {
+    /// Returns the name of its report: by default the one under which it was selected.
+    fn name<'a>(&self, input: &Input<'a>) -> &'a str {
+        input.name
+    }
+
+    /// Checks the input. With nothing to check, or at a limit, the verdict is unknown.
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error>;
+
+    /// Checks a history that is still being recorded. A violation that it reports stays one,
+    /// whatever follows. By default only the end can show one.
+    fn check_so_far(&self, _input: &Input<'_>) -> Result<Output, Error> {
+        Ok(Output::default())
+    }
+
+    /// Whether the check finds a violation in a mutant. It need not explain it, and its search
+    /// should be short.
+    fn detects(&self, mutant: &Input<'_>) -> bool {
+        self.check(mutant).is_ok_and(|output| output.is_invalid())
+    }
+}
+
+/// A check that was selected.
+#[derive(Clone, Copy)]
+pub(crate) struct Task<'a> {
+    name: &'a str,
+    check: &'static dyn Check,
+    reads: Reads,
+    /// The model that it checks, or else that of the history.
+    pub(crate) model: Model,
+    /// The consistency that transactions must have.
+    pub(crate) consistency: Consistency,
+}
+
+/// What a check is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Reads {
+    /// The operations of clients, by a model.
+    Operations,
+    /// The traces of nodes, by a rule of Raft.
+    Traces,
+    /// How the run went, and what it proves.
+    Run,
+}
+
+impl Task<'_> {
+    /// Whether it checks the operations of clients by its model.
+    pub(crate) fn is_of_model(&self) -> bool {
+        self.reads == Reads::Operations
+    }
+}
+
+/// What a check returns. The default is that of a check that does not apply.
+#[derive(Debug, Default)]
+pub(crate) struct Output {
+    pub(crate) report: Option<CheckReport>,
+    /// The proofs of the verdict, if the check has any.
+    proofs: Option<Vec<ObjectProof>>,
+    /// Drawings of the cycles among transactions.
+    drawings: Vec<Drawing>,
+    /// The name of an earlier check, and a remark for its report.
+    remark: Option<(&'static str, String)>,
+}
+
+impl Output {
+    /// Whether a violation was found.
+    pub(crate) fn is_invalid(&self) -> bool {
+        self.report.as_ref().is_some_and(|report| report.verdict == Verdict::Invalid)
+    }
+}
+
+impl From<Option<CheckReport>> for Output {
+    fn from(report: Option<CheckReport>) -> Self {
+        Self { report, ..Self::default() }
+    }
+}
+
+impl From<CheckReport> for Output {
+    fn from(report: CheckReport) -> Self {
+        Some(report).into()
+    }
+}
+
+/// Malformed input that a check came upon.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Error {
+    /// The model cannot read an operation.
+    #[error("line {}: {}", .0.line, .0.reason)]
+    Operation(InvalidTransaction),
+    /// A trace is malformed.
+    #[error(transparent)]
+    Trace(#[from] trace::Error),
+}

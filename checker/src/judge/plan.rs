@@ -5,9 +5,11 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Error, ProgressLimit, RuleExpectation};
+use super::error::Error;
 use crate::input::{self, InputLimits};
 use crate::properties;
+use crate::properties::faults_effective::RuleExpectation;
+use crate::properties::progress::ProgressLimit;
 
 /// The newest format of run directories that this version reads, and the one that it writes. A
 /// change that older versions would misunderstand raises it.

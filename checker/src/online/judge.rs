@@ -7,7 +7,7 @@ use super::prefix::Prefix;
 use super::registers::Registers;
 use super::traces::Traces;
 use crate::history::{Event, EventType, Malformed, Process};
-use crate::judge::{JudgeOptions, JudgePlan};
+use crate::judge::{JudgeOptions, JudgePlan, Settings};
 use crate::linearizability;
 use crate::models::Model;
 use crate::trace;
@@ -32,7 +32,7 @@ pub struct Judge {
     prefix: Option<Prefix>,
     /// The events so far, while the model is unknown.
     undetermined: Option<Vec<Event>>,
-    question: JudgeOptions,
+    settings: Settings,
     /// The traces of a run.
     traces: Option<Traces>,
 }
@@ -42,18 +42,23 @@ impl Judge {
     /// of these models, or by a guessed one if there is none. The model and the certificate in
     /// `question` are ignored.
     pub fn new(models: &[Model], question: &JudgeOptions) -> Self {
+        Self::with_settings(models, &question.clone().into())
+    }
+
+    /// Like [`Self::new`], with all options.
+    pub fn with_settings(models: &[Model], settings: &Settings) -> Self {
         // Only the offline judge lets objects begin with a value.
-        let begin_empty = question.options.initial.is_empty();
+        let begin_empty = settings.options.initial.is_empty();
         let is_register =
             |model: &Model| begin_empty && matches!(model, Model::Register | Model::CasRegister);
         let (registers, others): (Vec<_>, Vec<_>) = models.iter().copied().partition(is_register);
-        let prefix = |models: Vec<_>| (!models.is_empty()).then(|| Prefix::new(models, question));
+        let prefix = |models: Vec<_>| (!models.is_empty()).then(|| Prefix::new(models, settings));
         Self {
             registers: (!registers.is_empty()).then(Registers::new),
             fallback: prefix(registers),
             prefix: prefix(others),
             undetermined: models.is_empty().then(Vec::new),
-            question: question.clone(),
+            settings: settings.clone(),
             traces: None,
         }
     }
@@ -136,8 +141,8 @@ impl Judge {
     /// Chooses the judge by the operations so far. Only a write identifies a register.
     fn decide(&mut self) {
         let waiting = self.undetermined.iter().flatten();
-        let prefix = Some(Prefix::new(vec![], &self.question));
-        let begin_empty = self.question.options.initial.is_empty();
+        let prefix = Some(Prefix::new(vec![], &self.settings));
+        let begin_empty = self.settings.options.initial.is_empty();
         let tells = |event: &Event| ["write", "cas"].contains(&event.f.as_str());
         match begin_empty && waiting.into_iter().any(tells) {
             true => (self.registers, self.fallback) = (Some(Registers::new()), prefix),

@@ -3,19 +3,18 @@
 //! The offline judge assumes that an operation without a completion may take effect or not, and
 //! that is true of every operation that is open when the prefix ends. So a violation in a prefix is
 //! one in the whole history. Checks that depend on the end of the history, such as lost elements,
-//! wait for it ([`properties::check_so_far`]), and so do objects that need only be sequential.
+//! wait for it, and so do objects that need only be sequential.
 //! Memory is that of the history in columns, some 40 bytes an operation, and that of one check.
 
 use std::time::Duration;
 
 use super::throttle::Throttle;
+use crate::checks::{self, Input};
 use crate::history::{Event, HistoryBuilder, Malformed};
-use crate::judge::{self, JudgeOptions};
-use crate::linearizability::Limits;
-use crate::models::{self, Family, Model};
-use crate::properties;
+use crate::judge::Settings;
+use crate::models::{self, Model};
 use crate::specification::ObjectConsistency;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::CheckReport;
 
 /// The time limit of a search on one prefix. The offline judge has more time for the whole history.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
@@ -26,7 +25,7 @@ pub(super) struct Prefix {
     growing: HistoryBuilder,
     /// The models by which the history is judged. Without any, the model is guessed.
     models: Vec<Model>,
-    question: JudgeOptions,
+    settings: Settings,
     throttle: Throttle,
     /// Whether an operation has completed since the last look.
     is_new: bool,
@@ -35,13 +34,14 @@ pub(super) struct Prefix {
 }
 
 impl Prefix {
-    pub(super) fn new(models: Vec<Model>, question: &JudgeOptions) -> Self {
-        let time = question.limits.time.min(SEARCH_TIME_MAX);
-        let limits = Limits { time, ..question.limits };
+    pub(super) fn new(models: Vec<Model>, settings: &Settings) -> Self {
+        let mut settings = settings.clone();
+        settings.base.limits.time = settings.limits.time.min(SEARCH_TIME_MAX);
+        settings.base.certify = false;
         Self {
             growing: HistoryBuilder::default(),
             models,
-            question: JudgeOptions { limits, certify: false, ..question.clone() },
+            settings,
             throttle: Throttle::default(),
             is_new: false,
             left: None,
@@ -61,8 +61,8 @@ impl Prefix {
             return None;
         }
         self.is_new = false;
-        let Self { growing, models, question, .. } = self;
-        let seen = self.throttle.look(|| convict(growing, models, question));
+        let Self { growing, models, settings, .. } = self;
+        let seen = self.throttle.look(|| convict(growing, models, settings));
         seen.unwrap_or_else(|reason| {
             self.left = Some(reason);
             None
@@ -79,30 +79,22 @@ impl Prefix {
 fn convict(
     growing: &HistoryBuilder,
     models: &[Model],
-    question: &JudgeOptions,
+    settings: &Settings,
 ) -> Result<Option<CheckReport>, String> {
     let history = growing.history();
     let guessed = [Model::guess(history)];
     let models = if models.is_empty() { &guessed } else { models };
-    let described = question.object.as_ref().filter(|_| models.contains(&Model::Described));
+    let described = settings.object.as_ref().filter(|_| models.contains(&Model::Described));
     if described.is_some_and(|object| object.consistency == ObjectConsistency::Sequential) {
         return Err("a later operation may explain an answer of a sequential object".into());
     }
     for model in models {
-        let history = &*models::meant(history, *model, &question.options.initial)?;
-        let report = match model.family() {
-            Family::Object | Family::Transactions => {
-                let promise = judge::check_model(history, *model, &question.clone().into());
-                promise.map_err(|wrong| format!("line {}: {}", wrong.line, wrong.reason))?.report
-            }
-            Family::Property => {
-                let so_far = properties::check_so_far(history, *model, &question.options);
-                let Some(report) = so_far else { continue };
-                report
-            }
-        };
-        if report.verdict == Verdict::Invalid {
-            return Ok(Some(report));
+        let prepared = models::prepare(history, *model, &settings.options)?;
+        let input = Input::new(history, &prepared, settings);
+        let output = checks::of_model(*model, settings.consistency).check_so_far(&input);
+        let output = output.map_err(|error| error.to_string())?;
+        if output.is_invalid() {
+            return Ok(output.report);
         }
     }
     Ok(None)
@@ -132,7 +124,7 @@ mod tests {
         let mut growing = HistoryBuilder::default();
         events(lines).enumerate().find_map(|(place, event)| {
             growing.push(event).unwrap();
-            let report = convict(&growing, model.as_slice(), &JudgeOptions::default()).unwrap();
+            let report = convict(&growing, model.as_slice(), &Settings::default()).unwrap();
             report.map(|report| (place + 1, report.name))
         })
     }
@@ -161,10 +153,8 @@ mod tests {
     fn missing_element_is_not_lost_before_the_end() {
         let lost = "0 invoke add 1\n0 ok add 1\n0 invoke read\n0 ok read []";
         check(Some(Model::SetFull), lost, None);
-        let linearizable = JudgeOptions {
-            options: properties::Options { linearizable: true, ..Default::default() },
-            ..JudgeOptions::default()
-        };
+        let mut linearizable = Settings::default();
+        linearizable.options.linearizable = true;
         let mut prefix = Prefix::new(vec![Model::SetFull], &linearizable);
         events(lost).for_each(|event| prefix.push(&event).unwrap());
         assert_eq!(prefix.look().map(|report| report.name), Some("set-full".to_string()));
@@ -182,7 +172,7 @@ mod tests {
 
     #[test]
     fn unknown_operation_stops_online_judging_with_a_reason() {
-        let mut prefix = Prefix::new(vec![Model::Queue], &JudgeOptions::default());
+        let mut prefix = Prefix::new(vec![Model::Queue], &Settings::default());
         let mut events = events("0 invoke write 1\n0 ok write 1");
         prefix.push(&events.next().unwrap()).unwrap();
         assert!(prefix.look().is_none() && prefix.left().is_none(), "nothing completed");

@@ -9,6 +9,7 @@
 use std::path::{Path, PathBuf};
 
 use super::throttle::Throttle;
+use crate::checks::isolated;
 use crate::properties::raft;
 use crate::trace::{self, Trace};
 use crate::verdict::{CheckReport, Verdict};
@@ -54,7 +55,9 @@ fn confirm(
     checks: &[String],
     suspected: &mut Vec<String>,
 ) -> Option<CheckReport> {
-    let reports = checks.iter().filter_map(|name| raft::check(name, traces));
+    // A check that panics is reported when the run has ended.
+    let reports =
+        checks.iter().filter_map(|name| isolated(name, || raft::check(name, traces)).ok()?);
     let convicting: Vec<_> = reports.filter(|report| report.verdict == Verdict::Invalid).collect();
     let before = std::mem::take(suspected);
     let summaries = |report: &CheckReport| -> Vec<String> {

@@ -1,13 +1,23 @@
 //! Tests with recordings of a right system, which answers clients in a random order.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 
-use super::lies::places as places_of;
+use super::lies::{Told, places as places_of, tell};
 use super::object::{Answer, Request, State};
+use super::replay::{orders, told_as};
+use super::retold::retold;
+use super::spread::spread;
+use super::witness::Witness;
 use super::*;
+use crate::checks::{self, Input};
+use crate::history::ValueId;
 use crate::history::tests::history;
-use crate::judge::{JudgeOptions, check_model};
+use crate::judge::Settings;
+use crate::linearizability::Limits;
 use crate::properties::raft;
+use crate::verdict::Verdict;
 
 /// Draws numbers below a limit.
 struct Draw(u64);
@@ -130,7 +140,28 @@ const MODELS: [Model; 11] = [
 ];
 
 fn verdict(history: &History, model: Model) -> Verdict {
-    check_model(history, model, &JudgeOptions::default().into()).unwrap().report.verdict
+    checks::check_model(history, model, &Settings::default()).verdict
+}
+
+fn detects(mutant: &History, model: Model, consistency: Consistency) -> bool {
+    checks::of_model(model, consistency).detects(&Input::new(mutant, mutant, &Settings::default()))
+}
+
+/// Returns a subject whose checks accept everything.
+fn blind(history: &History, model: Model, consistency: Consistency) -> Subject<'_> {
+    Subject {
+        history: Some(history),
+        model,
+        consistency,
+        traces: &[],
+        detects: &|_| false,
+        detects_in_traces: &|_| false,
+    }
+}
+
+fn scores_of(subject: &Subject<'_>) -> BTreeMap<Lie, Noticed> {
+    let scores = measure(subject, &Budget::full(&Limits::default())).by_kind.into_iter();
+    scores.map(|(kind, score)| (kind.name().parse().unwrap(), score)).collect()
 }
 
 fn measured(history: &History, model: Model) -> BTreeMap<Lie, Noticed> {
@@ -142,8 +173,8 @@ fn measured_by(
     model: Model,
     consistency: Consistency,
 ) -> BTreeMap<Lie, Noticed> {
-    let checks = Checks { models: vec![model], consistency, options: Default::default() };
-    measure(history, (model, consistency), &Limits::default(), &|part| checks.convict(part))
+    let detects = &|mutant: &History| detects(mutant, model, consistency);
+    scores_of(&Subject { detects, ..blind(history, model, consistency) })
 }
 
 #[test]
@@ -177,8 +208,7 @@ fn lies_are_noticed_and_a_checker_that_accepts_everything_notices_none() {
         let found = measured(&history, model);
         let lost = found[&Lie::LostWrite];
         assert!(lost.told > 5 && lost.noticed > 1, "{model}: {found:?}");
-        let blind =
-            measure(&history, (model, Consistency::default()), &Limits::default(), &|_| false);
+        let blind = scores_of(&blind(&history, model, Consistency::default()));
         assert!(!blind.is_empty() && blind.values().all(|noticed| noticed.noticed == 0));
         assert!(blind.keys().eq(found.keys()));
     }
@@ -195,14 +225,14 @@ fn lie_is_judged_from_a_checkpoint_as_from_the_beginning() {
         let (short, mut whole) = (witness(), witness());
         whole.forget_checkpoints();
         let consistency = Consistency::default();
-        let checks = Checks { models: vec![model], consistency, options: Default::default() };
         for lie in Lie::ALL {
             for place in spread(&places_of(&short, model, lie), 4) {
                 let part = |witness| match tell(witness, model, lie, place, &mut 0) {
                     Told::Truth | Told::Unseen => None,
                     Told::Seen(part) => Some(part),
                 };
-                let is_noticed = part(&short).is_some_and(|part| checks.convict(&part));
+                let is_noticed =
+                    part(&short).is_some_and(|part| detects(&part, model, consistency));
                 let is_wrong = |whole: Box<_>| verdict(&whole, model) == Verdict::Invalid;
                 let is_wrong = part(&whole).is_some_and(is_wrong);
                 assert_eq!(is_noticed, is_wrong, "{model}: {lie} at {place}");
@@ -214,7 +244,7 @@ fn lie_is_judged_from_a_checkpoint_as_from_the_beginning() {
 #[test]
 fn object_that_is_always_busy_is_tried_as_often_as_others() {
     let history = recorded(Model::Counter, 8_000, 4);
-    assert_eq!(measured(&history, Model::Counter)[&Lie::LostWrite].told, LIES as u32);
+    assert_eq!(measured(&history, Model::Counter)[&Lie::LostWrite].told, MUTANTS as u32);
 }
 
 #[test]
@@ -245,20 +275,6 @@ fn lock_needs_somebody_who_asks_while_it_is_held() {
     assert_eq!(found, BTreeMap::from([(Lie::TwoHolders, Noticed { noticed: 1, told: 2 })]));
 }
 
-#[test]
-fn weaker_eyes_than_expected_are_undecided() {
-    let found = BTreeMap::from([(Lie::LostWrite, Noticed { noticed: 24, told: 40 })]);
-    let report =
-        |name: &str, percent| report(&found, &BTreeMap::from([(name.into(), percent)])).unwrap();
-    assert_eq!(report("lost_write", 60.0).verdict, Verdict::Valid);
-    assert_eq!(report("lost_write", 60.0).detail, "would have noticed: lost write 60 %");
-    assert_eq!(report("lost_write", 100.0 * 0.6).verdict, Verdict::Valid);
-    let weak = report("lost_write", 95.0);
-    assert_eq!(weak.verdict, Verdict::Unknown);
-    assert!(weak.detail.starts_with("lost_write is expected in 95 % (`"), "{}", weak.detail);
-    assert_eq!(report("torn_snapshot", 1.0).verdict, Verdict::Unknown);
-}
-
 /// What these checks notice, and that they find nothing wrong where nothing is.
 fn noticed_without_an_order(
     history: &History,
@@ -266,9 +282,8 @@ fn noticed_without_an_order(
     consistency: Consistency,
 ) -> BTreeMap<Lie, Noticed> {
     let (truth, _) = retold(history, told_as(model)).unwrap();
-    let checks = Checks { models: vec![model], consistency, options: Default::default() };
-    assert!(!checks.convict(&truth), "{model} {consistency}");
-    let blind = measure(history, (model, consistency), &Limits::default(), &|_| false);
+    assert!(!detects(&truth, model, consistency), "{model} {consistency}");
+    let blind = scores_of(&blind(history, model, consistency));
     assert!(blind.values().all(|noticed| noticed.noticed == 0 && noticed.told > 0));
     let found = measured_by(history, model, consistency);
     assert!(found.keys().eq(blind.keys()), "{model} {consistency}");
@@ -348,15 +363,16 @@ fn mistakes_in_traces_are_noticed_by_the_rules_of_raft() {
                 n2.1 1 commit 1@1 a\nn1.1 1 apply 1@1 a\nn2.1 1 apply 1@1 a";
     let traces = raft::tests::traces(text);
     let names = ["vote-once", "state-machine-safety"];
-    let convicts = |traces: &[crate::trace::Trace]| {
+    let convicts = |traces: &[Trace]| {
         let mut reports = names.iter().map(|name| raft::check(name, traces).unwrap());
         reports.any(|report| report.verdict == Verdict::Invalid)
     };
     let all = Noticed { noticed: 2, told: 2 };
-    let found = traces::measure(&traces, &convicts);
-    assert_eq!(found, [(Lie::DoubleVote, all), (Lie::ChangedEntry, all)]);
-    let blind = traces::measure(&traces, &|_| false);
-    assert!(blind.iter().all(|(_, noticed)| noticed.noticed == 0));
+    let history = History::default();
+    let blind = Subject { traces: &traces, ..blind(&history, Model::Echo, Consistency::default()) };
+    let found = scores_of(&Subject { detects_in_traces: &convicts, ..blind });
+    assert_eq!(found, [(Lie::DoubleVote, all), (Lie::ChangedEntry, all)].into());
+    assert!(scores_of(&blind).values().all(|score| score.noticed == 0));
 }
 
 /// Reads the lines of a recording, one event each.

@@ -1,7 +1,9 @@
 //! Mistakes in the protocol, put into the traces of a run.
 
+use super::Subject;
 use super::kinds::Lie;
-use super::{Noticed, spread};
+use super::sample::Series;
+use super::spread::spread;
 use crate::trace::{Event, Hash, Line, Trace};
 
 /// How many mistakes of a kind are made.
@@ -9,36 +11,33 @@ const MISTAKES: usize = 20;
 /// The most lines that all mistakes of a kind may go through.
 const LINES_MAX: usize = 1_000_000;
 
-/// Makes mistakes of each kind, and counts those that `is_convicted` notices.
-pub(crate) fn measure(
-    traces: &[Trace],
-    is_convicted: &dyn Fn(&[Trace]) -> bool,
-) -> Vec<(Lie, Noticed)> {
-    let lines: usize = traces.iter().map(|trace| trace.lines.len()).sum();
-    let count = MISTAKES.min(LINES_MAX / lines.max(1)).max(1);
-    let of_kind = |lie: Lie| {
-        let fits = |line: &Line| match line.event {
-            Event::VoteGranted { .. } => lie == Lie::DoubleVote,
-            Event::Committed { .. } => lie == Lie::ChangedEntry,
-            _ => false,
-        };
-        let places = traces.iter().enumerate().flat_map(|(place, trace)| {
-            let lines = (0..trace.lines.len()).filter(|line| fits(&trace.lines[*line]));
-            lines.map(move |line| (place, line))
-        });
-        let places: Vec<_> = places.collect();
-        let mut sum = Noticed::default();
-        for (place, line) in spread(&places, count) {
-            let mut traces = traces.to_vec();
-            let others = traces.iter().map(|trace| trace.node.clone()).collect();
-            make(lie, &mut traces[place].lines, line, others);
-            let noticed = u32::from(is_convicted(&traces));
-            sum = sum + Noticed { noticed, told: 1 };
-        }
-        (lie, sum)
+/// Returns the mutants of one kind.
+pub(super) fn series<'a>(subject: &'a Subject<'a>, lie: Lie) -> Series<'a> {
+    let traces = subject.traces;
+    Series::new(lie, move || {
+        let lines: usize = traces.iter().map(|trace| trace.lines.len()).sum();
+        let count = MISTAKES.min(LINES_MAX / lines.max(1)).max(1);
+        spread(&places(traces, lie), count).into_iter().map(move |(place, line)| {
+            let mut mutant = traces.to_vec();
+            let nodes = traces.iter().map(|trace| trace.node.clone()).collect();
+            make(lie, &mut mutant[place].lines, line, nodes);
+            Some((subject.detects_in_traces)(&mutant))
+        })
+    })
+}
+
+/// Lists the traces and lines at which a mistake can be made.
+fn places(traces: &[Trace], lie: Lie) -> Vec<(usize, usize)> {
+    let fits = |line: &Line| match line.event {
+        Event::VoteGranted { .. } => lie == Lie::DoubleVote,
+        Event::Committed { .. } => lie == Lie::ChangedEntry,
+        _ => false,
     };
-    let found = Lie::IN_TRACES.map(of_kind);
-    found.into_iter().filter(|(_, noticed)| noticed.told > 0).collect()
+    let places = traces.iter().enumerate().flat_map(|(place, trace)| {
+        let lines = (0..trace.lines.len()).filter(|line| fits(&trace.lines[*line]));
+        lines.map(move |line| (place, line))
+    });
+    places.collect()
 }
 
 /// Makes a mistake after a line of a trace.

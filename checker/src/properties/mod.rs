@@ -40,6 +40,8 @@ pub mod total_queue;
 pub mod unique_ids;
 pub mod wire_leaders;
 
+pub(crate) mod adapters;
+
 mod answers;
 mod backtracking;
 mod check_options;
@@ -57,63 +59,19 @@ pub use self::answers::is_answer;
 pub use self::check_options::CheckOptions;
 pub use self::conditions::Premise;
 pub use self::options::Options;
+use crate::checks;
 use crate::history::History;
-use crate::models::Model;
+use crate::judge::Settings;
+use crate::models::{Family, Model};
 use crate::text::counted;
 use crate::verdict::{CheckReport, Verdict};
 
 /// Judges a history by one property. The verdict is unknown for a model that is not a property.
 pub fn check(history: &History, property: Model, options: &Options) -> CheckReport {
-    check_with(history, property, &options.clone().into())
-}
-
-/// Like [`check`], with all options.
-pub(crate) fn check_with(
-    history: &History,
-    property: Model,
-    options: &CheckOptions,
-) -> CheckReport {
-    match property {
-        Model::SetFull => set_full::check_with(history, options),
-        Model::TotalQueue => total_queue::check(history),
-        Model::CounterBounds => counter_bounds::check(history),
-        Model::EventualCounter => eventual_counter::check_with(history, options),
-        Model::Echo => echo::check(history),
-        Model::Bank => bank::check(history, options.total, options.negative_balances),
-        Model::UniqueIds => unique_ids::check(history),
-        Model::Stream => stream::check_with(history, &options.stream()),
-        Model::Delivery => delivery::check(history, options.delivery, options.redelivers_within),
-        Model::LongFork => long_fork::check(history),
-        Model::MonotonicReads => monotonic_reads::check(history),
-        Model::SessionGuarantees => session_guarantees::check(history),
-        Model::Lease => lease::check(history, options),
-        Model::MonotonicIds => monotonic_ids::check(history),
-        Model::BoundedStaleness => bounded_staleness::check(history, options),
-        Model::Availability => availability::check(history, options),
-        Model::Latency => latency::check(history, &options.latency_max),
-        Model::StateDigests => state_digests::check(history, &[]),
-        other => CheckReport::new(
-            other.name(),
-            Verdict::Unknown,
-            "this model is not a property of a history",
-        ),
+    if property.family() != Family::Property {
+        let detail = "this model is not a property of a history";
+        return CheckReport::new(property.name(), Verdict::Unknown, detail);
     }
-}
-
-/// Judges a history that is still being recorded. A violation found here stays one, whatever
-/// follows. Returns nothing for properties that only the end can show, such as quantiles and gaps.
-/// Nothing is reported as lost, since it may still turn up.
-pub(crate) fn check_so_far(
-    history: &History,
-    property: Model,
-    options: &Options,
-) -> Option<CheckReport> {
-    match property {
-        Model::SetFull => Some(set_full::check_so_far(history, options.linearizable)),
-        Model::TotalQueue => Some(total_queue::check_so_far(history)),
-        Model::Stream => Some(stream::check_so_far(history, options.linearizable)),
-        Model::Delivery => Some(delivery::check_so_far(history, options.delivery)),
-        Model::EventualCounter | Model::Availability | Model::Latency | Model::StateDigests => None,
-        other => Some(check(history, other, options)),
-    }
+    let settings = Settings { options: options.clone().into(), ..Settings::default() };
+    checks::check_model(history, property, &settings)
 }

@@ -1,0 +1,118 @@
+//! Runs checks one after another, so that none can take the others down.
+
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Instant;
+
+use super::input::Input;
+use super::{Check, Error, Output, Task};
+use crate::certificate::ObjectProof;
+use crate::history::is_initial;
+use crate::power::Spent;
+use crate::transactions::{Consistency, Drawing};
+use crate::verdict::{CheckReport, Verdict};
+
+/// What all checks returned.
+#[derive(Debug, Default)]
+pub(crate) struct Results {
+    pub(crate) reports: Vec<CheckReport>,
+    /// The proofs of the last check that has any.
+    pub(crate) proofs: Option<Proofs>,
+    pub(crate) drawings: Vec<Drawing>,
+    spent: Spent,
+}
+
+/// The proofs of one check.
+#[derive(Debug)]
+pub(crate) struct Proofs {
+    /// The index of its report.
+    pub(crate) report: usize,
+    /// The consistency that transactions had to have.
+    pub(crate) consistency: Consistency,
+    pub(crate) objects: Vec<ObjectProof>,
+}
+
+/// Runs the checks in their order. Each sees the reports of those before it.
+pub(crate) fn compose(tasks: &[Task<'_>], input: &Input<'_>) -> Result<Results, Error> {
+    let mut results = Results::default();
+    for task in tasks {
+        let begun = Instant::now();
+        let Results { reports: ref earlier, spent, .. } = results;
+        let output = task.check(&Input { tasks, earlier, spent, ..*input })?;
+        results.add(task, output);
+        results.spent.all += begun.elapsed();
+        if task.is_of_model() {
+            results.spent.on_history += begun.elapsed();
+        }
+    }
+    Ok(results)
+}
+
+/// Runs a check. If it panics, also on another thread of its pool, returns the report for that.
+pub(crate) fn isolated<T>(name: &str, check: impl FnOnce() -> T) -> Result<T, Box<CheckReport>> {
+    // A check changes nothing that another one reads.
+    catch_unwind(AssertUnwindSafe(check)).map_err(|panic| {
+        let detail = format!(
+            "the check `{name}` panicked, which is a bug in it or in its model: {}",
+            message(&*panic)
+        );
+        Box::new(CheckReport::new(name, Verdict::Unknown, detail))
+    })
+}
+
+impl Task<'_> {
+    /// Runs the check ([`Check::check`]).
+    pub(crate) fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        self.run(input, <dyn Check>::check)
+    }
+
+    /// Runs the check on a history that is still being recorded ([`Check::check_so_far`]).
+    pub(crate) fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
+        self.run(input, <dyn Check>::check_so_far)
+    }
+
+    /// Whether the check finds a violation in a mutant ([`Check::detects`]).
+    pub(crate) fn detects(&self, mutant: &Input<'_>) -> bool {
+        self.check.detects(&mutant.of(self))
+    }
+
+    fn run(&self, input: &Input<'_>, method: Method) -> Result<Output, Error> {
+        if self.is_of_model() && input.history.lacks_operations {
+            let reason =
+                "the file is cut off, and others may have seen the operations that it lacks";
+            return Ok(CheckReport::new(self.model.name(), Verdict::Unknown, reason).into());
+        }
+        let input = &input.of(self);
+        let output = isolated(self.check.name(input), || method(self.check, input));
+        let mut output = output.unwrap_or_else(|report| Ok((*report).into()))?;
+        for violation in output.report.iter_mut().flat_map(|report| &mut report.violations) {
+            violation.operations.retain(|operation| !is_initial(operation));
+        }
+        Ok(output)
+    }
+}
+
+type Method = fn(&(dyn Check + 'static), &Input<'_>) -> Result<Output, Error>;
+
+impl Results {
+    fn add(&mut self, task: &Task<'_>, output: Output) {
+        if let Some((name, remark)) = output.remark
+            && let Some(report) = self.reports.iter_mut().find(|report| report.name == name)
+        {
+            report.detail += &format!("; {remark}");
+        }
+        if let Some(objects) = output.proofs {
+            let (report, consistency) = (self.reports.len(), task.consistency);
+            self.proofs = Some(Proofs { report, consistency, objects });
+            self.drawings = output.drawings;
+        }
+        self.reports.extend(output.report);
+    }
+}
+
+/// Returns the first line of what a panic says.
+fn message(panic: &(dyn Any + Send)) -> &str {
+    let formatted = panic.downcast_ref::<String>().map(String::as_str);
+    let text = formatted.or_else(|| panic.downcast_ref::<&str>().copied());
+    text.and_then(|text| text.lines().next()).unwrap_or("no message")
+}

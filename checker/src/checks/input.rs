@@ -1,0 +1,86 @@
+//! What a check can read.
+
+use std::path::PathBuf;
+
+use super::Task;
+use crate::history::History;
+use crate::judge::{JudgePlan, Settings};
+use crate::linearizability::Limits;
+use crate::models::Model;
+use crate::power::Spent;
+use crate::properties::host::Host;
+use crate::trace::Trace;
+use crate::transactions::Consistency;
+use crate::verdict::CheckReport;
+
+/// The input of a check.
+#[derive(Clone, Copy)]
+pub(crate) struct Input<'a> {
+    /// The history as it was recorded.
+    pub(super) history: &'a History,
+    /// The history as its model reads it ([`crate::models::prepare`]).
+    pub(super) prepared: &'a History,
+    pub(super) settings: &'a Settings,
+    pub(super) limits: Limits,
+    /// The run, unless the history stands alone.
+    pub(super) run: Option<&'a Run>,
+    /// The traces of the nodes, if they write any.
+    pub(super) traces: &'a [Trace],
+    /// The name under which the check was selected.
+    pub(super) name: &'a str,
+    pub(super) model: Model,
+    pub(super) consistency: Consistency,
+    /// All checks that were selected.
+    pub(super) tasks: &'a [Task<'a>],
+    /// The reports of the checks before this one.
+    pub(super) earlier: &'a [CheckReport],
+    /// How long these took.
+    pub(super) spent: Spent,
+}
+
+/// What a run directory has beside its history.
+pub(crate) struct Run {
+    pub(crate) plan: JudgePlan,
+    pub(crate) traces: Vec<Trace>,
+    /// What the nodes sent each other, in the form of traces. Empty unless their links were read
+    /// and the run has ended.
+    pub(crate) wire: Vec<Trace>,
+    pub(crate) host: Host,
+    /// The directory of the traces, if the run still goes on.
+    pub(crate) growing: Option<PathBuf>,
+}
+
+impl<'a> Input<'a> {
+    /// Creates the input for a history that stands alone.
+    pub(crate) fn new(history: &'a History, prepared: &'a History, settings: &'a Settings) -> Self {
+        Self {
+            history,
+            prepared,
+            settings,
+            limits: settings.limits,
+            run: None,
+            traces: &[],
+            name: "",
+            model: Model::Register,
+            consistency: settings.consistency,
+            tasks: &[],
+            earlier: &[],
+            spent: Spent::default(),
+        }
+    }
+
+    /// Makes the history that of a run.
+    pub(crate) fn in_run(self, run: &'a Run) -> Self {
+        Self { run: Some(run), traces: &run.traces, ..self }
+    }
+
+    /// Returns the input for one check.
+    pub(super) fn of(&self, task: &Task<'a>) -> Self {
+        Self { name: task.name, model: task.model, consistency: task.consistency, ..*self }
+    }
+
+    /// Whether the history is that of a run that still goes on.
+    pub(super) fn is_running(&self) -> bool {
+        self.run.is_some_and(|run| run.growing.is_some())
+    }
+}

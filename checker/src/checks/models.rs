@@ -1,0 +1,175 @@
+//! The checks of the operations of clients: of objects, of transactions, and of single properties.
+
+use std::time::Duration;
+
+use super::input::Input;
+use super::{Check, Error, Output};
+use crate::history::History;
+use crate::linearizability::{self, Limits};
+use crate::models::Model;
+use crate::properties::{CheckOptions, total_queue};
+use crate::transactions;
+use crate::verdict::{CheckReport, Verdict};
+
+/// The most steps of the search in a mutant. One that needs more counts as not detected.
+const MUTANT_STEPS: u64 = 4_096;
+/// The same for transactions, whose steps are counted by a time.
+const MUTANT_TIME: Duration = Duration::from_millis(50);
+
+const BROKER_ADVICE: &str = "If consumers acknowledge messages, the broker delivers the others \
+                             again, late and out of order. No such queue is linearizable: judge it \
+                             by `delivery`, in a workload by `kind: broker`.";
+
+/// Linearizability of the built-in objects.
+pub(super) struct Linearizable;
+
+impl Check for Linearizable {
+    fn name<'a>(&self, _: &Input<'a>) -> &'a str {
+        linearizability::NAME
+    }
+
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        let mut output = self.check_so_far(input)?;
+        let first = output.report.as_mut().and_then(|report| report.violations.first_mut());
+        if let Some(violation) = first.filter(|_| may_be_broker(input)) {
+            violation.explanation.push(BROKER_ADVICE.into());
+        }
+        Ok(output)
+    }
+
+    fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
+        let Input { prepared, model, ref limits, .. } = *input;
+        if !input.settings.certify {
+            return Ok(linearizability::check(prepared, model, limits).into());
+        }
+        let (report, proofs) = linearizability::check_with_proofs(prepared, model, limits);
+        Ok(Output { proofs: Some(proofs), ..report.into() })
+    }
+
+    fn detects(&self, mutant: &Input<'_>) -> bool {
+        linearizability::is_violated(mutant.prepared, mutant.model, MUTANT_STEPS)
+    }
+}
+
+/// The consistency of objects that a file describes.
+pub(super) struct Described;
+
+impl Described {
+    fn search(input: &Input<'_>, with_proofs: bool) -> Output {
+        let Some(object) = &input.settings.object else {
+            let reason = "the file that describes the objects is missing";
+            return CheckReport::new(linearizability::NAME, Verdict::Unknown, reason).into();
+        };
+        let (report, proofs) = linearizability::check_described(
+            input.prepared,
+            &*object.specification,
+            object.consistency,
+            &input.limits,
+            with_proofs,
+        );
+        Output { proofs: with_proofs.then_some(proofs), ..report.into() }
+    }
+}
+
+impl Check for Described {
+    fn name<'a>(&self, input: &Input<'a>) -> &'a str {
+        input.settings.object.as_ref().map(|object| object.consistency).unwrap_or_default().name()
+    }
+
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        Ok(Self::search(input, input.settings.certify))
+    }
+
+    fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
+        self.check(input)
+    }
+
+    fn detects(&self, mutant: &Input<'_>) -> bool {
+        Self::search(mutant, false).is_invalid()
+    }
+}
+
+/// The isolation of transactions.
+pub(super) struct Transactions;
+
+impl Check for Transactions {
+    fn name<'a>(&self, input: &Input<'a>) -> &'a str {
+        input.consistency.name()
+    }
+
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        let Input { prepared, model, consistency, ref limits, .. } = *input;
+        let findings = transactions::check(prepared, model, consistency, limits);
+        let findings = findings.map_err(Error::Operation)?;
+        let drawings = transactions::drawings(prepared, model, &findings);
+        Ok(Output { proofs: Some(findings.proofs), drawings, ..findings.report.into() })
+    }
+
+    fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
+        self.check(input)
+    }
+
+    fn detects(&self, mutant: &Input<'_>) -> bool {
+        let limits = Limits { time: MUTANT_TIME, ..Limits::default() };
+        transactions::is_violated(mutant.prepared, mutant.model, mutant.consistency, &limits)
+    }
+}
+
+type Function = fn(&History, &CheckOptions) -> CheckReport;
+
+/// A property whose violations stay, whatever follows in the history.
+pub(super) struct Property(pub(super) Function);
+
+impl Check for Property {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        call(self.0, input)
+    }
+
+    fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
+        call(self.0, input)
+    }
+}
+
+/// A property with some violations that only the end of a history shows, such as lost elements.
+pub(super) struct Split {
+    pub(super) at_end: Function,
+    pub(super) so_far: Function,
+}
+
+impl Check for Split {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        call(self.at_end, input)
+    }
+
+    fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
+        call(self.so_far, input)
+    }
+}
+
+/// A property that only the whole history shows, such as a quantile.
+pub(super) struct AtEnd(pub(super) Function);
+
+impl Check for AtEnd {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        call(self.0, input)
+    }
+
+    /// A mutant is a short part of the history.
+    fn detects(&self, _: &Input<'_>) -> bool {
+        false
+    }
+}
+
+/// Checks a property. One that accepts any operation reads them as they were recorded.
+fn call(function: Function, input: &Input<'_>) -> Result<Output, Error> {
+    let history = if input.model.operations().is_empty() { input.history } else { input.prepared };
+    Ok(function(history, &input.settings.options).into())
+}
+
+/// Whether redelivery may explain the violation of a queue. It explains no lost or invented
+/// element, and the reference node, which writes traces, is no broker.
+fn may_be_broker(input: &Input<'_>) -> bool {
+    input.model == Model::Queue
+        && input.traces.is_empty()
+        && total_queue::check(input.prepared).verdict != Verdict::Invalid
+}

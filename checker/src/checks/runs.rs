@@ -1,0 +1,119 @@
+//! The checks of how a run went, and of whether a history proves anything.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::input::{Input, Run};
+use super::{Check, Error, Output};
+use crate::models::Model;
+use crate::properties::{
+    availability, final_reads, nodes_alive, operations, progress, recovery, run_complete,
+};
+use crate::trace::Trace;
+use crate::verdict::{CheckReport, Verdict};
+
+/// A check of a run. It returns nothing if it does not apply.
+pub(super) struct OfRun(pub(super) fn(&Input<'_>, &Run) -> Option<CheckReport>);
+
+impl Check for OfRun {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        Ok(input.run.and_then(|run| self.0(input, run)).into())
+    }
+}
+
+/// The same for a check that needs no run.
+pub(super) struct Always(pub(super) fn(&Input<'_>) -> Option<CheckReport>);
+
+impl Check for Always {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        Ok(self.0(input).into())
+    }
+}
+
+/// Whether a healthy majority serves. If that cannot be checked, the reason stands beside the
+/// longest time without a success.
+pub(super) struct Progress;
+
+impl Check for Progress {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        let limit = input.run.and_then(|run| Some((run.plan.expect.progress?, &run.host)));
+        let report = match limit {
+            Some((limit, host)) => progress::check(input.history, limit, host),
+            None => Err("the run sets no limit for it".to_string()),
+        };
+        Ok(report.map(Output::from).unwrap_or_else(|reason| {
+            let remark = format!("{} was not judged: {reason}", progress::NAME);
+            Output { remark: Some((availability::NAME, remark)), ..Output::default() }
+        }))
+    }
+}
+
+/// Does not apply to an existing cluster, whose processes the harness does not see.
+pub(super) fn nodes_alive(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+    let is_external = input.history.nemesis().iter().any(|event| event.f == "nodes-found");
+    // Nodes that write traces keep the contract of the reference node.
+    let keep_contract = !input.traces.is_empty();
+    (!is_external).then(|| nodes_alive::check_on(input.history, &run.host, keep_contract))
+}
+
+/// Measures availability, unless the run names that check.
+pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+    if input.earlier.iter().any(|report| report.name == availability::NAME) {
+        return None;
+    }
+    let report = availability::check(input.history, &run.plan.options);
+    // Where nothing succeeded `operations` says so already.
+    (report.verdict != Verdict::Unknown || run.plan.options.limits_availability()).then_some(report)
+}
+
+pub(super) fn recovery(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+    let within = Duration::from_nanos(run.plan.expect.recovers_within?);
+    Some(recovery::check(input.history, within, &run.host))
+}
+
+pub(super) fn operations(input: &Input<'_>) -> Option<CheckReport> {
+    let none = BTreeMap::new();
+    Some(operations::check(input.history, input.run.map_or(&none, |run| &run.plan.expect.ok)))
+}
+
+pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+    let keys = &run.plan.keys;
+    match input.model {
+        Model::Described if keys.is_empty() => None, // No operation shows their state.
+        Model::Described => Some(final_reads::check_described(input.history, keys)),
+        _ => Some(final_reads::check(input.history, keys)),
+    }
+}
+
+/// An incomplete history proves no pass. One that stands alone is complete, unless it comes from a
+/// run or its file is truncated.
+pub(super) fn run_complete(input: &Input<'_>) -> Option<CheckReport> {
+    let history = input.history;
+    let applies =
+        input.run.is_some() || history.phase("drive").is_some() || history.cut_off().is_some();
+    let nodes = input.run.map_or(&[][..], |run| &run.plan.nodes);
+    applies.then(|| run_complete::check_files(history, untraced(nodes, input.traces)))
+}
+
+/// Names the nodes without a trace in a run whose other nodes have one. Without any trace, the
+/// checks of traces are unknown anyway.
+fn untraced(nodes: &[String], traces: &[Trace]) -> Vec<String> {
+    let has_trace = |node: &&String| traces.iter().any(|trace| trace.node == **node);
+    let missing = nodes.iter().filter(|node| !traces.is_empty() && !has_trace(node));
+    missing.map(|node| format!("the trace of {node} is missing")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::properties::raft::tests::traces;
+
+    #[test]
+    fn node_without_a_trace_is_named_unless_no_node_has_one() {
+        let nodes = ["n1", "n2"].map(String::from);
+        let missing = untraced(&nodes, &traces("n1.1 0 start"));
+        assert_eq!(missing, ["the trace of n2 is missing"]);
+        assert!(untraced(&nodes, &[]).is_empty());
+        assert!(untraced(&nodes[..1], &traces("n1.1 0 start")).is_empty());
+    }
+}

@@ -1,0 +1,96 @@
+//! Chooses the rows of the table for a history or a run.
+
+use super::input::Input;
+use super::table::{CHECKS, When};
+use super::{Check, Error, Output, Reads, Task};
+use crate::history::History;
+use crate::judge::{JudgePlan, Settings};
+use crate::linearizability;
+use crate::models::{Family, Model};
+use crate::properties::raft;
+use crate::transactions::Consistency;
+use crate::verdict::{CheckReport, Verdict};
+
+/// Checks a history by one model, whose names its operations have.
+pub(crate) fn check_model(history: &History, model: Model, settings: &Settings) -> CheckReport {
+    let unknown = |detail: String| CheckReport::new(model.name(), Verdict::Unknown, detail);
+    match of_model(model, settings.consistency).check(&Input::new(history, history, settings)) {
+        Ok(output) => output.report.unwrap_or_else(|| unknown("nothing was checked".into())),
+        Err(error) => unknown(error.to_string()),
+    }
+}
+
+/// Returns the check of a model.
+pub(crate) fn of_model(model: Model, consistency: Consistency) -> Task<'static> {
+    let check = row(When::Model(model)).or_else(|| row(When::Family(model.family())));
+    let check = check.unwrap_or(&Missing);
+    Task { name: model.name(), check, reads: Reads::Operations, model, consistency }
+}
+
+/// Lists all checks of a history that stands alone.
+pub(crate) fn of_history(model: Model, consistency: Consistency) -> Vec<Task<'static>> {
+    let first = of_model(model, consistency);
+    let others = CHECKS.iter().filter_map(|(when, check)| match *when {
+        When::Alone(name) | When::Always(name) => {
+            Some(Task { name, check: *check, reads: Reads::Run, ..first })
+        }
+        _ => None,
+    });
+    [first].into_iter().chain(others).collect()
+}
+
+/// Lists the checks that the plan of a run names. Its history has this model.
+pub(crate) fn of_plan(plan: &JudgePlan, model: Model, consistency: Consistency) -> Vec<Task<'_>> {
+    plan.checks.iter().map(|name| named(name, of_model(model, consistency))).collect()
+}
+
+/// Lists all checks of a run.
+pub(crate) fn of_run(plan: &JudgePlan, model: Model, consistency: Consistency) -> Vec<Task<'_>> {
+    let (mut tasks, of_model) = (of_plan(plan, model, consistency), of_model(model, consistency));
+    for (when, check) in CHECKS {
+        let names = match when {
+            When::OptionalRule => plan.optional_checks.iter().map(String::as_str).collect(),
+            When::Run(names) => names.to_vec(),
+            When::Always(name) => vec![*name],
+            _ => continue,
+        };
+        let task = |name| Task { name, check: *check, reads: Reads::Run, ..of_model };
+        tasks.extend(names.into_iter().map(task));
+    }
+    tasks
+}
+
+/// Returns the check with a name. `own` is that of the model of the run.
+fn named<'a>(name: &'a str, own: Task<'static>) -> Task<'a> {
+    if name == linearizability::NAME {
+        return own;
+    }
+    if let Ok(consistency) = name.parse()
+        && own.model.family() == Family::Transactions
+    {
+        return Task { consistency, ..own };
+    }
+    if let Ok(property) = name.parse::<Model>()
+        && property.family() == Family::Property
+    {
+        return of_model(property, own.consistency);
+    }
+    match row(When::NamedRule).filter(|_| raft::PROPERTIES.iter().any(|rule| rule.0 == name)) {
+        Some(check) => Task { name, check, reads: Reads::Traces, ..own },
+        None => Task { name, check: &Missing, reads: Reads::Run, ..own },
+    }
+}
+
+fn row(wanted: When) -> Option<&'static dyn Check> {
+    CHECKS.iter().find(|(when, _)| *when == wanted).map(|(_, check)| *check)
+}
+
+/// A check that the table lacks, such as one of another version. It does not pass.
+struct Missing;
+
+impl Check for Missing {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        let detail = "this version of faultline has no such check";
+        Ok(CheckReport::new(input.name, Verdict::Unknown, detail).into())
+    }
+}

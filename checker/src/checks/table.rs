@@ -1,0 +1,108 @@
+//! The table of all checks.
+
+use super::Check;
+use super::models::{AtEnd, Described, Linearizable, Property, Split, Transactions};
+use super::notices::Notices;
+use super::runs::{self, Always, OfRun, Progress};
+use super::traces::{OptionalRule, Rule, StateDigests, WireRule};
+use crate::models::{Family, Model};
+use crate::power;
+use crate::properties::{
+    adapters, availability, bank, bounded_staleness, convergence, counter_bounds, delivery,
+    disk_repairs, durable_copies, echo, faults_effective, final_reads, follower_reads, host,
+    latency, lease, long_fork, messages_per_operation, monotonic_ids, monotonic_reads, node_logs,
+    nodes_alive, operations, progress, raft, recovery, run_complete, session_guarantees,
+    split_votes, stream, total_queue, unique_ids, wire_leaders,
+};
+
+/// When a check runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum When {
+    /// If the history has this model, or a run names it.
+    Model(Model),
+    /// The same for the models of a family that no earlier row has.
+    Family(Family),
+    /// For each rule of Raft that a run names.
+    NamedRule,
+    /// For each rule of Raft that a run names as optional.
+    OptionalRule,
+    /// In every run, once under each of these names.
+    Run(&'static [&'static str]),
+    /// For every history that stands alone.
+    Alone(&'static str),
+    /// For every history, in a run or alone.
+    Always(&'static str),
+}
+
+/// All checks. A report begins with those of the model, or those that the run names. The others
+/// follow in this order.
+#[rustfmt::skip]
+pub(super) static CHECKS: &[(When, &dyn Check)] = &[
+    (When::Model(Model::Described), &Described),
+    (When::Family(Family::Object), &Linearizable),
+    (When::Family(Family::Transactions), &Transactions),
+
+    (When::Model(Model::Bank), &Property(|h, o| bank::check(h, o.total, o.negative_balances))),
+    (When::Model(Model::BoundedStaleness), &Property(|h, o| bounded_staleness::check(h, o))),
+    (When::Model(Model::CounterBounds), &Property(|h, _| counter_bounds::check(h))),
+    (When::Model(Model::Echo), &Property(|h, _| echo::check(h))),
+    (When::Model(Model::Lease), &Property(|h, o| lease::check(h, o))),
+    (When::Model(Model::LongFork), &Property(|h, _| long_fork::check(h))),
+    (When::Model(Model::MonotonicIds), &Property(|h, _| monotonic_ids::check(h))),
+    (When::Model(Model::MonotonicReads), &Property(|h, _| monotonic_reads::check(h))),
+    (When::Model(Model::SessionGuarantees), &Property(|h, _| session_guarantees::check(h))),
+    (When::Model(Model::UniqueIds), &Property(|h, _| unique_ids::check(h))),
+    (When::Model(Model::Delivery), &Split {
+        at_end: |h, o| delivery::check(h, o.delivery, o.redelivers_within),
+        so_far: adapters::delivery_so_far,
+    }),
+    (When::Model(Model::SetFull), &Split {
+        at_end: adapters::set_full,
+        so_far: adapters::set_full_so_far,
+    }),
+    (When::Model(Model::Stream), &Split {
+        at_end: |h, o| stream::check_with(h, &o.stream()),
+        so_far: adapters::stream_so_far,
+    }),
+    (When::Model(Model::TotalQueue), &Split {
+        at_end: |h, _| total_queue::check(h),
+        so_far: adapters::total_queue_so_far,
+    }),
+    (When::Model(Model::Availability), &AtEnd(|h, o| availability::check(h, o))),
+    (When::Model(Model::EventualCounter), &AtEnd(adapters::eventual_counter)),
+    (When::Model(Model::Latency), &AtEnd(|h, o| latency::check(h, &o.latency_max))),
+    (When::Model(Model::StateDigests), &StateDigests),
+
+    (When::NamedRule, &Rule),
+    (When::OptionalRule, &OptionalRule),
+    (When::Run(&[wire_leaders::NAME]), &OfRun(|i, _| wire_leaders::check(i.history, i.traces))),
+    (When::Run(&raft::OF_MESSAGES), &WireRule),
+    (When::Run(&[nodes_alive::NAME]), &OfRun(runs::nodes_alive)),
+    (When::Run(&[node_logs::NAME]), &OfRun(|i, _| node_logs::check(i.history))),
+    (When::Run(&[disk_repairs::NAME]), &OfRun(|i, _| disk_repairs::check(i.history, i.traces))),
+    (When::Run(&[availability::NAME]), &OfRun(runs::availability)),
+    (When::Run(&[progress::NAME]), &Progress),
+    (When::Run(&[recovery::NAME]), &OfRun(runs::recovery)),
+    (When::Run(&[convergence::NAME]), &OfRun(|i, run| convergence::check(i.history, &run.host))),
+    (When::Run(&[faults_effective::NAME]), &OfRun(|i, run| {
+        Some(faults_effective::check_rules(i.history, &run.plan.expect.faults))
+    })),
+    (When::Run(&[operations::NAME]), &Always(runs::operations)),
+    (When::Run(&[final_reads::NAME]), &OfRun(runs::final_reads)),
+    (When::Always(power::NAME), &Notices),
+    (When::Alone(operations::NAME), &Always(runs::operations)),
+    (When::Run(&[split_votes::NAME]), &OfRun(|i, run| {
+        Some(split_votes::check(i.traces, run.plan.expect.split_votes?))
+    })),
+    (When::Run(&[durable_copies::NAME]), &OfRun(|i, run| {
+        Some(durable_copies::check(i.history, run.plan.expect.copies?))
+    })),
+    (When::Run(&[follower_reads::NAME]), &OfRun(|i, run| {
+        Some(follower_reads::check(i.history, run.plan.expect.follower_reads?))
+    })),
+    (When::Run(&[messages_per_operation::NAME]), &OfRun(|i, run| {
+        messages_per_operation::check(i.history, run.plan.expect.messages_per_operation)
+    })),
+    (When::Run(&[host::NAME]), &OfRun(|i, run| run.host.check(i.earlier))),
+    (When::Always(run_complete::NAME), &Always(runs::run_complete)),
+];

@@ -1,0 +1,106 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use rayon::prelude::*;
+use serde_json::Value;
+
+use super::runs::Always;
+use super::table::{CHECKS, When};
+use super::*;
+use crate::history::History;
+use crate::history::tests::history;
+use crate::judge::{Settings, check_object};
+use crate::power;
+use crate::specification::{Call, DescribedObject, ObjectConsistency, Specification};
+
+fn written_and_read(read: u64) -> History {
+    let read = format!("0 ok read {read}");
+    history(&[(0, "0 invoke write 1"), (1, "0 ok write 1"), (2, "0 invoke read"), (3, &read)])
+}
+
+fn reports(tasks: &[Task<'_>], history: &History, settings: &Settings) -> Vec<CheckReport> {
+    compose(tasks, &Input::new(history, history, settings)).unwrap().reports
+}
+
+fn verdicts(reports: &[CheckReport]) -> Vec<(&str, Verdict)> {
+    reports.iter().map(|report| (report.name.as_str(), report.verdict)).collect()
+}
+
+/// A specification with a bug.
+struct Panics;
+
+impl Specification for Panics {
+    type State = Value;
+
+    fn initial(&self) -> Value {
+        Value::Null
+    }
+
+    fn step(&self, _: &Value, call: &Call<'_>) -> Vec<Value> {
+        panic!("no rule for {}", call.f)
+    }
+}
+
+#[test]
+fn every_model_has_a_row() {
+    for model in Model::all().chain([Model::Described]) {
+        let rows = [When::Model(model), When::Family(model.family())];
+        assert!(CHECKS.iter().any(|(when, _)| rows.contains(when)), "{model}");
+    }
+}
+
+#[test]
+fn check_that_panics_is_unknown_and_the_others_report() {
+    let here: &'static dyn Check = &Always(|_| panic!("out of bounds"));
+    let in_pool: &'static dyn Check = &Always(|_| {
+        (0..64).into_par_iter().for_each(|key| assert!(key < 63, "out of bounds\nin two lines"));
+        None
+    });
+    for check in [here, in_pool] {
+        let mut tasks = of_history(Model::Register, Consistency::default());
+        tasks.insert(0, Task { name: "broken", check, reads: Reads::Run, ..tasks[0] });
+        let reports = reports(&tasks, &written_and_read(2), &Settings::default());
+        let expected = [
+            ("broken", Verdict::Unknown),
+            ("linearizable", Verdict::Invalid),
+            ("operations", Verdict::Valid),
+        ];
+        assert_eq!(verdicts(&reports), expected);
+        let detail = &reports[0].detail;
+        assert!(detail.starts_with("the check `broken` panicked"), "{detail}");
+        assert!(detail.ends_with(": out of bounds"), "{detail}");
+    }
+}
+
+#[test]
+fn specification_that_panics_is_unknown() {
+    let history = written_and_read(1);
+    let report = check_object(&history, &Panics);
+    assert_eq!(report.verdict, Verdict::Unknown);
+    assert!(report.detail.ends_with("no rule for write"), "{}", report.detail);
+
+    let mut settings = Settings::default();
+    settings.base.object = Some(Arc::new(DescribedObject {
+        text: String::new(),
+        consistency: ObjectConsistency::Sequential,
+        operations: vec!["write".into(), "read".into()],
+        is_deterministic: true,
+        specification: Arc::new(Panics),
+    }));
+    let tasks = of_history(Model::Described, Consistency::default());
+    let expected = [("sequential", Verdict::Unknown), ("operations", Verdict::Valid)];
+    assert_eq!(verdicts(&reports(&tasks, &history, &settings)), expected);
+}
+
+#[test]
+fn no_mutant_is_tried_beyond_the_time_limit() {
+    let tasks = of_history(Model::Register, Consistency::default());
+    let is_measured = |time| {
+        let mut settings = Settings::default();
+        (settings.base.measure_power, settings.base.limits.time) = (true, time);
+        let reports = reports(&tasks, &written_and_read(1), &settings);
+        reports.iter().any(|report| report.name == power::NAME)
+    };
+    assert!(is_measured(Duration::from_secs(60)));
+    assert!(!is_measured(Duration::ZERO));
+}

@@ -1,0 +1,41 @@
+//! Why a history or a run cannot be checked.
+
+use std::path::PathBuf;
+
+use crate::models::Model;
+use crate::{history, trace};
+
+/// An error that makes it impossible to judge a recording. All of them are malformed input.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The history is malformed.
+    #[error(transparent)]
+    History(#[from] history::Error),
+    /// A trace is malformed.
+    #[error(transparent)]
+    Trace(#[from] trace::Error),
+    /// `run.json` is missing or malformed.
+    #[error("{}: {reason}", path.display())]
+    Run {
+        /// The file.
+        path: PathBuf,
+        /// The reason for the error.
+        reason: String,
+    },
+    /// A certificate was requested for a check without proofs.
+    #[error(
+        "no certificate: a check of {model} gives no proofs; without --certificate it is judged"
+    )]
+    NoProofs {
+        /// What the history was to be judged as.
+        model: Model,
+    },
+    /// The history has an operation that the model does not know.
+    #[error("{}: {reason}", path.display())]
+    Operation {
+        /// The history.
+        path: PathBuf,
+        /// Which operation, and what to do.
+        reason: String,
+    },
+}

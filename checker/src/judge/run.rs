@@ -1,0 +1,74 @@
+//! Checks a run directory by its plan.
+
+use std::path::Path;
+
+use super::error::Error;
+use super::evaluate::evaluate;
+use super::options::{JudgeOptions, Judged};
+use super::plan::JudgePlan;
+use super::settings::Settings;
+use crate::checks::{self, Run};
+use crate::coverage;
+use crate::history::{History, Tuples};
+use crate::input::InputLimits;
+use crate::models::Model;
+use crate::properties::host::Host;
+use crate::trace::{self, Trace};
+use crate::transactions::Consistency;
+
+impl JudgePlan {
+    /// The models by which the history is judged, and the consistency that transactions must have.
+    ///
+    /// # Errors
+    ///
+    /// If the model is not one of this version.
+    pub fn models(&self, settings: &JudgeOptions) -> Result<(Vec<Model>, Consistency), String> {
+        let model = self.model.parse()?;
+        let (mut models, mut consistency) = (Vec::new(), settings.consistency);
+        for task in checks::of_plan(self, model, settings.consistency) {
+            match task.model {
+                _ if !task.is_of_model() => {}
+                own if own == model => {
+                    consistency = task.consistency;
+                    models.insert(0, own);
+                }
+                property => models.push(property),
+            }
+        }
+        Ok((models, consistency))
+    }
+}
+
+/// Reads a run directory, and runs the checks of its plan and those of every run.
+pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Judged, Error> {
+    let plan = JudgePlan::read(dir)?;
+    let settings = &Settings { options: plan.options.clone().into(), ..settings.clone() };
+    let path = dir.join("history.jsonl");
+    let history = History::read_within(&path, Tuples::Detect, &settings.input_limits)?;
+    let model: Model =
+        plan.model.parse().map_err(|reason| Error::Run { path: dir.join("run.json"), reason })?;
+    let run = read_run(dir, plan, &history, &settings.input_limits)?;
+    let judged = evaluate(&history, &path, model, settings, Some(&run))?;
+    Ok(Judged { coverage: coverage::reached(&history, &run.traces), ..judged })
+}
+
+fn read_run(
+    dir: &Path,
+    plan: JudgePlan,
+    history: &History,
+    limits: &InputLimits,
+) -> Result<Run, Error> {
+    let is_running = history.phase("end").is_none();
+    Ok(Run {
+        traces: read_traces(&dir.join("trace"), limits)?,
+        wire: if is_running { Vec::new() } else { read_traces(&dir.join("wire"), limits)? },
+        host: Host::of(history, plan.options.slow_host),
+        growing: is_running.then(|| dir.join("trace")),
+        plan,
+    })
+}
+
+/// Reads the traces of a run. Without any, the checks of traces are unknown.
+fn read_traces(dir: &Path, limits: &InputLimits) -> Result<Vec<Trace>, Error> {
+    if dir.is_dir() { Ok(trace::read_dir_with(dir, limits)?) } else { Ok(Vec::new()) }
+}

@@ -1,0 +1,157 @@
+//! Mutants of objects and transactions.
+//!
+//! A valid history has an order of operations that explains it. So it can be replayed as if the
+//! system had made one mistake, with all later responses in agreement (`lies.rs`). Only the part
+//! that differs is checked.
+
+use std::collections::BTreeMap;
+
+use rayon::prelude::*;
+
+use super::Subject;
+use super::kinds::Lie;
+use super::lies::{Told, places, tell};
+use super::object::State;
+use super::retold::{in_order_of_completion, retold};
+use super::sample::{MUTANTS, Series};
+use super::spread::spread;
+use super::witness::Witness;
+use crate::certificate::{ObjectProof, Proof};
+use crate::history::{History, ValueId};
+use crate::linearizability::{self, Limits, Object, Objects};
+use crate::models::{self, Family, Model};
+use crate::transactions::{self, Consistency};
+
+/// The most operations and elements that all mutants of a kind may go through. Where a mutant
+/// changes much, fewer are tried.
+const WORK_MAX: usize = 3_200_000;
+/// Checking an operation costs as much as going through so many.
+const WORK_PER_CHECKED: usize = 16;
+/// The same for a transaction where old reads are permitted, because many orders must be tried.
+const WORK_PER_WEAK_TRANSACTION: usize = 128;
+
+/// Explains each object of a history, and lets `measure` use the explanations. There are none if no
+/// serial system is known for the model.
+pub(super) fn with_witnesses<T>(
+    history: &History,
+    (model, consistency): (Model, Consistency),
+    limits: &Limits,
+    measure: impl FnOnce(&[Witness<'_>]) -> T,
+) -> T {
+    let object_model = told_as(model);
+    let Ok(history) = models::named(history, object_model) else { return measure(&[]) };
+    // Only these checks ask for an order that explains everything.
+    let has_order = match model.family() {
+        Family::Object => true,
+        Family::Transactions => consistency == Consistency::StrictSerializable,
+        Family::Property => false,
+    };
+    let orders = if has_order { orders(&history, model, limits) } else { BTreeMap::new() };
+    if !orders.is_empty() {
+        return measure(&witnesses(&history, |object, _| {
+            Some((State::new(object_model)?, orders.get(&object.key)?.clone()))
+        }));
+    }
+    let Some((history, beginnings)) = retold(&history, object_model) else { return measure(&[]) };
+    let mut witnesses = witnesses(&history, |object, number| {
+        Some((beginnings[number].clone(), in_order_of_completion(&history, object)))
+    });
+    for witness in &mut witnesses {
+        witness.permits_old_reads = model.family() == Family::Transactions;
+    }
+    measure(&witnesses)
+}
+
+/// Returns the mutants of one kind.
+pub(super) fn series<'a>(
+    witnesses: &'a [Witness<'a>],
+    subject: &'a Subject<'a>,
+    lie: Lie,
+) -> Series<'a> {
+    Series::new(lie, move || {
+        let of_object = |witness| {
+            places(witness, subject.model, lie).into_iter().map(move |place| (witness, place))
+        };
+        let all: Vec<_> = witnesses.iter().flat_map(of_object).collect();
+        let (mut work, mut has_any) = (0, false);
+        spread(&all, MUTANTS).into_iter().map_while(move |(witness, place)| {
+            (work <= WORK_MAX || !has_any).then_some(())?;
+            let result = try_mutant(witness, subject, (lie, place), &mut work);
+            has_any |= result.is_some();
+            Some(result)
+        })
+    })
+}
+
+/// Returns whether a mutant is detected, or nothing if it changes nothing.
+fn try_mutant(
+    witness: &Witness<'_>,
+    subject: &Subject<'_>,
+    (lie, place): (Lie, u32),
+    work: &mut usize,
+) -> Option<bool> {
+    match tell(witness, subject.model, lie, place, work) {
+        Told::Truth => None,
+        Told::Unseen => Some(false),
+        Told::Seen(history) => {
+            let each = match witness.permits_old_reads {
+                true => WORK_PER_WEAK_TRANSACTION,
+                false => WORK_PER_CHECKED,
+            };
+            *work += each * history.operations().len() + history.values().size();
+            Some((subject.detects)(&history))
+        }
+    }
+}
+
+/// Follows the operations on each object. `explained` returns the state in which it begins, and an
+/// order of its operations.
+fn witnesses(
+    history: &History,
+    explained: impl Fn(&Object<'_>, usize) -> Option<(State, Vec<u32>)> + Sync,
+) -> Vec<Witness<'_>> {
+    let objects = Objects::of(history);
+    let witness = |number: usize| {
+        let object = objects.get(number);
+        let (state, order) = explained(&object, number)?;
+        let places = object.iter().map(|(place, _)| place).collect();
+        Some(Witness::new(history, state, places, order))
+    };
+    (0..objects.len()).into_par_iter().filter_map(witness).collect()
+}
+
+/// Returns the object whose answers a property is about.
+pub(super) fn told_as(model: Model) -> Model {
+    match model {
+        Model::SetFull => Model::Set,
+        Model::TotalQueue => Model::Queue,
+        Model::CounterBounds => Model::Counter,
+        Model::LongFork => Model::RwRegister,
+        Model::MonotonicReads | Model::SessionGuarantees | Model::BoundedStaleness => {
+            Model::CasRegister
+        }
+        Model::MonotonicIds => Model::UniqueIds,
+        model => model,
+    }
+}
+
+/// Returns an order of the operations that explains each object, by key.
+pub(super) fn orders(
+    history: &History,
+    model: Model,
+    limits: &Limits,
+) -> BTreeMap<ValueId, Vec<u32>> {
+    let proofs = match model.family() {
+        Family::Object => linearizability::check_with_proofs(history, model, limits).1,
+        Family::Transactions => {
+            let findings = transactions::check(history, model, Consistency::default(), limits);
+            findings.map(|findings| findings.proofs).unwrap_or_default()
+        }
+        Family::Property => Vec::new(),
+    };
+    let order = |ObjectProof { key, proof }| match proof {
+        Proof::Order(order) => Some((key, order)),
+        _ => None,
+    };
+    proofs.into_iter().filter_map(order).collect()
+}

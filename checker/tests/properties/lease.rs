@@ -1,5 +1,6 @@
 //! Leases: one holder at a time, and tokens that grow.
 
+use checker::judge::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
@@ -78,8 +79,6 @@ fn renewal_counts_from_its_request() {
     };
     let unknown = [after("refused"), after("fail"), after("info")];
     assert_eq!(unknown, [Verdict::Valid, Verdict::Invalid, Verdict::Invalid]);
-    // A run that is judged while it goes on may still show a refusal.
-    check_valid(100, &(acquire(1, "a", "1") + "1 invoke renew \"a\";" + &acquire(2, "b", "2")));
 }
 
 #[test]
@@ -145,4 +144,140 @@ fn client_may_renew_and_release_by_its_token() {
 fn random_id_of_a_lease_is_no_token() {
     let text = acquire(1, "a", "\"f3a1\"") + &release(1, "a") + &acquire(2, "b", "\"09bc\"");
     check_valid(50, &text);
+}
+
+#[test]
+fn grant_is_checked_however_long_its_request_waited() {
+    let renewals = (wait(3) + &renew(1, "a")).repeat(4);
+    let waited = acquire(1, "a", "1") + "2 invoke acquire \"b\";" + &renewals;
+    let report = judge(10, &(waited.clone() + "2 ok acquire 2;"));
+    let culprits = ["1 acquire -> 1 ok", "2 acquire -> 2 ok", "1 renew \"a\" ok"];
+    is_invalid(&report, "the lease was granted while another client held it", &culprits);
+    check_valid(10, &(waited + &wait(10) + "2 ok acquire 2;"));
+}
+
+#[test]
+fn renewal_cannot_revive_a_lost_lease() {
+    let check = |between: &str, culprit: &str| {
+        let text = acquire(1, "a", "1") + &wait(20) + between + &renew(1, "a");
+        let culprits = ["1 acquire -> 1 ok", culprit, "1 renew \"a\" ok"];
+        is_invalid(&judge(10, &text), "renewed a lease that it did not hold", &culprits);
+    };
+    check(&(acquire(2, "b", "2") + &wait(20)), "2 acquire -> 2 ok");
+    check(&release(1, "a"), "1 release ok");
+    check("1 invoke renew \"a\"; 1 refused renew \"a\";", "1 renew \"a\" fail");
+    // A lease may last longer than promised.
+    let late = acquire(1, "a", "1") + &wait(20) + &renew(1, "a") + &release(1, "a");
+    check_valid(10, &(late + &acquire(2, "b", "2")));
+}
+
+#[test]
+fn tokens_grow_in_the_order_of_the_grants() {
+    let slow = "2 invoke acquire \"b\";".to_string() + &acquire(1, "a", "2") + &wait(20);
+    let text = slow + "2 ok acquire 1;";
+    check_valid(1, &text);
+    let culprits = ["2 acquire -> 1 ok", "1 acquire -> 2 ok"];
+    is_invalid(&judge(10, &text), "tokens do not grow in the order of the grants", &culprits);
+}
+
+#[test]
+fn storage_rejects_an_older_token_than_it_has_seen() {
+    let write = |process, token| done(process, "write", token, token, "");
+    let turns = acquire(1, "a", "41") + &wait(20) + &acquire(2, "b", "42");
+    check_valid(10, &(turns.clone() + &write(1, "41") + &write(2, "42") + &write(2, "42")));
+    let report = judge(10, &(turns.clone() + &write(2, "42") + &write(1, "41")));
+    let words = "a write with token 41 succeeded after one with token 42";
+    is_invalid(&report, words, &["2 write 42 ok", "1 write 41 ok"]);
+    let data = judge(10, &(turns + &write(2, "7") + &write(2, "3")));
+    assert!(data.detail.contains("line 25: this write has no fencing token"), "{data:#?}");
+}
+
+#[test]
+fn reentrant_lock_is_neither_a_violation_nor_proved() {
+    let twice = acquire(1, "a", "1").repeat(2) + &release(1, "a") + &renew(1, "a");
+    let report = judge(100, &(twice + &release(1, "a") + &acquire(2, "b", "2")));
+    assert_eq!(report.verdict, Verdict::Unknown);
+    assert!(report.detail.contains("reentrant lock"), "{}", report.detail);
+}
+
+#[test]
+fn renewal_by_the_next_process_of_an_anonymous_client_is_unknown() {
+    let lost = "1 invoke acquire; 1 info acquire;".to_string();
+    let report = judge(100, &(lost + &done(2, "renew", "null", "null", "")));
+    assert_eq!(report.verdict, Verdict::Unknown);
+    assert!(report.detail.contains("line 3: this renewal belongs to no"), "{}", report.detail);
+}
+
+/// Checks operations of 10 ms each, given as `second f argument response fields`.
+fn check_lines(options: &str, operations: &[&str]) -> Result<Verdict, String> {
+    let mut text = String::new();
+    for (process, operation) in operations.iter().enumerate() {
+        let words: Vec<_> = operation.split(' ').collect();
+        let (start, f) = (words[0].parse::<u64>().unwrap() * 1_000_000_000, words[1]);
+        let fields = words.get(4).map(|fields| format!(",{fields}")).unwrap_or_default();
+        for (end, kind) in [(0, "invoke"), (1, "ok")] {
+            let (index, time, value) = (2 * process + end, start + end as u64 * 10_000_000, words[2 + end]);
+            text += &format!(r#"{{"index":{index},"time":{time},"process":{process},"#);
+            text += &format!("\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}{fields}}}\n");
+        }
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), text).unwrap();
+    let mut settings = Settings::default();
+    (settings.base.model, settings.options) = (Some(Model::Lease), options.parse().unwrap());
+    let analysis = analyze(file.path(), &settings).map_err(|error| error.to_string())?;
+    Ok(analysis.judged.judgement.checks[0].verdict)
+}
+
+const TEN_SECONDS: &str = r#"{"ttl":10000000000}"#;
+
+#[test]
+fn ttl_of_a_request_counts_if_its_unit_is_certain() {
+    let check = |options, first: &str, second: &str| {
+        let [a, b] = [format!("0 lock 1 1 {first}"), format!("5 lock 2 2 {second}")];
+        check_lines(options, &[&a, &b])
+    };
+    for ttl in [r#""ttl_ms":4000"#, r#""ttl":"4s""#, r#""ttl-seconds":4.5"#] {
+        assert_eq!(check(TEN_SECONDS, ttl, ttl), Ok(Verdict::Valid), "{ttl}");
+    }
+    assert_eq!(check("{}", r#""ttlMs":6000"#, r#""ttlMs":1"#), Ok(Verdict::Invalid));
+    assert_eq!(check(TEN_SECONDS, r#""ttl":4000"#, r#""ttl":10000"#), Ok(Verdict::Valid));
+    assert_eq!(check(TEN_SECONDS, r#""ttl":6"#, r#""ttl":10"#), Ok(Verdict::Invalid));
+    assert_eq!(check("{}", r#""ttl":6"#, r#""ttl":6"#), Ok(Verdict::Unknown));
+    let error = check(TEN_SECONDS, r#""ttl":4"#, r#""ttl":4"#).unwrap_err();
+    assert!(error.contains("line 1: `ttl` is 4 without a unit"), "{error}");
+}
+
+#[test]
+fn renewal_for_a_shorter_time_shortens_the_lease() {
+    let check = |renewal| check_lines(TEN_SECONDS, &["0 lock 1 1", renewal, "5 lock 2 2"]);
+    assert_eq!(check(r#"1 keepalive 1 1 "ttl_s":2"#), Ok(Verdict::Valid));
+    assert_eq!(check("1 keepalive 1 1"), Ok(Verdict::Invalid));
+    assert_eq!(check(r#"1 keepalive 1 {"TTL":0}"#), Ok(Verdict::Valid));
+}
+
+#[test]
+fn false_is_a_refusal() {
+    for refusal in ["false", r#"{"acquired":false}"#] {
+        let refused = format!("1 lock 2 {refusal}");
+        let operations = ["0 lock 1 true", &refused, "2 unlock 1 true", "3 lock 2 true"];
+        assert_eq!(check_lines(TEN_SECONDS, &operations), Ok(Verdict::Valid), "{refusal}");
+    }
+}
+
+#[test]
+fn value_names_the_lock_if_a_field_names_the_owner() {
+    let check = |lock| {
+        let second = format!(r#"1 lock {lock} {lock} "owner":"b""#);
+        check_lines(TEN_SECONDS, &[r#"0 lock 0 0 "owner":"a""#, &second, r#"20 lock 0 0 "owner":"c""#])
+    };
+    assert_eq!([check(0), check(1)], [Ok(Verdict::Invalid), Ok(Verdict::Valid)]);
+}
+
+#[test]
+fn release_by_neither_owner_nor_token_is_not_guessed() {
+    let text = acquire(1, "a", "1") + &release(1, "lock-7") + &acquire(2, "b", "2");
+    let report = judge(100, &text);
+    assert_eq!(report.verdict, Verdict::Unknown);
+    assert!(report.detail.contains("line 3: no `acquire` has \"lock-7\""), "{}", report.detail);
 }

@@ -26,7 +26,7 @@ pub(super) trait Machine {
     fn apply(&mut self, step: Self::Step) -> Self::Undo;
     /// Takes the last step back.
     fn undo(&mut self, step: Self::Step, undo: Self::Undo);
-    /// Returns a sum of [`hash`]es that only states with the same future share.
+    /// Combines [`hash`]es to a number that only states with the same future share.
     fn fingerprint(&self, work: &mut u64) -> u128;
 }
 
@@ -113,6 +113,16 @@ pub(super) fn search<M: Machine>(mut machine: M, work_max: u64) -> Search {
     Search::Explained
 }
 
+/// Finds the first event from `start` on that is not before a time. It is usually near.
+pub(super) fn first_event_from(times: &[u64], start: usize, time: u64) -> u32 {
+    let later = &times[start..];
+    let mut length = 1;
+    while later.get(length).is_some_and(|at| *at < time) {
+        length *= 2;
+    }
+    (start + later[..length.min(later.len())].partition_point(|at| *at < time)) as u32
+}
+
 /// Hashes a fact about a state. `kind` separates the facts of a machine.
 pub(super) fn hash(kind: u8, first: u32, second: u32) -> u128 {
     // The finalizer of SplitMix64.
@@ -170,12 +180,12 @@ fn contradiction_near<P: Problem>(
 }
 
 fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>) -> Vec<P::Item> {
-    let mut witnesses = witnesses(problem, &part);
+    let witnesses = witnesses(problem, &part);
     if witnesses.len() > WITNESSES_MAX {
         return part;
     }
     // The latest go first, so that the earliest contradiction remains.
-    witnesses.reverse();
+    let witnesses = witnesses.into_iter().rev().collect();
     let impossible = |witnesses: Vec<u32>| {
         Some(Core { part: contradiction(problem, &part, &witnesses)?, witnesses })
     };

@@ -1,83 +1,184 @@
-//! Leases: locks that expire. No two clients may rely on one at a time, and fencing tokens grow.
-//! `holds.rs` says when a client may rely on its lease.
+//! Leases: locks that expire. One client at a time has one, fencing tokens grow, and the storage
+//! rejects old tokens.
+//!
+//! `requests.rs` reads the history. `holds.rs` and `tokens.rs` find every pair of operations that
+//! is a violation by itself. If there is none, `order.rs` asks whether a correct server
+//! (`server.rs`) explains all requests together.
 
+mod explain;
 mod holds;
+mod lines;
+mod locks;
+mod order;
+mod owners;
+mod requests;
+mod server;
 pub(crate) mod syntax;
+mod tokens;
+mod ttl;
 
 use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use self::holds::{Hold, Lease, Longest};
+use self::explain::Explainer;
+use self::order::Order;
+use self::requests::{Effect, Lease, Locks};
+use self::server::Call;
+use self::tokens::Ranking;
 use super::counted;
-use super::findings::{Findings, violation};
-use super::growing::{COMPARABLE, Received, not_grown, ranked};
+use super::findings::Findings;
+use super::growing::COMPARABLE;
 use super::options::Options;
-use crate::history::{Exchanges, History};
-use crate::linearizability::Objects;
-use crate::text::{describe, describe_value, seconds};
-use crate::verdict::{CheckReport, Violation};
+use crate::history::{History, ValueId};
+use crate::text::seconds;
+use crate::verdict::{CheckReport, Verdict};
 
 /// Name of the check.
 pub const NAME: &str = "lease";
 
-/// Judges every lease of a history. The options have the time to live.
+const TWO_HOLDERS: &str = "two holders";
+const TOKEN_NOT_GROWN: &str = "token that did not grow";
+const REVIVED: &str = "renewal of a lost lease";
+const STALE_WRITE: &str = "write with an old token";
+
+/// Checks every lease of a history. The options have the time to live, unless the history has it.
 pub fn check(history: &History, options: &Options) -> CheckReport {
-    let (objects, exchanges) = (Objects::of(history), Exchanges::of(history));
-    let mut totals = Totals::default();
-    for number in 0..objects.len() {
-        let lease = Lease::new(history, &exchanges, &objects.get(number));
-        totals.judge_holders(&lease, options);
-        totals.judge_tokens(&lease);
-    }
-    totals.report(options)
+    run(history, options, false)
+}
+
+/// Checks a history that is still being recorded.
+pub(crate) fn check_so_far(history: &History, options: &Options) -> CheckReport {
+    run(history, options, true)
+}
+
+fn run(history: &History, options: &Options, goes_on: bool) -> CheckReport {
+    let totals = || {
+        let locks = Locks::read(history, options)?;
+        tokens::validate_writes(history, &locks.lines)?;
+        let mut totals = Totals::new(history);
+        for lines in &locks.lines {
+            totals.add(&locks.lease(lines, &totals.times, goes_on)?);
+        }
+        Ok(totals)
+    };
+    let unreadable = |reason: String| CheckReport::new(NAME, Verdict::Unknown, reason);
+    totals().map_or_else(unreadable, |totals| totals.report(options))
 }
 
 /// What all leases showed.
-#[derive(Debug, Default)]
-struct Totals {
+struct Totals<'a> {
+    history: &'a History,
+    times: Vec<u64>,
     findings: Findings,
     doubts: Vec<String>,
     acquired: usize,
     expired: usize,
-    /// Whether two clients had the same lease, one after the other.
+    lacks_ttl: bool,
+    /// Whether two clients had the same lease.
     changed_hands: bool,
 }
 
-impl Totals {
-    fn judge_holders(&mut self, lease: &Lease<'_>, options: &Options) {
-        self.acquired += lease.acquired().count();
-        self.expired += lease.expired();
-        let Some(ttl) = options.ttl else { return };
-        let holds = lease.holds(ttl.saturating_sub(options.drift.unwrap_or(ttl / 100)));
-        self.changed_hands |= holds.windows(2).any(|two| two[0].owner != two[1].owner);
-        let mut longest = Longest::default();
-        for hold in holds {
-            if let Some(rival) = longest.rival(&hold) {
-                self.findings.add("two holders", || two_holders(lease, &rival, &hold));
+impl<'a> Totals<'a> {
+    fn new(history: &'a History) -> Self {
+        let (findings, doubts, acquired, expired, lacks_ttl, changed_hands) = Default::default();
+        let times = history.times();
+        Self { history, times, findings, doubts, acquired, expired, lacks_ttl, changed_hands }
+    }
+
+    fn add(&mut self, lease: &Lease) {
+        self.count(lease);
+        let explain = Explainer { history: self.history, lease };
+        let pairs = |all: &Self| all.findings.count(TWO_HOLDERS) + all.findings.count(TOKEN_NOT_GROWN);
+        let before = pairs(self);
+        for (first, second) in holds::overlapping(lease, &self.times) {
+            self.findings.add(TWO_HOLDERS, || explain.two_holders(&first, &second));
+        }
+        let ranks = self.check_tokens(&explain);
+        if pairs(self) == before {
+            self.check_order(&explain, &ranks);
+        }
+        self.check_writes(&explain);
+    }
+
+    fn count(&mut self, lease: &Lease) {
+        self.acquired += lease.requests.iter().filter(|it| it.effect == Effect::Acquired).count();
+        self.expired += holds::expired(lease);
+        self.lacks_ttl |= lease.lacks_ttl;
+        let mut holders = lease.requests.iter().filter(|it| it.effect.grants()).map(|it| it.owner);
+        self.changed_hands |= holders.next().is_some_and(|first| holders.any(|it| it != first));
+        self.doubts.extend(lease.orphan.map(|place| {
+            let reason = "this renewal belongs to no `acquire`, but may follow one of a process \
+                          that ended with an unknown outcome: give all operations their owner";
+            lines::at(self.history, place, reason)
+        }));
+    }
+
+    /// Returns the rank of the token of each request, or 0.
+    fn check_tokens(&mut self, explain: &Explainer<'_>) -> Vec<u32> {
+        let (requests, granted) = (&explain.lease.requests, tokens::granted(self.history, explain.lease));
+        let ranking = self.rank(granted.iter().map(|at| (requests[*at].place, requests[*at].token)));
+        for (before, after) in ranking.not_grown {
+            let [a, b] = [before, after].map(|at| &requests[granted[at]]);
+            // An owner that asks twice may get the same lease again.
+            if ranking.ranks[before] != ranking.ranks[after] || a.owner != b.owner {
+                self.findings.add(TOKEN_NOT_GROWN, || explain.smaller_token(a, b));
             }
-            longest.add(hold);
+        }
+        let mut ranks = vec![0; requests.len()];
+        granted.into_iter().zip(ranking.ranks).for_each(|(at, rank)| ranks[at] = rank);
+        ranks
+    }
+
+    fn check_writes(&mut self, explain: &Explainer<'_>) {
+        let writes = &explain.lease.writes;
+        let ranking = self.rank(writes.iter().map(|line| (line.place, tokens::of_write(line))));
+        for (before, after) in ranking.not_grown {
+            if ranking.ranks[before] > ranking.ranks[after] {
+                self.findings.add(STALE_WRITE, || explain.stale_write(&writes[before], &writes[after]));
+            }
         }
     }
 
-    fn judge_tokens(&mut self, lease: &Lease<'_>) {
-        let Some(tokens) = ranked(lease.history.values(), &lease.tokens()) else {
+    fn rank(&mut self, tokens: impl Iterator<Item = (u32, ValueId)>) -> Ranking {
+        Ranking::of(self.history, tokens).unwrap_or_else(|| {
             self.doubts.push(format!("the tokens cannot be compared: {COMPARABLE}"));
-            return;
-        };
-        // Who asks twice may get the same lease again.
-        let is_again = |a: &Received<'_>, b: &Received<'_>| {
-            a.rank == b.rank && lease.owner(a.place) == lease.owner(b.place)
-        };
-        for (before, after) in not_grown(&tokens) {
-            if !is_again(&before, &after) {
-                self.findings.add("token that did not grow", || smaller(lease, before, after));
-            }
+            Ranking::default()
+        })
+    }
+
+    fn check_order(&mut self, explain: &Explainer<'_>, ranks: &[u32]) {
+        match order::find(explain.lease, ranks, &self.times) {
+            Order::Exists => {}
+            Order::ContradictsTokens(calls) => self.add_contradiction(explain, &calls, true),
+            Order::Impossible(calls) => self.add_contradiction(explain, &calls, false),
+            Order::NeedsReentrancy => self.doubts.push(
+                "an owner acquired a lease twice and kept it after one release, which is right \
+                 only for a reentrant lock: record the outermost `acquire` and `release` alone"
+                    .into(),
+            ),
+            Order::Unknown(event) => self.doubts.push(format!(
+                "the search for an order of the requests reached its limit at {}: give each \
+                 acquisition an owner of its own",
+                seconds(self.times[event as usize])
+            )),
         }
+    }
+
+    /// Reports the grant that completes last: the contradiction is certain from then on.
+    fn add_contradiction(&mut self, explain: &Explainer<'_>, calls: &[Call], is_of_tokens: bool) {
+        let grants = calls.iter().filter(|call| call.is_required && call.request.effect.grants());
+        let Some(Call { request, .. }) = grants.max_by_key(|it| it.request.completed) else { return };
+        let (kind, summary) = match request.effect {
+            _ if is_of_tokens => (TOKEN_NOT_GROWN, "tokens do not grow in the order of the grants"),
+            Effect::Renewed => (REVIVED, "a client renewed a lease that it did not hold"),
+            _ => (TWO_HOLDERS, "the lease was granted while another client held it"),
+        };
+        self.findings.add(kind, || explain.contradiction(calls, request, summary));
     }
 
     fn report(mut self, options: &Options) -> CheckReport {
-        if options.ttl.is_none() {
+        if self.lacks_ttl || self.acquired == 0 && options.ttl.is_none() {
             let reason = "the time to live is unknown: give it in nanoseconds, as in --options \
                           '{\"ttl\":2000000000}'";
             self.doubts.push(reason.into());
@@ -93,27 +194,26 @@ impl Totals {
         let figures = BTreeMap::from([
             ("acquired".to_string(), json!(self.acquired)),
             ("expired".to_string(), json!(self.expired)),
-            ("two_holders".to_string(), count("two holders")),
-            ("tokens_not_grown".to_string(), count("token that did not grow")),
+            ("two_holders".to_string(), count(TWO_HOLDERS)),
+            ("tokens_not_grown".to_string(), count(TOKEN_NOT_GROWN)),
+            ("lost_leases_renewed".to_string(), count(REVIVED)),
+            ("stale_writes".to_string(), count(STALE_WRITE)),
         ]);
         self.findings.report(NAME, scope, &self.doubts, figures)
     }
 }
 
-fn two_holders(lease: &Lease<'_>, first: &Hold, second: &Hold) -> Violation {
-    let [a, b] = [first, second].map(|hold| lease.view(hold.place));
-    let step = |hold: &Hold| {
-        let (operation, until) = (lease.view(hold.place), seconds(hold.until));
-        format!("{}. It may rely on the lease until {until}.", describe(operation))
-    };
-    let summary = format!("two clients held the lease at {}", seconds(second.from));
-    violation(b, &summary, vec![step(first), step(second)], vec![a, b])
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::tests::history;
 
-fn smaller(lease: &Lease<'_>, before: Received<'_>, after: Received<'_>) -> Violation {
-    let [a, b] = [before, after].map(|token| lease.view(token.place));
-    let [old, new] = [a, b].map(|view| describe_value(&view.value()));
-    let steps = vec![format!("{}.", describe(a)), format!("{}.", describe(b))];
-    let summary = format!("token {new} is not greater than {old}, which came before");
-    violation(b, &summary, steps, vec![a, b])
+    #[test]
+    fn open_renewal_may_still_be_refused_while_the_run_goes_on() {
+        let events = ["0 invoke acquire", "0 ok acquire", "0 invoke renew", "1 invoke acquire", "1 ok acquire"];
+        let history = history(&(0..).zip(events).collect::<Vec<_>>());
+        let options = Options { ttl: Some(100), ..Options::default() };
+        assert_eq!(check_so_far(&history, &options).verdict, Verdict::Valid);
+        assert_eq!(check(&history, &options).verdict, Verdict::Invalid);
+    }
 }

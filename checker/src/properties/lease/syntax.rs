@@ -1,20 +1,45 @@
 //! How the lines of a history are read as operations of a lease.
 
-use crate::history::{Recorded, ValueId, Values};
-use crate::models::{self, Completion, Model, Syntax};
+use super::lines::FIELDS;
+use super::owners::Owners;
+use super::requests::Locks;
+use super::tokens::validate_writes;
+use crate::history::{History, Recorded, ValueId, Values};
+use crate::models::{Completion, Syntax};
+use crate::properties::CheckOptions;
 
 /// What the model reads.
 pub(crate) const SYNTAX: Syntax = Syntax {
-    aliases: &[("acquire", &["lock"]), ("release", &["unlock"])],
-    fields: &["owner", "token", "ttl"],
+    aliases: &[
+        ("acquire", &["lock", "try-lock", "try_lock", "trylock", "try-acquire", "try_acquire", "grant"]),
+        ("renew", &["keepalive", "keep-alive", "keep_alive", "refresh", "extend", "heartbeat"]),
+        ("release", &["unlock", "revoke"]),
+        ("write", &["put", "fenced-write", "fenced_write"]),
+    ],
+    fields: &FIELD_NAMES,
     options: &["ttl", "drift"],
-    validate: |history, _| models::agree(history, Model::Lease),
+    validate,
     complete,
 };
 
-fn complete(_: &mut Values, _: &str, Recorded { response, .. }: Recorded) -> Completion {
+const FIELD_NAMES: [&str; FIELDS.len()] = {
+    let (mut names, mut at) = ([""; FIELDS.len()], 0);
+    while at < FIELDS.len() {
+        names[at] = FIELDS[at].0;
+        at += 1;
+    }
+    names
+};
+
+fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
+    let locks = Locks::read(history, options)?;
+    validate_writes(history, &locks.lines)?;
+    locks.lines.iter().try_for_each(|lines| Owners::new(history, lines).map(drop))
+}
+
+fn complete(_: &mut Values, f: &str, Recorded { argument, response }: Recorded) -> Completion {
     match response {
-        ValueId::FALSE => Completion::Fail,
+        ValueId::FALSE if f != "write" || argument != ValueId::FALSE => Completion::Mismatch,
         ValueId::TRUE => Completion::Ok(ValueId::NIL),
         _ => Completion::Ok(response),
     }

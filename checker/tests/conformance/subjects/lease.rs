@@ -1,5 +1,138 @@
+//! Leases, in the ways in which clients record them.
+
+mod oracle;
+mod server;
+
+use checker::Model;
+use checker::history::Outcome;
+use serde_json::{Value, json};
+
+use self::oracle::Request;
+use self::server::Style;
+use crate::case::{Case, Op};
+use crate::mutation;
+use crate::random::Random;
+use crate::schedule::MS;
 use crate::subject::Subject;
 
 pub(crate) fn subjects() -> Vec<Box<dyn Subject>> {
-    Vec::new()
+    Style::ALL.into_iter().map(|style| Box::new(style) as Box<dyn Subject>).collect()
+}
+
+impl Subject for Style {
+    fn name(&self) -> String {
+        format!("lease ({self:?})")
+    }
+
+    fn model(&self) -> Model {
+        Model::Lease
+    }
+
+    fn generate(&self, random: &mut Random) -> Case {
+        server::run(*self, random)
+    }
+
+    fn is_valid(&self, case: &Case) -> Option<bool> {
+        let requests: Option<Vec<_>> = case.ops.iter().map(|op| request(*self, case, op)).collect();
+        Some(oracle::is_valid(&requests?))
+    }
+
+    fn mutate(&self, case: &mut Case, random: &mut Random) {
+        let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
+        let op = &mut case.ops[place];
+        match random.below(6) {
+            0 | 1 if is_refused(op) => server::accept(*self, op, json!(random.within(1..=5))),
+            2 if op.is_ok() => {
+                (op.outcome, op.error) = (Outcome::Fail, Some("mismatch".into()));
+                op.response = op.argument.clone();
+            }
+            3 if op.is_ok() && op.f == "release" => op.f = "renew".into(),
+            4 if op.is_ok() && op.fields.contains_key("token") => {
+                mutation::change_value(&mut op.fields["token"], &json!(other.start % 4), random);
+            }
+            _ => mutation::mutate(case, random),
+        }
+    }
+
+    fn output(&self, op: &Op) -> Value {
+        let is_token = *self == Self::NumberedOwners && op.f == "acquire" && op.is_ok();
+        if op.response == op.argument && !is_token { Value::Null } else { op.response.clone() }
+    }
+}
+
+fn is_refused(op: &Op) -> bool {
+    op.error.is_some() || op.is_ok() && op.response == false
+}
+
+/// Reads an operation. Returns nothing if it is not clear what its client meant.
+fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
+    let issuer = |token: u64| {
+        let is_issuer = |it: &&Op| granted(style, case, it) == Some(token) && it.start < op.start;
+        case.ops.iter().rfind(is_issuer)
+    };
+    let named = match style {
+        Style::ByToken | Style::Fenced => op.argument.as_u64(),
+        _ => op.fields.get("token").and_then(Value::as_u64),
+    };
+    let owner = match (style, op.f.as_str()) {
+        (Style::ByToken, "renew" | "release") => {
+            issuer(named?).map_or(json!(["unknown", named]), |it| json!(it.process))
+        }
+        (Style::NumberedOwners, "renew" | "release") if is_ambiguous(style, case, op) => return None,
+        _ => owner(style, op),
+    };
+    let is_own = |token: &u64| {
+        issuer(*token).is_some_and(|it| self::owner(style, it) == owner)
+    };
+    let token = match op.f.as_str() {
+        "acquire" => granted(style, case, op),
+        "write" => Some(named?),
+        _ => named.filter(is_own),
+    };
+    let ttl = op.fields.get("ttl_ms").and_then(Value::as_u64).map(|ttl| ttl * MS);
+    let ttl = ttl.or(case.options["ttl"].as_u64())?;
+    Some(Request {
+        f: op.f.clone(),
+        lock: if style == Style::Fields { op.argument.clone() } else { op.key.clone() },
+        owner,
+        token,
+        promised_until: op.start + ttl - case.options["drift"].as_u64()?,
+        start: op.start,
+        end: (!op.is_indeterminate()).then_some(op.end),
+        is_ok: op.is_ok() && !is_refused(op),
+        is_refused: is_refused(op),
+    })
+}
+
+fn owner(style: Style, op: &Op) -> Value {
+    match style {
+        Style::Fields => op.fields["owner"].clone(),
+        Style::Maps => op.argument["owner"].clone(),
+        Style::Anonymous | Style::ByToken => json!(op.process),
+        _ => op.argument.clone(),
+    }
+}
+
+/// Returns the token of an acquisition. Responses that all repeat their requests are none.
+fn granted(style: Style, case: &Case, op: &Op) -> Option<u64> {
+    let is_grant = |op: &Op| op.f == "acquire" && op.is_ok() && !is_refused(op);
+    let token = match style {
+        _ if !is_grant(op) => return None,
+        Style::Fields => op.fields.get("token")?,
+        Style::Maps => &op.response["token"],
+        _ if case.ops.iter().all(|it| !is_grant(it) || it.response == it.argument) => return None,
+        _ => &op.response,
+    };
+    token.as_u64()
+}
+
+/// Whether the argument of an operation looks more like a token than like an owner.
+fn is_ambiguous(style: Style, case: &Case, op: &Op) -> bool {
+    let names = |it: &Op| {
+        it.f == "acquire" && it.argument == op.argument && it.outcome != Outcome::Fail
+    };
+    let is_token = |it: &Op| granted(style, case, it) == op.argument.as_u64();
+    let is_other_name = |it: &Op| it.process == op.process && it.argument != op.argument;
+    let is_named = case.ops.iter().any(names);
+    case.ops.iter().any(|it| is_token(it) && (!is_named || is_other_name(it)))
 }

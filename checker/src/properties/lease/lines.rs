@@ -1,0 +1,265 @@
+//! Reads what the lines of an operation say: its value, the keys of maps, and extra fields.
+
+use rustc_hash::FxHashMap;
+
+use super::super::elements::Elements;
+use super::ttl::{Ttl, Unit};
+use crate::history::{
+    FORBIDDEN, Field, History, Operation, Outcome, Recorded, Shape, ValueId, Values, field_name,
+};
+
+/// What an operation asks for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Action {
+    Acquire,
+    Renew,
+    Release,
+    Write,
+}
+
+/// How an operation ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Ending {
+    Ok,
+    /// The state of the lease forbade it.
+    Refused,
+    /// It had no effect, for another reason.
+    Failed,
+    Unknown,
+}
+
+/// An operation as it was recorded. What it does not have is nil.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Line {
+    pub(super) place: u32,
+    pub(super) action: Action,
+    pub(super) ending: Ending,
+    /// The argument and the response, as far as no name says what they mean.
+    pub(super) argument: ValueId,
+    pub(super) response: ValueId,
+    pub(super) owner: ValueId,
+    pub(super) token: ValueId,
+    pub(super) lock: ValueId,
+    pub(super) ttl: Option<Ttl>,
+}
+
+/// The meaning of a field, or of a key of a map.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    Owner,
+    Token,
+    Lock,
+    Ttl(Option<Unit>),
+    /// Whether the request succeeded. Only in a response.
+    Success,
+}
+
+/// The extra fields of lines. Maps have them as keys.
+pub(super) const FIELDS: [(&str, Role); 15] = [
+    ("owner", Role::Owner),
+    ("holder", Role::Owner),
+    ("token", Role::Token),
+    ("fencing_token", Role::Token),
+    ("fence", Role::Token),
+    ("lock", Role::Lock),
+    ("resource", Role::Lock),
+    ("ttl_ns", Role::Ttl(Some(Unit::Nanoseconds))),
+    ("ttl_us", Role::Ttl(Some(Unit::Microseconds))),
+    ("ttl_ms", Role::Ttl(Some(Unit::Milliseconds))),
+    ("ttl_millis", Role::Ttl(Some(Unit::Milliseconds))),
+    ("ttl_s", Role::Ttl(Some(Unit::Seconds))),
+    ("ttl_sec", Role::Ttl(Some(Unit::Seconds))),
+    ("ttl_seconds", Role::Ttl(Some(Unit::Seconds))),
+    ("ttl", Role::Ttl(None)),
+];
+
+/// Reads the operations that may matter: all but the acquisitions and writes that had no effect.
+pub(super) fn read(history: &History) -> Result<Vec<Line>, String> {
+    let mut reader = Reader::new(history);
+    let mut lines = Vec::new();
+    for (place, operation) in (0..).zip(history.operations()) {
+        let line = reader.line(place, operation).map_err(|cause| at(history, place, &cause))?;
+        lines.extend(line.filter(Line::matters));
+    }
+    Ok(lines)
+}
+
+/// Puts the line of an operation before a message.
+pub(super) fn at(history: &History, place: u32, message: &str) -> String {
+    format!("line {}: {message}", history.view(place as usize).line())
+}
+
+impl Line {
+    /// Whether it succeeded.
+    pub(super) fn is_ok(&self) -> bool {
+        self.ending == Ending::Ok
+    }
+
+    /// Whether it is an `acquire` that succeeded.
+    pub(super) fn is_grant(&self) -> bool {
+        self.action == Action::Acquire && self.is_ok()
+    }
+
+    /// Whether it is about a lease that its client got earlier.
+    pub(super) fn refers_back(&self) -> bool {
+        matches!(self.action, Action::Renew | Action::Release)
+    }
+
+    fn matters(&self) -> bool {
+        self.refers_back() || matches!(self.ending, Ending::Ok | Ending::Unknown)
+    }
+}
+
+/// Returns the first value that is not nil.
+pub(super) fn first<const N: usize>(values: [ValueId; N]) -> ValueId {
+    values.into_iter().find(|value| *value != ValueId::NIL).unwrap_or_default()
+}
+
+/// What an argument, a response or the extra fields of an operation say.
+#[derive(Clone, Copy, Debug, Default)]
+struct Parts {
+    owner: ValueId,
+    token: ValueId,
+    lock: ValueId,
+    ttl: Option<(ValueId, Option<Unit>)>,
+    is_refusal: bool,
+    /// A value without a role, and how many there are.
+    rest: ValueId,
+    unread: usize,
+}
+
+impl Parts {
+    /// Keeps the first value of each role.
+    fn add(&mut self, role: Option<Role>, value: ValueId) {
+        match role {
+            _ if value == ValueId::NIL => {}
+            Some(Role::Owner) => self.owner = first([self.owner, value]),
+            Some(Role::Token) => self.token = first([self.token, value]),
+            Some(Role::Lock) => self.lock = first([self.lock, value]),
+            Some(Role::Ttl(unit)) => self.ttl = self.ttl.or(Some((value, unit))),
+            Some(Role::Success) => self.is_refusal |= value == ValueId::FALSE,
+            None => (self.rest, self.unread) = (value, self.unread + 1),
+        }
+    }
+}
+
+struct Reader<'a> {
+    history: &'a History,
+    values: &'a Values,
+    actions: Vec<Option<Action>>,
+    fields: Vec<(Field, Role)>,
+    roles: FxHashMap<ValueId, Option<Role>>,
+    structures: Elements<'a>,
+    forbidden: Option<u8>,
+}
+
+impl<'a> Reader<'a> {
+    fn new(history: &'a History) -> Self {
+        let actions = history.by_function(None, |f| match f {
+            "acquire" => Some(Action::Acquire),
+            "renew" => Some(Action::Renew),
+            "release" => Some(Action::Release),
+            "write" => Some(Action::Write),
+            _ => None,
+        });
+        let present = history.field_names();
+        let fields = FIELDS.iter().filter(|(name, _)| present.contains_key(*name));
+        Self {
+            history,
+            values: history.values(),
+            actions,
+            fields: fields.map(|(name, role)| (history.field(name), *role)).collect(),
+            roles: FxHashMap::default(),
+            structures: Elements::new(history.values(), 0),
+            forbidden: history.error(FORBIDDEN),
+        }
+    }
+
+    fn line(&mut self, place: u32, operation: &Operation) -> Result<Option<Line>, String> {
+        let Some(action) = self.actions[operation.function as usize] else { return Ok(None) };
+        let Recorded { argument, response } = self.history.recorded()[place as usize];
+        let is_ok = operation.outcome == Outcome::Ok;
+        let asked = self.parts(argument);
+        // The response to a request that failed may describe the lease of another owner.
+        let got = if is_ok { self.parts(response) } else { Parts::default() };
+        let extra = self.extra(place);
+        let owner = first([asked.owner, extra.owner, got.owner]);
+        if asked.unread > 1 && owner == ValueId::NIL && action != Action::Write {
+            return Err("its value has several keys that may be the owner: call one `owner`".into());
+        }
+        let token = match action {
+            Action::Acquire => first([got.token, extra.token]),
+            _ => first([asked.token, extra.token, got.token]),
+        };
+        let ttl = got.ttl.or(extra.ttl).or(asked.ttl);
+        let ttl = ttl.filter(|_| matches!(action, Action::Acquire | Action::Renew));
+        let ttl = ttl.map(|(value, unit)| Ttl::read(self.values, value, unit)).transpose()?;
+        let is_data = action == Action::Write && argument == ValueId::FALSE;
+        let is_false = response == ValueId::FALSE && !is_data;
+        let is_expired = action == Action::Renew && ttl.is_some_and(Ttl::is_over);
+        let is_refusal = got.is_refusal || is_false || is_expired;
+        Ok(Some(Line {
+            place,
+            action,
+            ending: self.ending(operation, is_refusal),
+            argument: self.name(asked.rest),
+            response: self.name(got.rest),
+            owner: self.name(owner),
+            token: self.name(token),
+            lock: self.name(first([asked.lock, extra.lock, got.lock])),
+            ttl,
+        }))
+    }
+
+    fn ending(&self, operation: &Operation, is_refusal: bool) -> Ending {
+        match operation.outcome {
+            Outcome::Ok if is_refusal => Ending::Refused,
+            Outcome::Ok => Ending::Ok,
+            Outcome::Fail if self.history.is_error(operation, self.forbidden) => Ending::Refused,
+            Outcome::Fail => Ending::Failed,
+            Outcome::Info | Outcome::Open => Ending::Unknown,
+        }
+    }
+
+    fn extra(&self, place: u32) -> Parts {
+        let mut parts = Parts::default();
+        for (field, role) in &self.fields {
+            parts.add(Some(*role), field.get(place as usize));
+        }
+        parts
+    }
+
+    fn parts(&mut self, value: ValueId) -> Parts {
+        let whole = Parts { rest: value, ..Parts::default() };
+        let Shape::Map(entries) = self.values.shape(value) else { return whole };
+        let mut parts = Parts::default();
+        for entry in entries.chunks_exact(2) {
+            parts.add(self.role(entry[0]), entry[1]);
+        }
+        match parts.unread {
+            // Such as the host and the process that together are an owner.
+            2.. if parts.unread == entries.len() / 2 => whole,
+            1 if parts.owner == ValueId::NIL => parts,
+            _ => Parts { rest: ValueId::NIL, ..parts },
+        }
+    }
+
+    fn role(&mut self, key: ValueId) -> Option<Role> {
+        *self.roles.entry(key).or_insert_with(|| match field_name(&self.values.words(key)).as_str() {
+            "key" | "name" => Some(Role::Lock),
+            "revision" => Some(Role::Token),
+            "ok" | "success" | "succeeded" | "acquired" | "granted" | "locked" | "renewed"
+            | "released" | "accepted" => Some(Role::Success),
+            name => FIELDS.iter().find(|(known, _)| *known == name).map(|(_, role)| *role),
+        })
+    }
+
+    /// Returns the same id for equal lists and maps.
+    fn name(&mut self, value: ValueId) -> ValueId {
+        if value.is_scalar() {
+            return value;
+        }
+        let number = self.structures.number(value);
+        self.structures.id(number)
+    }
+}

@@ -1,0 +1,74 @@
+//! Finds the lock that each operation is about: its key, and a name in its value or its fields.
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::lines::{Action, Line, first};
+use crate::history::{History, ValueId};
+
+/// Groups lines by lock. Afterwards no argument names a lock.
+pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
+    if arguments_are_no_owners(&lines) {
+        let has_keys = history.operations().iter().any(|operation| operation.key != ValueId::NIL);
+        take_arguments(&mut lines, has_keys);
+    }
+    if lines.iter().any(|line| line.lock != ValueId::NIL) {
+        fill_in(history, &mut lines);
+    }
+    let (mut numbers, mut groups) = (FxHashMap::default(), Vec::new());
+    for line in lines {
+        let key = history.operations()[line.place as usize].key;
+        let number = *numbers.entry((key, line.lock)).or_insert_with(|| {
+            groups.push(Vec::new());
+            groups.len() - 1
+        });
+        groups[number].push(line);
+    }
+    groups
+}
+
+/// Whether an `acquire` has an owner, and something else as its argument.
+fn arguments_are_no_owners(lines: &[Line]) -> bool {
+    let mut acquires = lines.iter().filter(|line| line.action == Action::Acquire);
+    acquires.any(|line| {
+        line.owner != ValueId::NIL && ![ValueId::NIL, line.owner, line.token].contains(&line.argument)
+    })
+}
+
+/// Reads the argument of each `acquire` as the name of its lock, unless something else names it.
+/// Other operations have that name too, or else a token.
+fn take_arguments(lines: &mut [Line], has_keys: bool) {
+    let acquires = lines.iter().filter(|line| line.action == Action::Acquire);
+    let names_locks = !has_keys && acquires.clone().all(|line| line.lock == ValueId::NIL);
+    let names: FxHashSet<_> = acquires.clone().map(|line| line.argument).collect();
+    let tokens: FxHashSet<_> = acquires.map(|line| line.token).collect();
+    let arguments = lines.iter().filter(|line| line.refers_back()).map(|line| line.argument);
+    let count = |set: &FxHashSet<_>| arguments.clone().filter(|it| set.contains(it)).count();
+    let are_tokens = count(&tokens) > count(&names);
+    for line in lines.iter_mut().filter(|line| line.action != Action::Write) {
+        let argument = std::mem::take(&mut line.argument);
+        if line.refers_back() && (are_tokens || !names.contains(&argument)) {
+            line.token = first([line.token, argument]);
+        } else if names_locks {
+            line.lock = argument;
+        }
+    }
+}
+
+/// An operation that names no lock means the one that gave its client its token, or else the last
+/// one that its client asked for.
+fn fill_in(history: &History, lines: &mut [Line]) {
+    let mut locks: FxHashMap<(Result<ValueId, u32>, ValueId), ValueId> = FxHashMap::default();
+    for line in lines {
+        let process = history.operations()[line.place as usize].process;
+        let clients = [(line.owner != ValueId::NIL).then_some(Ok(line.owner)), Some(Err(process))];
+        let tokens = [first([line.token, line.argument]), ValueId::NIL];
+        let keys = tokens.into_iter().flat_map(|token| {
+            clients.into_iter().flatten().map(move |client| (client, token))
+        });
+        if line.action == Action::Acquire {
+            locks.extend(keys.map(|key| (key, line.lock)));
+        } else if line.lock == ValueId::NIL {
+            line.lock = keys.filter_map(|key| locks.get(&key).copied()).next().unwrap_or_default();
+        }
+    }
+}

@@ -1,5 +1,6 @@
 //! Reads that may be old, but not too old.
 
+use checker::judge::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
@@ -43,7 +44,7 @@ fn read_may_miss_as_many_writes_as_the_limit_and_no_more() {
     let text = write(1, 1) + &write(1, 2) + &write(2, 3) + &read(3, "1") + &write(1, 4);
     let text = text + &read(3, "4");
     assert_eq!(judge(&text, None, Some(2)).verdict, Verdict::Valid);
-    let culprits = ["1 write 1 ok", "1 write 2 ok", "3 read -> 1 ok"];
+    let culprits = ["1 write 1 ok", "1 write 2 ok", "2 write 3 ok", "3 read -> 1 ok"];
     is_invalid(&judge(&text, None, Some(1)), "missed 2 later writes; the limit is 1", &culprits);
     // A write that the read overlaps may come later.
     let overlap = write(1, 1) + "2 invoke write 2; 3 invoke read; 2 ok write 2; 3 ok read 1;";
@@ -123,4 +124,34 @@ fn oldest_read_is_reported() {
     let report = check_valid(Model::BoundedStaleness, &text);
     assert_eq!((figure(&report, "stale"), figure(&report, "versions_behind_max")), (2, 2));
     assert_eq!(report.figures["staleness_ns"]["max"], 5_000_000);
+}
+
+#[test]
+fn one_order_of_the_writes_must_explain_all_reads() {
+    let writes = "1 invoke write 1; 2 invoke write 2; 1 ok write 1; 2 ok write 2; later;";
+    let text = writes.to_string() + &read(3, "1") + &read(4, "1") + &read(5, "2");
+    let culprits = ["1 write 1 ok", "2 write 2 ok", "4 read -> 1 ok", "5 read -> 2 ok"];
+    let words = "no order of the writes explains all responses; the limit is";
+    is_invalid(&judge(&text, Some(100), None), &format!("{words} 100.00 ms"), &culprits);
+    is_invalid(&judge(&text, None, Some(0)), &format!("{words} 0 versions"), &culprits);
+    assert_eq!(judge(&text, None, Some(1)).verdict, Verdict::Valid);
+}
+
+#[test]
+fn cas_replaces_only_the_latest_value() {
+    let cas = |process, pair| done(process, "cas", pair, pair, "");
+    let text = write(1, 1) + &cas(2, "[1,2]") + &cas(3, "[1,3]");
+    let culprits = ["1 write 1 ok", "2 cas 1 -> 2 ok", "3 cas 1 -> 3 ok"];
+    is_invalid(&judge(&text, Some(100), None), "another value than it expects", &culprits);
+}
+
+#[test]
+fn register_with_an_initial_value_never_was_null() {
+    let mut settings = Settings::default();
+    settings.base.model = Some(Model::BoundedStaleness);
+    settings.options = r#"{"staleness_max":1000,"initial":{"all":5}}"#.parse().unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), "client,op,value,start_ms,end_ms\n0,read,,0,1\n").unwrap();
+    let report = &analyze(file.path(), &settings).unwrap().judged.judgement.checks[0];
+    assert_eq!(report.violations[0].summary, "a read returned null, which nobody had written");
 }

@@ -216,7 +216,8 @@ fn check_lines(options: &str, operations: &[&str]) -> Result<Verdict, String> {
         let (start, f) = (words[0].parse::<u64>().unwrap() * 1_000_000_000, words[1]);
         let fields = words.get(4).map(|fields| format!(",{fields}")).unwrap_or_default();
         for (end, kind) in [(0, "invoke"), (1, "ok")] {
-            let (index, time, value) = (2 * process + end, start + end as u64 * 10_000_000, words[2 + end]);
+            let (index, time, value) =
+                (2 * process + end, start + end as u64 * 10_000_000, words[2 + end]);
             text += &format!(r#"{{"index":{index},"time":{time},"process":{process},"#);
             text += &format!("\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}{fields}}}\n");
         }
@@ -269,7 +270,10 @@ fn false_is_a_refusal() {
 fn value_names_the_lock_if_a_field_names_the_owner() {
     let check = |lock| {
         let second = format!(r#"1 lock {lock} {lock} "owner":"b""#);
-        check_lines(TEN_SECONDS, &[r#"0 lock 0 0 "owner":"a""#, &second, r#"20 lock 0 0 "owner":"c""#])
+        check_lines(
+            TEN_SECONDS,
+            &[r#"0 lock 0 0 "owner":"a""#, &second, r#"20 lock 0 0 "owner":"c""#],
+        )
     };
     assert_eq!([check(0), check(1)], [Ok(Verdict::Invalid), Ok(Verdict::Valid)]);
 }

@@ -1,34 +1,49 @@
 //! Reads may return old values, but not too old ones: by time, or by the number of later writes.
 //!
 //! The age of a read is the time from when its value had certainly been replaced until the read
-//! began. `register.rs` finds that moment.
+//! began. `register.rs` finds that moment, and so every read that is too old in all orders of the
+//! writes. If there is none, `order.rs` looks for one order that explains all reads together.
 
+mod accesses;
+mod order;
+mod outlook;
+mod primary;
 mod register;
+mod spares;
+mod versions;
 
 use std::collections::BTreeMap;
 
 use serde_json::json;
 
 use self::register::{Found, Register, Staleness, Value};
+use self::versions::Bounds;
+use super::backtracking::{Conclusion, conclude};
 use super::counted;
 use super::findings::Findings;
 use super::options::Options;
 use super::quantiles::{Quantiles, duration};
 use crate::history::History;
-use crate::linearizability::Objects;
+use crate::linearizability::{Object, Objects};
+use crate::text::{key_name, seconds};
 use crate::verdict::CheckReport;
 
 /// Name of the check.
 pub const NAME: &str = "bounded-staleness";
 
-/// Judges every register of a history. Without a limit in the options, only values that nobody
+/// Checks every register of a history. Without a limit in the options, only values that nobody
 /// wrote are violations.
 pub fn check(history: &History, options: &Options) -> CheckReport {
-    let objects = Objects::of(history);
+    let (objects, times) = (Objects::of(history), history.times());
     let mut totals = Totals::default();
-    for number in 0..objects.len() {
-        let register = Register::new(history, &objects.get(number));
+    for object in (0..objects.len()).map(|number| objects.get(number)) {
+        let wrong_reads = totals.wrong_reads;
+        let register = Register::new(history, &times, &object);
         register.reads().for_each(|found| totals.judge(&register, &found, options));
+        drop(register);
+        if totals.wrong_reads == wrong_reads {
+            totals.check_order(history, &object, &times, options);
+        }
     }
     totals.report(options)
 }
@@ -37,7 +52,10 @@ pub fn check(history: &History, options: &Options) -> CheckReport {
 #[derive(Debug, Default)]
 struct Totals {
     findings: Findings,
+    doubts: Vec<String>,
     reads: usize,
+    /// How many reads are violations by themselves.
+    wrong_reads: usize,
     /// The ages of all stale reads.
     ages: Vec<u64>,
     /// The most writes that a read missed.
@@ -53,43 +71,77 @@ impl Totals {
             let (age, missed) = self.possible.unwrap_or_default();
             self.possible = Some((age.max(oldest.age), missed.max(oldest.missed)));
         }
-        match &found.value {
-            Value::Unwritten => {
-                self.findings.add("value that nobody wrote", || register.unwritten(found.read));
-            }
-            Value::Current => {}
+        let is_too_old = match &found.value {
             Value::Replaced(staleness) => self.compare(register, found, staleness, options),
+            Value::Unwritten | Value::Current => false,
+        };
+        let is_unwritten = !is_too_old && register.is_unwritten(found);
+        if is_unwritten {
+            self.findings.add("value that nobody wrote", || register.unwritten(found.read));
         }
+        self.wrong_reads += usize::from(is_too_old || is_unwritten);
     }
 
+    /// Returns whether a read is too old.
     fn compare(
         &mut self,
         register: &Register<'_>,
         found: &Found<'_>,
         staleness: &Staleness,
         options: &Options,
-    ) {
+    ) -> bool {
         let Staleness { age, missed, .. } = *staleness;
         self.ages.push(age);
         self.missed = self.missed.max(missed);
-        let stale = |summary: String| register.stale(found.read, staleness, &summary);
-        if let Some(limit) = options.staleness_max.filter(|limit| age > *limit) {
+        let stale =
+            |summary: String, writes| register.stale(found.read, staleness, &summary, writes);
+        let age_max = options.staleness_max.filter(|limit| age > *limit);
+        if let Some(limit) = age_max {
             self.findings.add("read that was too old", || {
                 let [age, limit] = [age, limit].map(duration);
-                stale(format!(
-                    "a read returned what was replaced {age} before; the limit is {limit}"
-                ))
+                let summary =
+                    format!("a read returned what was replaced {age} before; the limit is {limit}");
+                stale(summary, 1)
             });
         }
-        if let Some(limit) = options.versions_behind_max.filter(|limit| missed > *limit) {
+        let missed_max = options.versions_behind_max.filter(|limit| missed > *limit);
+        if let Some(limit) = missed_max {
             self.findings.add("read that missed too many writes", || {
-                stale(format!("a read missed {missed} later writes; the limit is {limit}"))
+                let summary = format!("a read missed {missed} later writes; the limit is {limit}");
+                stale(summary, limit as usize + 1)
             });
+        }
+        age_max.or(missed_max).is_some()
+    }
+
+    fn check_order(
+        &mut self,
+        history: &History,
+        object: &Object<'_>,
+        times: &[u64],
+        options: &Options,
+    ) {
+        let Some(limits) = limits(options) else { return };
+        let behind = options.versions_behind_max.map(|it| u32::try_from(it).unwrap_or(u32::MAX));
+        let bounds =
+            Bounds { limits_age: options.staleness_max.is_some(), versions_behind_max: behind };
+        match conclude(&bounds, &accesses::read(history, object, times, options.staleness_max)) {
+            Conclusion::Explained => {}
+            Conclusion::Contradiction(part) => {
+                self.findings
+                    .add("no order of the writes", || order::explain(history, &part, &limits));
+            }
+            Conclusion::Unknown(event) => self.doubts.push(format!(
+                "the search for an order of the writes to {} reached its limit at {}: write each \
+                 value once, or use fewer clients for each key",
+                key_name(history.values(), object.key, "the register"),
+                seconds(times[event as usize])
+            )),
         }
     }
 
     fn report(self, options: &Options) -> CheckReport {
-        let doubts: Vec<_> = self.doubt(options).into_iter().collect();
+        let doubts: Vec<_> = self.doubt(options).into_iter().chain(self.doubts).collect();
         let ages = Quantiles::of(self.ages);
         let scope = match ages.named("max") {
             None => format!("{}, none of them stale", counted(self.reads, "read")),
@@ -129,4 +181,11 @@ impl Totals {
             counted(limit as usize, "write")
         ))
     }
+}
+
+/// Formats the limits, if there are any: `2.000 s and 3 versions`.
+fn limits(options: &Options) -> Option<String> {
+    let versions = options.versions_behind_max.map(|limit| counted(limit as usize, "version"));
+    let limits = options.staleness_max.map(duration).into_iter().chain(versions);
+    limits.reduce(|age, versions| format!("{age} and {versions}"))
 }

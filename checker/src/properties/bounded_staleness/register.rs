@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use super::super::elements::Elements;
 use super::super::findings::violation;
 use super::super::quantiles::duration;
+use super::accesses::initial_value;
 use crate::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use crate::linearizability::Object;
 use crate::text::{describe, describe_process, describe_value, seconds};
@@ -93,6 +94,10 @@ pub(super) struct Staleness {
 /// The operations on one register.
 pub(super) struct Register<'a> {
     history: &'a History,
+    /// The times of all events.
+    times: &'a [u64],
+    /// Whether the options give it a first value, so that it never had `null` before.
+    has_initial_value: bool,
     /// In order of invocation, behind the initial value.
     writes: Vec<Write>,
     /// In order of values, and then of invocation.
@@ -106,13 +111,15 @@ pub(super) struct Register<'a> {
 }
 
 impl<'a> Register<'a> {
-    pub(super) fn new(history: &'a History, object: &Object<'a>) -> Self {
+    pub(super) fn new(history: &'a History, times: &'a [u64], object: &Object<'a>) -> Self {
         let mut values = Elements::new(history.values(), object.len());
         let initial = Write { place: None, begun: 0, over: 0, read_by: None };
         let source = Source { value: values.number(ValueId::NIL), begun: 0, write: 0 };
         let (reads, first_over, failed) = Default::default();
         let (writes, sources) = (vec![initial], vec![source]);
-        let mut register = Self { history, writes, sources, reads, first_over, failed };
+        let has_initial_value = initial_value(history, object).is_some();
+        let mut register =
+            Self { history, times, has_initial_value, writes, sources, reads, first_over, failed };
         let [read, write, cas] = ["read", "write", "cas"].map(|f| history.function(f));
         for (place, operation) in object.iter() {
             let f = Some(operation.function);
@@ -202,6 +209,15 @@ impl<'a> Register<'a> {
         })
     }
 
+    /// Whether no write can have written what a read found.
+    pub(super) fn is_unwritten(&self, found: &Found<'_>) -> bool {
+        match found.value {
+            Value::Unwritten => true,
+            Value::Replaced(staleness) => self.has_initial_value && staleness.source == 0,
+            Value::Current => false,
+        }
+    }
+
     /// Returns how old the value of a write was at a position, if it had certainly been replaced.
     fn staleness(&self, source: usize, at: Position, done: &Done) -> Option<Staleness> {
         let is_earlier = |write: &Write| write.begun <= self.writes[source].over;
@@ -215,7 +231,7 @@ impl<'a> Register<'a> {
     }
 
     fn time(&self, position: Position) -> u64 {
-        self.history.time(position.saturating_sub(1) as usize)
+        self.times[position.saturating_sub(1) as usize]
     }
 }
 
@@ -224,10 +240,23 @@ impl<'a> Register<'a> {
         self.history.view(place as usize)
     }
 
-    /// Explains why a read was stale.
-    pub(super) fn stale(&self, read: &Read<'_>, found: &Staleness, summary: &str) -> Violation {
+    /// Explains why a read was stale, and lists so many of the writes that it missed.
+    pub(super) fn stale(
+        &self,
+        read: &Read<'_>,
+        found: &Staleness,
+        summary: &str,
+        writes: usize,
+    ) -> Violation {
+        let is_missed = |(number, write): &(usize, &Write)| {
+            let is_between =
+                write.begun > self.writes[found.source].over && write.over < begun(read.operation);
+            is_between && *number != found.replaced_by
+        };
+        let missed = self.writes.iter().enumerate().filter(is_missed).take(writes - 1);
+        let missed = missed.flat_map(|(_, write)| [write.place, write.read_by]).flatten();
+        let mut shown: Vec<_> = missed.map(|place| self.view(place)).collect();
         let read = self.view(read.place);
-        let mut shown = vec![read];
         let steps = vec![
             format!("{}.", describe(read)),
             match self.writes[found.source].place {
@@ -256,7 +285,7 @@ impl<'a> Register<'a> {
     /// Explains that nobody can have written what a read returned.
     pub(super) fn unwritten(&self, read: &Read<'_>) -> Violation {
         let value = read.value;
-        let next = self.sources.partition_point(|source| source.value < value);
+        let next = self.sources.partition_point(|it| (it.value, it.begun) <= (value, 0));
         let later = self.sources.get(next).filter(|source| source.value == value);
         let later = later.and_then(|source| self.writes[source.write].place);
         let failed = self.failed.get(&value).copied();

@@ -48,7 +48,12 @@ impl<'a> Explainer<'a> {
     }
 
     /// Explains calls that no correct server can have executed, in any order.
-    pub(super) fn contradiction(&self, calls: &[Call], culprit: &Request, summary: &str) -> Violation {
+    pub(super) fn contradiction(
+        &self,
+        calls: &[Call],
+        culprit: &Request,
+        summary: &str,
+    ) -> Violation {
         let step = |Call { request, .. }: &Call| match request.effect.grants() {
             true if request.expiry > self.history.time(request.invoked as usize) => {
                 format!("{} It is good until {}.", self.sentence(request), seconds(request.expiry))
@@ -74,7 +79,8 @@ impl<'a> Explainer<'a> {
         };
         let facts = [("lock", self.lease.name), ("owner", owner), ("token", request.token)];
         let facts = facts.into_iter().filter(|(_, value)| *value != ValueId::NIL);
-        let mut facts: Vec<_> = facts.map(|(it, value)| format!("{it} {}", self.words(value))).collect();
+        let mut facts: Vec<_> =
+            facts.map(|(it, value)| format!("{it} {}", self.words(value))).collect();
         facts.extend((request.effect == Effect::Refused).then(|| "refused".into()));
         let operation = describe(self.view(request.place));
         match facts.is_empty() {

@@ -245,12 +245,14 @@ impl<'a> Reader<'a> {
     }
 
     fn role(&mut self, key: ValueId) -> Option<Role> {
-        *self.roles.entry(key).or_insert_with(|| match field_name(&self.values.words(key)).as_str() {
-            "key" | "name" => Some(Role::Lock),
-            "revision" => Some(Role::Token),
-            "ok" | "success" | "succeeded" | "acquired" | "granted" | "locked" | "renewed"
-            | "released" | "accepted" => Some(Role::Success),
-            name => FIELDS.iter().find(|(known, _)| *known == name).map(|(_, role)| *role),
+        *self.roles.entry(key).or_insert_with(|| {
+            match field_name(&self.values.words(key)).as_str() {
+                "key" | "name" => Some(Role::Lock),
+                "revision" => Some(Role::Token),
+                "ok" | "success" | "succeeded" | "acquired" | "granted" | "locked" | "renewed"
+                | "released" | "accepted" => Some(Role::Success),
+                name => FIELDS.iter().find(|(known, _)| *known == name).map(|(_, role)| *role),
+            }
         })
     }
 

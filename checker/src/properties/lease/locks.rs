@@ -30,7 +30,8 @@ pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
 fn arguments_are_no_owners(lines: &[Line]) -> bool {
     let mut acquires = lines.iter().filter(|line| line.action == Action::Acquire);
     acquires.any(|line| {
-        line.owner != ValueId::NIL && ![ValueId::NIL, line.owner, line.token].contains(&line.argument)
+        line.owner != ValueId::NIL
+            && ![ValueId::NIL, line.owner, line.token].contains(&line.argument)
     })
 }
 
@@ -62,9 +63,9 @@ fn fill_in(history: &History, lines: &mut [Line]) {
         let process = history.operations()[line.place as usize].process;
         let clients = [(line.owner != ValueId::NIL).then_some(Ok(line.owner)), Some(Err(process))];
         let tokens = [first([line.token, line.argument]), ValueId::NIL];
-        let keys = tokens.into_iter().flat_map(|token| {
-            clients.into_iter().flatten().map(move |client| (client, token))
-        });
+        let keys = tokens
+            .into_iter()
+            .flat_map(|token| clients.into_iter().flatten().map(move |client| (client, token)));
         if line.action == Action::Acquire {
             locks.extend(keys.map(|key| (key, line.lock)));
         } else if line.lock == ValueId::NIL {

@@ -89,7 +89,8 @@ impl<'a> Totals<'a> {
     fn add(&mut self, lease: &Lease) {
         self.count(lease);
         let explain = Explainer { history: self.history, lease };
-        let pairs = |all: &Self| all.findings.count(TWO_HOLDERS) + all.findings.count(TOKEN_NOT_GROWN);
+        let pairs =
+            |all: &Self| all.findings.count(TWO_HOLDERS) + all.findings.count(TOKEN_NOT_GROWN);
         let before = pairs(self);
         for (first, second) in holds::overlapping(lease, &self.times) {
             self.findings.add(TWO_HOLDERS, || explain.two_holders(&first, &second));
@@ -116,8 +117,10 @@ impl<'a> Totals<'a> {
 
     /// Returns the rank of the token of each request, or 0.
     fn check_tokens(&mut self, explain: &Explainer<'_>) -> Vec<u32> {
-        let (requests, granted) = (&explain.lease.requests, tokens::granted(self.history, explain.lease));
-        let ranking = self.rank(granted.iter().map(|at| (requests[*at].place, requests[*at].token)));
+        let (requests, granted) =
+            (&explain.lease.requests, tokens::granted(self.history, explain.lease));
+        let ranking =
+            self.rank(granted.iter().map(|at| (requests[*at].place, requests[*at].token)));
         for (before, after) in ranking.not_grown {
             let [a, b] = [before, after].map(|at| &requests[granted[at]]);
             // An owner that asks twice may get the same lease again.
@@ -135,7 +138,8 @@ impl<'a> Totals<'a> {
         let ranking = self.rank(writes.iter().map(|line| (line.place, tokens::of_write(line))));
         for (before, after) in ranking.not_grown {
             if ranking.ranks[before] > ranking.ranks[after] {
-                self.findings.add(STALE_WRITE, || explain.stale_write(&writes[before], &writes[after]));
+                self.findings
+                    .add(STALE_WRITE, || explain.stale_write(&writes[before], &writes[after]));
             }
         }
     }
@@ -168,7 +172,9 @@ impl<'a> Totals<'a> {
     /// Reports the grant that completes last: the contradiction is certain from then on.
     fn add_contradiction(&mut self, explain: &Explainer<'_>, calls: &[Call], is_of_tokens: bool) {
         let grants = calls.iter().filter(|call| call.is_required && call.request.effect.grants());
-        let Some(Call { request, .. }) = grants.max_by_key(|it| it.request.completed) else { return };
+        let Some(Call { request, .. }) = grants.max_by_key(|it| it.request.completed) else {
+            return;
+        };
         let (kind, summary) = match request.effect {
             _ if is_of_tokens => (TOKEN_NOT_GROWN, "tokens do not grow in the order of the grants"),
             Effect::Renewed => (REVIVED, "a client renewed a lease that it did not hold"),
@@ -210,7 +216,13 @@ mod tests {
 
     #[test]
     fn open_renewal_may_still_be_refused_while_the_run_goes_on() {
-        let events = ["0 invoke acquire", "0 ok acquire", "0 invoke renew", "1 invoke acquire", "1 ok acquire"];
+        let events = [
+            "0 invoke acquire",
+            "0 ok acquire",
+            "0 invoke renew",
+            "1 invoke acquire",
+            "1 ok acquire",
+        ];
         let history = history(&(0..).zip(events).collect::<Vec<_>>());
         let options = Options { ttl: Some(100), ..Options::default() };
         assert_eq!(check_so_far(&history, &options).verdict, Verdict::Valid);

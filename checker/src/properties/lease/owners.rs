@@ -93,7 +93,10 @@ impl<'a> Owners<'a> {
             (ValueId::NIL, None, None) => Owner::Process(process),
             // Its `acquire` named no owner and returned no token.
             (_, _, Some(own @ Owner::Process(_)))
-                if self.by_token.is_empty() && !self.names.contains(&name) => own,
+                if self.by_token.is_empty() && !self.names.contains(&name) =>
+            {
+                own
+            }
             _ => Owner::Named(name),
         };
         (owner, granted.filter(|(to, _)| *to == owner).map_or(ValueId::NIL, |(_, token)| token))

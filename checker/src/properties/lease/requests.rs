@@ -83,7 +83,8 @@ impl<'a> Locks<'a> {
     /// Fails with line, cause and remedy.
     pub(super) fn read(history: &'a History, options: &Options) -> Result<Self, String> {
         let mut lines = lines::read(history)?;
-        let granting = lines.iter().filter(|line| matches!(line.ending, Ending::Ok | Ending::Unknown));
+        let granting =
+            lines.iter().filter(|line| matches!(line.ending, Ending::Ok | Ending::Unknown));
         let recorded = granting.filter_map(|line| Some((line.place, line.ttl?)));
         let lengths = Lengths::new(options, recorded);
         let lengths = lengths.map_err(|(place, cause)| at(history, place, &cause))?;
@@ -93,7 +94,12 @@ impl<'a> Locks<'a> {
 
     /// Interprets the lines of one lock. `times` are those of all events. In a history that
     /// `goes_on`, an open renewal may still be refused.
-    pub(super) fn lease(&self, lines: &[Line], times: &[u64], goes_on: bool) -> Result<Lease, String> {
+    pub(super) fn lease(
+        &self,
+        lines: &[Line],
+        times: &[u64],
+        goes_on: bool,
+    ) -> Result<Lease, String> {
         let mut builder = Builder::new(self.history, lines)?;
         for line in lines {
             let is_open = self.history.operations()[line.place as usize].outcome == Outcome::Open;

@@ -121,7 +121,8 @@ impl<'a> Server<'a> {
         };
         let rival = self.state.holder.filter(|it| *it != owner && self.state.expires > deadline);
         let Some(rival) = rival else { return Some([acquire, None]) };
-        let releases = [self.state.token, ValueId::NIL].map(|it| (Effect::MaybeReleased, rival, it));
+        let releases =
+            [self.state.token, ValueId::NIL].map(|it| (Effect::MaybeReleased, rival, it));
         Some([acquire, Some(releases.into_iter().find(is_ready)?)])
     }
 

@@ -11,7 +11,10 @@ use crate::properties::CheckOptions;
 /// What the model reads.
 pub(crate) const SYNTAX: Syntax = Syntax {
     aliases: &[
-        ("acquire", &["lock", "try-lock", "try_lock", "trylock", "try-acquire", "try_acquire", "grant"]),
+        (
+            "acquire",
+            &["lock", "try-lock", "try_lock", "trylock", "try-acquire", "try_acquire", "grant"],
+        ),
         ("renew", &["keepalive", "keep-alive", "keep_alive", "refresh", "extend", "heartbeat"]),
         ("release", &["unlock", "revoke"]),
         ("write", &["put", "fenced-write", "fenced_write"]),

@@ -78,12 +78,12 @@ fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
         (Style::ByToken, "renew" | "release") => {
             issuer(named?).map_or(json!(["unknown", named]), |it| json!(it.process))
         }
-        (Style::NumberedOwners, "renew" | "release") if is_ambiguous(style, case, op) => return None,
+        (Style::NumberedOwners, "renew" | "release") if is_ambiguous(style, case, op) => {
+            return None;
+        }
         _ => owner(style, op),
     };
-    let is_own = |token: &u64| {
-        issuer(*token).is_some_and(|it| self::owner(style, it) == owner)
-    };
+    let is_own = |token: &u64| issuer(*token).is_some_and(|it| self::owner(style, it) == owner);
     let token = match op.f.as_str() {
         "acquire" => granted(style, case, op),
         "write" => Some(named?),
@@ -128,9 +128,8 @@ fn granted(style: Style, case: &Case, op: &Op) -> Option<u64> {
 
 /// Whether the argument of an operation looks more like a token than like an owner.
 fn is_ambiguous(style: Style, case: &Case, op: &Op) -> bool {
-    let names = |it: &Op| {
-        it.f == "acquire" && it.argument == op.argument && it.outcome != Outcome::Fail
-    };
+    let names =
+        |it: &Op| it.f == "acquire" && it.argument == op.argument && it.outcome != Outcome::Fail;
     let is_token = |it: &Op| granted(style, case, it) == op.argument.as_u64();
     let is_other_name = |it: &Op| it.process == op.process && it.argument != op.argument;
     let is_named = case.ops.iter().any(names);

@@ -292,6 +292,11 @@ fn consumer_that_sought_to_the_beginning_gets_the_first_entry() {
         ["0 invoke send [[:send 1 1] [:send 1 2]]", "0 ok send [[:send 1 [0 1]] [:send 1 [1 2]]]"];
     let report = then_polled(&sent, "{1 [[1 2]]}");
     assert_eq!(summaries(&report), ["key 1: lost write: 1 at offset 0"]);
+    // With keys, each log has a seek of its own.
+    let seek = |key| ["invoke", "ok"].map(|it| format!("1 {it} assign nil :key {key} :seek-to-beginning? true"));
+    let ([a, b], [c, d]) = (seek(1), seek(2));
+    let polled = [&a, &b, &c, &d, "1 invoke poll nil :key 1", "1 ok poll [[1 2]] :key 1"];
+    assert_eq!(of_file(&edn(&[&sent[..], &polled].concat()), "{}").unwrap().violations.len(), 1);
 }
 
 #[test]

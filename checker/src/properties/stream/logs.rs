@@ -41,8 +41,8 @@ pub(super) struct Send {
 }
 
 impl<'a> Logs<'a> {
-    pub(super) fn of(history: &'a History) -> Self {
-        let mut reader = Reader::new(history);
+    pub(super) fn of(history: &'a History, has_revisions: bool) -> Self {
+        let mut reader = Reader::new(history, has_revisions);
         Call::all(history).for_each(|call| reader.take(call));
         reader.finish()
     }
@@ -108,7 +108,7 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn new(history: &'a History) -> Self {
+    fn new(history: &'a History, has_revisions: bool) -> Self {
         Self {
             history,
             keys: Keys::default(),
@@ -119,8 +119,7 @@ impl<'a> Reader<'a> {
             polled: Vec::new(),
             entries: Interner::default(),
             ends: history.ends(),
-            // A history keeps the name although its watches have become polls.
-            has_revisions: history.function("watch").is_some(),
+            has_revisions,
             has_steps: false,
             doubts: Vec::new(),
             consumers: FxHashMap::default(),
@@ -156,9 +155,13 @@ impl<'a> Reader<'a> {
     fn assign(&mut self, call: Call<'a>) {
         let values = self.history.values();
         let consumer = self.consumers.entry(call.operation.process).or_default();
-        consumer.reset(&mut self.batches);
         consumer.is_subscribed = call.role == Role::Subscribe;
-        if consumer.is_subscribed || !self.seeks.is_set(call.place as usize) {
+        let seeks = !consumer.is_subscribed && self.seeks.is_set(call.place as usize);
+        // A seek with a key of its own leaves the other logs alone.
+        if !seeks || call.operation.key == ValueId::NIL {
+            consumer.reset(&mut self.batches);
+        }
+        if !seeks {
             return;
         }
         let named = [call.operation.key, call.argument, call.operation.value];

@@ -61,7 +61,7 @@ pub(super) fn check_so_far(history: &History, options: impl Into<StreamOptions>)
 /// Violations follow from what is certain. A pass needs a send for every entry, which may take
 /// guesses.
 fn report(history: &History, options: StreamOptions, is_complete: bool) -> CheckReport {
-    let logs = Logs::of(history);
+    let logs = Logs::of(history, has_revisions(history, is_complete));
     let analyze = |guesses| {
         let rules = Rules { at_least_once: options.at_least_once, guesses };
         let senders = Senders::of(history, &logs, rules);
@@ -79,6 +79,13 @@ fn report(history: &History, options: StreamOptions, is_complete: bool) -> Check
          ({}); record offsets, or send each value once",
         violation.summary
     )))
+}
+
+/// Whether the consumers are watches, or may still turn out to be. A history keeps that name
+/// although its watches have become polls.
+fn has_revisions(history: &History, is_complete: bool) -> bool {
+    let has = |f| history.function(f).is_some();
+    has("watch") || !(is_complete || has("poll") || has("txn"))
 }
 
 /// The kinds of violations, with the names of their figures.

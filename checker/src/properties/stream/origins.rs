@@ -21,7 +21,7 @@ impl Analysis<'_> {
                 (true, None) => self.consecutive(&same),
             };
             if let Some((two, shown)) = conflict {
-                findings.add("inconsistent offset", || self.inconsistent(two, &shown));
+                findings.add("inconsistent offset", || self.inconsistent(two, &same, &shown));
             }
         }
         for send in &self.senders.collisions {
@@ -79,12 +79,13 @@ impl Analysis<'_> {
     }
 
     /// `reason` is a poll that got only a part of a revision, or two sends that did not overlap.
-    fn inconsistent(&self, two: [u32; 2], reason: &[u32]) -> Violation {
+    fn inconsistent(&self, two: [u32; 2], all: &[u32], reason: &[u32]) -> Violation {
         let entry = &self.logs.entries[two[0]];
         let [one, other] = two.map(|entry| self.value(entry));
         let summary = format!("inconsistent offset: {one} and {other} at offset {}", entry.offset);
         let mut steps = Vec::new();
-        let mut shown: Vec<_> = two.iter().flat_map(|it| self.evidence(*it, &mut steps)).collect();
+        let events = if reason.len() == 1 { &all[..all.len().min(LISTED_MAX)] } else { &two };
+        let mut shown: Vec<_> = events.iter().flat_map(|it| self.evidence(*it, &mut steps)).collect();
         match reason {
             [] => {}
             [poll] => steps.push(self.step(*poll, "got only a part of that revision")),

@@ -71,6 +71,7 @@ impl Consumer {
         cursors.sort_unstable_by_key(|(log, _)| *log);
         batches.extend(cursors.iter().filter_map(|(log, cursor)| self.omitted(*log, cursor)));
         (self.rewound_by, self.last_poll) = (None, None);
+        self.undo.clear();
     }
 
     /// Moves the consumer to the beginning of all logs.

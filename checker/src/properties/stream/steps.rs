@@ -144,6 +144,9 @@ impl<'a> Call<'a> {
     }
 
     fn send(self, key: ValueId, value: ValueId, result: ValueId) -> Step {
+        // An invocation without a value leaves it to the completion.
+        let named = self.values.pair(result).map_or(result, |(_, sent)| sent);
+        let value = if value == ValueId::NIL && self.is_ok() { named } else { value };
         let placed = self.values.pair(result).filter(|(_, sent)| self.values.same(*sent, value));
         Step::Send { key, value, offset: placed.map_or(ValueId::NIL, |(offset, _)| offset) }
     }

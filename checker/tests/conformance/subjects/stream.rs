@@ -75,6 +75,12 @@ impl Subject for Stream {
         }
     }
 
+    /// That nobody sent an entry shows only beside the sends.
+    fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
+        let steps = parse::request(self, op).map(|request| request.steps).unwrap_or_default();
+        listed.len() == 1 && steps.iter().any(|step| matches!(step, parse::Step::Send { .. }))
+    }
+
     /// A server returns the offset alone.
     fn output(&self, op: &Op) -> Value {
         let is_send = matches!(op.f.as_str(), "send" | "put" | "delete") && !self.has_steps;

@@ -173,7 +173,8 @@ fn edn(events: &[&str]) -> String {
             panic!("{event}")
         };
         format!(
-            "{{:index {index}, :time {index}, :process {process}, :type :{kind}, :f :{f}, :value {value}}}\n"
+            "{{:index {index}, :time {index}, :process {process}, :type :{kind}, :f :{f}, \
+             :value {value}}}\n"
         )
     };
     events.iter().enumerate().map(event).collect()
@@ -293,7 +294,9 @@ fn consumer_that_sought_to_the_beginning_gets_the_first_entry() {
     let report = then_polled(&sent, "{1 [[1 2]]}");
     assert_eq!(summaries(&report), ["key 1: lost write: 1 at offset 0"]);
     // With keys, each log has a seek of its own.
-    let seek = |key| ["invoke", "ok"].map(|it| format!("1 {it} assign nil :key {key} :seek-to-beginning? true"));
+    let seek = |key| {
+        ["invoke", "ok"].map(|it| format!("1 {it} assign nil :key {key} :seek-to-beginning? true"))
+    };
     let ([a, b], [c, d]) = (seek(1), seek(2));
     let polled = [&a, &b, &c, &d, "1 invoke poll nil :key 1", "1 ok poll [[1 2]] :key 1"];
     assert_eq!(of_file(&edn(&[&sent[..], &polled].concat()), "{}").unwrap().violations.len(), 1);
@@ -382,6 +385,9 @@ fn entry_that_was_polled_long_ago_and_never_again_is_unknown() {
     let gone = read + "later;" + &poll(4, "0", "[]");
     check_unknown(Model::Stream, &gone, "the log has lost it, or a replica lags");
     check_valid(Model::Stream, &(gone + &poll(4, "0", "[[3,10]]")));
+    let events =
+        ["3 invoke poll 0", "3 ok poll [[3 10]]", "4 invoke poll 0", "4 ok poll [] :final? true"];
+    assert_eq!(of_file(&edn(&events), "{}").unwrap().verdict, Verdict::Unknown);
 }
 
 #[test]

@@ -73,7 +73,7 @@ impl<'a> Analysis<'a> {
         acknowledged.into_iter().chain(polled).min().unwrap_or((NEVER, 0))
     }
 
-    /// For each rank, the entry that was visible first among those from there to the end of the log.
+    /// For each rank, the entry that was visible first from there to the end of the log.
     pub(super) fn first_visible(&self) -> Vec<u32> {
         let entries = &self.logs.entries;
         let mut first = vec![0; entries.ranks() as usize];

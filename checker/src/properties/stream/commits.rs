@@ -57,7 +57,8 @@ impl Analysis<'_> {
     /// Returns the first entry of a log between two offsets.
     fn first_between(&self, log: u32, after: Option<Offset>, before: Offset) -> Option<u32> {
         let entries = &self.logs.entries;
-        let first = after.map_or(entries.ranks_of(log).start, |it| entries.rank_from(log, it));
+        let beginning = entries.ranks_of(log).start;
+        let first = after.map_or(beginning, |after| entries.rank_from(log, after));
         let between = entries.within(first..entries.rank_from(log, before).max(first));
         between.into_iter().find(|it| Some(entries[*it].offset) > after && self.exists(*it))
     }

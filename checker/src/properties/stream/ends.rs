@@ -7,7 +7,7 @@ use crate::properties::findings::{Findings, at_key};
 use crate::text::seconds;
 use crate::verdict::Violation;
 
-/// A replica that lags by less than this raises no doubt, in nanoseconds.
+/// A replica that lags by less than this raises no doubt before the final polls, in nanoseconds.
 const ORDINARY_LAG: u64 = 5_000_000_000;
 
 impl Analysis<'_> {
@@ -26,7 +26,7 @@ impl Analysis<'_> {
     /// Describes the logs that ended before an entry that had been polled long before, and that
     /// nobody got again. Either a replica lags, or the log has lost its tail.
     pub(super) fn describe_vanished(&self, coverage: &Coverage<'_>) -> Vec<String> {
-        let last_seen = self.last_seen();
+        let (last_seen, finals) = (self.last_seen(), self.history.field("final"));
         let mut doubts = vec![None; self.logs.keys.names.len()];
         for (start, batch) in &coverage.ends {
             let rank = start.rank();
@@ -36,7 +36,7 @@ impl Analysis<'_> {
             if has_more && self.end(last) < self.operation(batch.place).invoked {
                 let seen = self.history.time(self.end(first) as usize);
                 let lag = self.view(batch.place).invoked_time().saturating_sub(seen);
-                if lag >= ORDINARY_LAG {
+                if lag >= ORDINARY_LAG || finals.is_set(batch.place as usize) {
                     doubts[batch.log as usize]
                         .get_or_insert_with(|| self.vanished(entry, batch, lag));
                 }

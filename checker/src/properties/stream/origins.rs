@@ -85,7 +85,8 @@ impl Analysis<'_> {
         let summary = format!("inconsistent offset: {one} and {other} at offset {}", entry.offset);
         let mut steps = Vec::new();
         let events = if reason.len() == 1 { &all[..all.len().min(LISTED_MAX)] } else { &two };
-        let mut shown: Vec<_> = events.iter().flat_map(|it| self.evidence(*it, &mut steps)).collect();
+        let mut shown: Vec<_> =
+            events.iter().flat_map(|it| self.evidence(*it, &mut steps)).collect();
         match reason {
             [] => {}
             [poll] => steps.push(self.step(*poll, "got only a part of that revision")),

@@ -14,7 +14,7 @@ pub(crate) const SYNTAX: Syntax = Syntax {
         // Jepsen's clients start again after these.
         ("assign", &["crash", "debug-topic-partitions"]),
     ],
-    fields: &["seek_to_beginning", "rebalance_log"],
+    fields: &["seek_to_beginning", "rebalance_log", "final"],
     options: &["linearizable", "delivery", "compacted"],
     validate: |history, _| validate(history),
     complete,

@@ -249,8 +249,8 @@ impl<'a> Search<'a> {
     fn is_committed(&self, request: &Request<'_>, key: usize, begin: u32) -> bool {
         let covers = |record: &Record<'_>, other: &Request<'_>| {
             let is_possible = other.op.outcome != Outcome::Fail && other.op.start <= request.op.end;
-            let is_high = matches!(other.steps[..], [Step::Commit(of, at)] if of == key && at >= record.offset);
-            is_possible && is_high
+            let [Step::Commit(of, offset)] = other.steps[..] else { return false };
+            is_possible && of == key && offset >= record.offset
         };
         let mut missed = self.log.iter().filter(|it| it.key == key && it.offset < begin);
         missed.all(|record| self.requests.iter().any(|other| covers(record, other)))

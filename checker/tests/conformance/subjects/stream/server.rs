@@ -143,7 +143,7 @@ impl Server<'_> {
         slot.op("commit", self.offset(offset), self.offset(offset))
     }
 
-    /// Chooses the steps of a transaction and appends its entries. No steps stand for an assignment.
+    /// Chooses the steps of a transaction and appends its entries. An assignment has no steps.
     fn begin(&mut self, slot: &Slot) -> Vec<Step> {
         let count = match self.random.one_in(5) {
             true => 0,

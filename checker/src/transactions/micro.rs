@@ -206,7 +206,8 @@ fn predicate_read(history: &History) -> Option<InvalidTransaction> {
         name.is_some_and(|name| PREDICATE_READS.contains(&name))
     };
     history.views().find_map(|view| {
-        let step = describe_value(&values.json(*values.list(view.id())?.iter().find(is_predicate)?));
+        let step =
+            describe_value(&values.json(*values.list(view.id())?.iter().find(is_predicate)?));
         let reason = format!(
             "range and predicate reads are not supported: {step}; record a read of each key that \
              the predicate covers instead, with null for a key that was absent"

@@ -22,6 +22,7 @@ mod pattern;
 mod polygraph;
 mod precedence;
 mod registers;
+mod report;
 mod rows;
 mod states;
 mod subgraph;
@@ -42,13 +43,11 @@ use self::levels::{Contradiction, Decision};
 use self::polygraph::{Answer, Isolation, SearchLimits};
 use self::states::ListStates;
 use self::subgraph::CyclicSubgraph;
-use self::versions::{DuplicateWrite, Versions};
-use crate::certificate::{ObjectProof, Proof};
-use crate::history::{History, Outcome, ValueId};
+use self::versions::{DuplicateWrite, Versions, without_repeated_values};
+use crate::history::{History, Outcome};
 use crate::linearizability::Limits;
 use crate::models::Model;
-use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::Verdict;
 
 /// The name of [`FoundAnomaly`] in commit aaf388e.
 #[deprecated(note = "renamed to `FoundAnomaly`")]
@@ -90,12 +89,17 @@ pub fn check_assuming(
     {
         return Ok(case.undecided("no transaction succeeded: nothing was proved".into()));
     }
-    let findings = match case.transactions.has_deletes() {
-        true => deletes::check(&case, assumptions, limits),
-        false => Versions::of(&case.transactions)
-            .map(|versions| case.findings(case.decide(&versions, assumptions, limits))),
-    };
-    Ok(findings.unwrap_or_else(|twice| case.undecided(case.duplicate_write(&twice))))
+    Ok(case.check(assumptions, limits).unwrap_or_else(|twice| {
+        // A violation among the other keys is certain all the same.
+        let rest = Case { transactions: without_repeated_values(&case.transactions), consistency };
+        match rest.check(assumptions, limits) {
+            Ok(mut findings) if findings.report.verdict == Verdict::Invalid => {
+                findings.report.detail += "; keys with a repeated value were left out";
+                findings
+            }
+            _ => case.undecided(case.duplicate_write(&twice)),
+        }
+    }))
 }
 
 /// Whether transactions certainly violate a consistency model, as far as the limits can tell.
@@ -133,6 +137,8 @@ struct Search {
     anomalies: Vec<FoundAnomaly>,
     /// An order of the transactions that proves the requested model.
     order: Option<Vec<u32>>,
+    /// An order of the commits that proves the model only if no anomaly violates it.
+    commits: Option<Vec<u32>>,
     /// Whether there is an order if no cycle was found.
     exact: bool,
     /// Which transactions took effect.
@@ -155,6 +161,14 @@ enum LevelAnswer {
 }
 
 impl Case<'_> {
+    fn check(&self, assumptions: Assumptions, limits: &Limits) -> Result<Findings, DuplicateWrite> {
+        if self.transactions.has_deletes() {
+            return deletes::check(self, assumptions, limits);
+        }
+        let versions = Versions::of(&self.transactions)?;
+        Ok(self.findings(self.decide(&versions, assumptions, limits)))
+    }
+
     fn decide(&self, versions: &Versions, assumptions: Assumptions, limits: &Limits) -> Search {
         let mut search = match self.in_real_time(versions, limits) {
             Some(search) => search,
@@ -163,14 +177,6 @@ impl Case<'_> {
         self.order_versions(versions, &mut search, limits);
         self.decide_level(versions, &mut search, limits);
         search
-    }
-
-    fn findings(&self, search: Search) -> Findings {
-        let all = search.anomalies.iter().map(|found| found.anomaly.all_ruled_out());
-        let ruled_out = all.fold(RuledOut::default(), RuledOut::and);
-        let report = self.report(&search, &ruled_out);
-        let proofs = self.proofs(&search, report.verdict);
-        Findings { report, proofs, anomalies: search.anomalies, ruled_out }
     }
 
     /// Finds an order in real time that explains everything, without the graph of dependencies. It
@@ -221,7 +227,8 @@ impl Case<'_> {
         let in_time = order::in_real_time(&self.transactions, &graph, &live);
         let is_witness =
             |order: &Vec<u32>| exact || order::explains_registers(&self.transactions, order);
-        let search = Search { live, exact, any_dependency, ..Search::default() };
+        let commits = order::of_commits(&self.transactions, &graph, &live, self.consistency);
+        let search = Search { live, commits, exact, any_dependency, ..Search::default() };
         if anomalies.found.is_empty() && in_time.is_some() {
             return Search { order: in_time.filter(is_witness), ..search };
         }
@@ -324,110 +331,6 @@ impl Case<'_> {
         }
         unsearched
     }
-
-    fn report(&self, search: &Search, ruled_out: &RuledOut) -> CheckReport {
-        let convicting: Vec<_> = self.convicting(search).collect();
-        let name = self.consistency.name().to_string();
-        if !convicting.is_empty() {
-            let contradiction = match &search.level {
-                Some(LevelAnswer::Violated(contradiction)) => Some(contradiction),
-                _ => None,
-            };
-            let violation =
-                |found: &&FoundAnomaly| explain::explain(&self.transactions, found, contradiction);
-            let violations: Vec<Violation> = convicting.iter().map(violation).collect();
-            let detail = format!("{}; {}", self.scope(), facts(search, ruled_out));
-            return CheckReport::invalid(name, detail, violations);
-        }
-        let (verdict, detail) = self.not_convicted(search, ruled_out);
-        CheckReport::new(name, verdict, detail)
-    }
-
-    /// Lists the anomalies that the requested model forbids.
-    fn convicting<'b>(&self, search: &'b Search) -> impl Iterator<Item = &'b FoundAnomaly> {
-        let consistency = self.consistency;
-        search.anomalies.iter().filter(move |found| found.anomaly.all_ruled_out().has(consistency))
-    }
-
-    /// Says which limit left the verdict open, if any did.
-    fn limit_reached(&self, search: &Search) -> Option<String> {
-        let forbidden = |anomaly: &&Anomaly| anomaly.all_ruled_out().has(self.consistency);
-        match (&search.level, search.unsearched.iter().find(forbidden)) {
-            (Some(LevelAnswer::Holds), _) => None,
-            (_, Some(anomaly)) => {
-                Some(format!("a limit was reached before {anomaly} could be ruled out"))
-            }
-            (Some(LevelAnswer::Undecided), _) if search.any_dependency => Some(
-                "too many orders of the versions are possible to try them all; a read of each key \
-                 in the transactions that write it would decide it, and often a last read of \
-                 every key does, or a longer time limit"
-                    .into(),
-            ),
-            (Some(LevelAnswer::UnknownSources), _) => Some(
-                "reads of null may have seen too many different deletes to try them all; a write \
-                 of a unique value in the place of each delete would decide it, or a longer time \
-                 limit"
-                    .into(),
-            ),
-            _ => None,
-        }
-    }
-
-    fn not_convicted(&self, search: &Search, ruled_out: &RuledOut) -> (Verdict, String) {
-        let scope = self.scope();
-        if let Some(limit) = self.limit_reached(search) {
-            return (Verdict::Unknown, format!("{scope}; {limit}"));
-        }
-        if !search.any_dependency {
-            let detail = format!("{scope}; none depends on another: nothing was proved");
-            return (Verdict::Unknown, detail);
-        }
-        let holds = matches!(search.level, Some(LevelAnswer::Holds));
-        let proved = match &search.order {
-            Some(_) => "one order explains all".to_string(),
-            None if holds => format!("an order of the versions fits {}", self.consistency),
-            None => format!("no anomaly found that {} forbids", self.consistency),
-        };
-        let beyond = match search.anomalies.is_empty() {
-            true => String::new(),
-            false => format!("; {}", facts(search, ruled_out)),
-        };
-        (Verdict::Valid, format!("{scope}; {proved}{beyond}"))
-    }
-
-    fn proofs(&self, search: &Search, verdict: Verdict) -> Vec<ObjectProof> {
-        let proofs: Vec<Proof> = match verdict {
-            Verdict::Invalid => self.convicting(search).map(proof).collect(),
-            Verdict::Valid => search.order.clone().map(Proof::Order).into_iter().collect(),
-            Verdict::Unknown => vec![],
-        };
-        proofs.into_iter().map(|proof| ObjectProof { key: ValueId::NIL, proof }).collect()
-    }
-
-    fn scope(&self) -> String {
-        let keys = counted(self.transactions.keys.len(), "key");
-        format!("{} on {keys}", counted(self.transactions.len(), "transaction"))
-    }
-
-    fn undecided(&self, detail: String) -> Findings {
-        let name = self.consistency.name().to_string();
-        let report = CheckReport::new(name, Verdict::Unknown, detail);
-        let ruled_out = RuledOut::default();
-        Findings { report, proofs: vec![], anomalies: vec![], ruled_out }
-    }
-
-    /// Explains that two writers of one value make reads ambiguous, which is a fault of the
-    /// workload.
-    fn duplicate_write(&self, twice: &DuplicateWrite) -> String {
-        let history = self.transactions.history;
-        let [a, b] = twice.writers.map(|place| history.view(place as usize).line());
-        let value = history.values().words(twice.value);
-        let key = history.values().words(self.transactions.keys[twice.key as usize]);
-        format!(
-            "{value} is written to key {key} twice, by the transactions of lines {a} and {b}, so a read \
-             may have seen either; a workload must write each value once"
-        )
-    }
 }
 
 fn step_budget(limits: &Limits) -> StepBudget {
@@ -442,38 +345,10 @@ fn arcs_max(limits: &Limits) -> usize {
     usize::try_from(limits.memory_bytes / ARC_BYTES).unwrap_or(usize::MAX)
 }
 
-fn proof(found: &FoundAnomaly) -> Proof {
-    match found.cycle.is_empty() {
-        _ if matches!(found.anomaly, Anomaly::Contradiction(_)) => {
-            Proof::Core(found.transactions.clone())
-        }
-        true if matches!(found.anomaly, Anomaly::Cycle(..)) => {
-            Proof::Core(found.transactions.clone())
-        }
-        true => Proof::Anomaly {
-            name: found.anomaly.name().into(),
-            transactions: found.transactions.clone(),
-        },
-        false => Proof::Cycle(found.cycle.clone()),
-    }
-}
-
 /// Whether cycles that were found rule out everything that an anomaly would.
 fn is_known(anomaly: Anomaly, anomalies: &Anomalies) -> bool {
     let cycles = anomalies.found.iter().filter(|found| !found.cycle.is_empty());
     let ruled_out = cycles.map(|found| found.anomaly.all_ruled_out());
     let ruled_out = ruled_out.fold(RuledOut::default(), RuledOut::and);
     anomaly.rules_out().iter().all(|model| ruled_out.has(*model))
-}
-
-/// Summarises the anomalies: `G1a, G-single-item: not read-committed; at most read-uncommitted`.
-fn facts(search: &Search, ruled_out: &RuledOut) -> String {
-    let list = |names: Vec<&str>| names.join(", ");
-    let anomalies = list(search.anomalies.iter().map(|found| found.anomaly.name()).collect());
-    let not = list(ruled_out.not().map(Consistency::name).collect());
-    let left = match list(ruled_out.strongest_left().map(Consistency::name).collect()) {
-        left if left.is_empty() => "no model is left".to_string(),
-        left => format!("at most {left}"),
-    };
-    format!("found {anomalies}: not {not}; {left}")
 }

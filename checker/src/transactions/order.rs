@@ -1,9 +1,12 @@
 //! Searches for an order of all transactions that respects every dependency (Kahn 1962).
 
+use super::consistency::Consistency;
 use super::graph::{Graph, followers};
 use super::micro::{Action, Transactions};
 use super::versions::NONE;
+use crate::certificate::Dependency;
 use crate::history::{NEVER, Outcome, ValueId};
+use crate::models::Model;
 
 /// The dependencies for which transactions wait beside their invocation.
 pub(super) trait Precedence {
@@ -78,7 +81,35 @@ pub(super) fn in_real_time_after(
 
 /// Finds an order that respects dependencies only.
 pub(super) fn in_any_time(graph: &Graph, live: &[bool]) -> Option<Vec<u32>> {
-    let mut kahn = Kahn::new(Dependencies::of(graph), live, vec![NONE; graph.len()]);
+    with_followers(graph, live, vec![NONE; graph.len()])
+}
+
+/// Finds an order of the commits that proves a model for which no search yields one: the models
+/// of read committed, which ignore anti-dependencies, and serial sessions.
+pub(super) fn of_commits(
+    transactions: &Transactions<'_>,
+    graph: &Graph,
+    live: &[bool],
+    consistency: Consistency,
+) -> Option<Vec<u32>> {
+    let committed = || {
+        let arcs = graph.arcs().iter().filter(|arc| arc.kind != Dependency::ReadWrite);
+        Graph::of(graph.len(), &arcs.copied().collect::<Vec<_>>())
+    };
+    let in_sessions = |graph: &Graph| with_followers(graph, live, followers(transactions, live));
+    match consistency {
+        Consistency::ReadCommitted => in_any_time(&committed(), live),
+        Consistency::StrongSessionReadCommitted => in_sessions(&committed()),
+        Consistency::StrongReadCommitted => in_real_time(transactions, &committed(), live),
+        Consistency::StrongSessionSerializable if transactions.model == Model::ListAppend => {
+            in_sessions(graph)
+        }
+        _ => None,
+    }
+}
+
+fn with_followers(graph: &Graph, live: &[bool], followers: Vec<u32>) -> Option<Vec<u32>> {
+    let mut kahn = Kahn::new(Dependencies::of(graph), live, followers);
     let all = (0..graph.len() as u32).filter(|place| live[*place as usize]);
     all.for_each(|place| kahn.invoke(place));
     kahn.finish()

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxBuildHasher, FxHashSet};
 
 use super::micro::Transactions;
 use crate::history::{Outcome, ValueId};
@@ -37,6 +37,20 @@ pub(super) struct DuplicateWrite {
     pub(super) key: u32,
     pub(super) value: ValueId,
     pub(super) writers: [u32; 2],
+}
+
+/// Leaves out the keys to which transactions that did not fail wrote a value twice.
+pub(super) fn without_repeated_values<'a>(transactions: &Transactions<'a>) -> Transactions<'a> {
+    let (mut written, mut is_repeated) =
+        (FxHashSet::default(), vec![false; transactions.keys.len()]);
+    for (place, write) in transactions.writes().filter(|(_, write)| write.value != ValueId::NIL) {
+        if transactions.outcome(place) != Outcome::Fail {
+            is_repeated[write.key as usize] |= !written.insert((write.key, write.value));
+        }
+    }
+    let places = transactions.places();
+    transactions
+        .select(&places, |_, micro| (!is_repeated[micro.key as usize]).then_some(micro.value))
 }
 
 impl Versions {

@@ -87,7 +87,11 @@ fn recent(states: &[State], staleness: u64, random: &mut Random) -> State {
 }
 
 /// Records transactions. `recorded` gives each value of a register as the history has it.
-pub(super) fn history(model: Model, transactions: &[Transaction], recorded: impl Fn(u64) -> Value) -> History {
+pub(super) fn history(
+    model: Model,
+    transactions: &[Transaction],
+    recorded: impl Fn(u64) -> Value,
+) -> History {
     let steps = |transaction: &Transaction, is_end: bool| -> Value {
         let step = |step: &Step| match step {
             Step::Write { key, value } if model == Model::ListAppend => {

@@ -207,6 +207,8 @@ fn unwritten_value_is_a_violation_and_a_duplicate_write_is_undecided() {
     let twice = [WRITE, [r#"1 invoke [["w", "x", 2]]"#, r#"1 ok [["w", "x", 2]]"#]].concat();
     let found = check(RwRegister, "strict-serializable", &twice, Verdict::Unknown, &[]);
     assert!(found.report.detail.contains("lines 1 and 3"), "{}", found.report.detail);
+    let beside = [&twice[..], &[r#"2 invoke [["r", "y", null]]"#, r#"2 ok [["r", "y", 3]]"#]];
+    check(RwRegister, "serializable", &beside.concat(), Verdict::Invalid, &["thin-air"]);
 }
 
 #[test]

@@ -35,9 +35,9 @@ pub(super) fn check(
     if sources.is_any_ambiguous() && case.convicting(&search).next().is_none() {
         let mut anomalies = search.anomalies;
         search = match conclude(&sources, case.consistency, assumptions, limits) {
-            Conclusion::Holds(Search { order, any_dependency, .. }) => {
+            Conclusion::Holds(Search { order, commits, any_dependency, .. }) => {
                 let level = Some(LevelAnswer::Holds);
-                Search { anomalies, order, any_dependency, level, ..Search::default() }
+                Search { anomalies, order, commits, any_dependency, level, ..Search::default() }
             }
             Conclusion::Violated(found, contradiction) => {
                 anomalies.push(found);

@@ -252,7 +252,8 @@ impl Solver<'_> {
     /// Whether any sources fit a part beside those that it assumes. If so, they are the guesses.
     fn fits(&self, part: &mut Part<'_>) -> Result<bool, Failure> {
         let Some(found) = self.check_part(part, |_| true)?.1 else { return Ok(true) };
-        let is_open = |at: usize| part.choices[at].candidates.len() > 1 && !part.assumed.contains(&at);
+        let is_open =
+            |at: usize| part.choices[at].candidates.len() > 1 && !part.assumed.contains(&at);
         if let (search, Some(found)) = self.check_part(part, |at| !is_open(at))? {
             self.record_refutation(part, search, found);
             return Ok(false);
@@ -355,7 +356,8 @@ impl Solver<'_> {
         let refuted = |model| Some((model, refute(core.witnesses.clone(), model)?));
         let mildest = weaker.find_map(refuted).or_else(|| refuted(consistency));
         let (model, core) = mildest.unwrap_or((consistency, core));
-        let anomaly = Isolation::of(model).map_or(Anomaly::Contradiction(model), Isolation::anomaly);
+        let anomaly =
+            Isolation::of(model).map_or(Anomaly::Contradiction(model), Isolation::anomaly);
         let contradiction = Contradiction { transactions: core.witnesses, cycles: core.part };
         Conclusion::Violated(contradiction.as_anomaly(anomaly), contradiction)
     }

@@ -123,7 +123,8 @@ impl<'a> Sources<'a> {
             }
         }
         for edge in cycles.into_iter().flatten() {
-            (edge.from, edge.to, edge.value) = (place(edge.from), place(edge.to), value(edge.value));
+            (edge.from, edge.to, edge.value) =
+                (place(edge.from), place(edge.to), value(edge.value));
         }
     }
 }

@@ -113,12 +113,13 @@ impl<'a> Collector<'a> {
         self.reads.push(read);
     }
 
-    /// A transaction may read what it wrote itself, but not before it did.
+    /// A transaction found its own write among those of others: before it wrote it, or twice.
     fn read_own(&mut self, read: &Read) {
         let later = &self.transactions.micros(read.reader)[read.at as usize..];
-        if later.iter().any(|micro| micro.writes(read.key) && micro.value == read.value) {
-            self.record(Anomaly::FutureRead, read, &[read.reader]);
-        }
+        let is_early =
+            later.iter().any(|micro| micro.writes(read.key) && micro.value == read.value);
+        let anomaly = if is_early { Anomaly::FutureRead } else { Anomaly::DuplicateElements };
+        self.record(anomaly, read, &[read.reader]);
     }
 
     fn miss_own_write(&mut self, reader: u32, at: usize, read: &Micro) {

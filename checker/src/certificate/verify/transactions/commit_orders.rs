@@ -17,8 +17,9 @@ pub(super) struct Read {
 struct Write {
     at: usize,
     key: ValueId,
-    /// Its position in the list, if a read shows it.
-    position: usize,
+    /// Its position in the list, or the greatest if no read shows it. Nothing for an element that
+    /// was appended twice.
+    position: Option<usize>,
 }
 
 /// A transaction of the core.
@@ -68,7 +69,9 @@ fn member(facts: &Facts, core: &[u32], absent: &[u32], place: u32) -> Member {
         let (key, seen) = match step {
             Step::Write((key, value)) => {
                 own.push((*key, *value));
-                let position = facts.position((*key, *value)).unwrap_or(usize::MAX);
+                let version = (*key, *value);
+                let position =
+                    facts.writer(version).map(|_| facts.position(version).unwrap_or(usize::MAX));
                 member.writes.retain(|write| write.key != *key);
                 member.writes.push(Write { at, key: *key, position });
                 continue;
@@ -151,7 +154,8 @@ pub(super) fn may_follow(members: &[Member], order: &[usize], next: usize) -> bo
         && members[next].earlier.iter().all(|earlier| order.contains(earlier))
         && members[next].writes.iter().all(|write| {
             let mut earlier = order.iter().filter_map(|other| members[*other].write(write.key));
-            write.position == usize::MAX || earlier.all(|other| other.position < write.position)
+            let position = write.position.filter(|position| *position != usize::MAX);
+            position.is_none_or(|position| earlier.all(|other| other.position < Some(position)))
         })
 }
 

@@ -202,8 +202,10 @@ fn may_see_other_delete(
     key: ValueId,
 ) -> bool {
     let transaction = |place: &u32| &facts.transactions[*place as usize];
-    let is_earlier = |writer: &&Transaction| writer.is_before(reader) && writer.last_write(key).is_some();
-    let newest = core.iter().map(transaction).filter(is_earlier).max_by_key(|writer| writer.invoked);
+    let is_earlier =
+        |writer: &&Transaction| writer.is_before(reader) && writer.last_write(key).is_some();
+    let newest =
+        core.iter().map(transaction).filter(is_earlier).max_by_key(|writer| writer.invoked);
     let others = facts.deleters(key).iter().filter(|place| !core.contains(place));
     others.map(transaction).any(|delete| {
         let is_hidden = reader.is_before(delete) || newest.is_some_and(|new| delete.is_before(new));
@@ -215,9 +217,11 @@ fn may_see_other_delete(
 /// read follow all others.
 fn appended_before(facts: &Facts, first: &Transaction, second: &Transaction) -> bool {
     let position = |version| facts.position(version).unwrap_or(usize::MAX);
+    // An element that was appended twice does not show who appended it when.
+    let is_unique = |version: &Version| facts.writer(*version).is_some();
     facts.lists
-        && first.writes().any(|one| {
-            let mut others = second.writes().filter(|other| other.0 == one.0);
+        && first.writes().filter(is_unique).any(|one| {
+            let mut others = second.writes().filter(|other| other.0 == one.0 && is_unique(other));
             others.any(|other| position(one) < position(other))
         })
 }

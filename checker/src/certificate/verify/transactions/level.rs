@@ -73,6 +73,11 @@ pub(super) fn allows_snapshots(level: &str) -> bool {
     implies("snapshot-isolation", level)
 }
 
+/// Whether a level allows a read to return any version that was committed before.
+pub(super) fn allows_old_reads(level: &str) -> bool {
+    implies("read-committed", level)
+}
+
 /// Whether a level requires at least that transactions read from snapshots.
 pub(super) fn requires_snapshots(level: &str) -> bool {
     implies(level, "snapshot-isolation")

@@ -6,13 +6,14 @@
 //!
 //! For snapshot isolation and weaker levels, a transaction may occur twice. At the first place it
 //! reads from the state of that moment. At the second place it commits, and nobody may have
-//! committed to the same keys in between.
+//! committed to the same keys in between. For read committed, each read may return any version that
+//! was committed before.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use super::super::verifier::{Refusal, Verifier, refuse};
-use super::facts::{Facts, Step, Transaction};
-use super::level::{TimeOrder, allows_snapshots, is_known, parts};
+use super::facts::{Facts, Step, Transaction, Version};
+use super::level::{TimeOrder, allows_old_reads, allows_snapshots, is_known, parts};
 use crate::history::{Outcome, ValueId};
 
 impl Verifier<'_> {
@@ -25,7 +26,7 @@ impl Verifier<'_> {
         let mut left: HashMap<u32, u32> = HashMap::new();
         order.iter().for_each(|place| *left.entry(*place).or_default() += 1);
         let mut clock = Clock { time, latest: 0, of_process: HashMap::new() };
-        let mut store = Store::default();
+        let mut store = Store { allows_old_reads: allows_old_reads(level), ..Store::default() };
         // What each transaction between its two places wrote.
         let mut open: HashMap<u32, Snapshot> = HashMap::new();
         for (now, place) in order.iter().enumerate() {
@@ -131,6 +132,11 @@ struct Store {
     values: Values,
     /// The position of the last commit to each key.
     committed: HashMap<ValueId, usize>,
+    /// Whether a read may return what any earlier commit left behind.
+    allows_old_reads: bool,
+    /// If so: the values of registers, and the lengths of lists, after each commit.
+    versions: HashSet<Version>,
+    lengths: HashSet<(ValueId, usize)>,
 }
 
 impl Store {
@@ -142,7 +148,17 @@ impl Store {
             let (Step::Read((key, _)) | Step::ReadList(key, _) | Step::Write((key, _))) = step;
             let [own, committed] = [&writes, &self.values]
                 .map(|values| values.get(key).map_or(&[][..], Vec::as_slice));
+            let was_value = |value: ValueId| {
+                self.allows_old_reads
+                    && (value == ValueId::NIL || self.versions.contains(&(*key, value)))
+            };
+            let was_list = |list: &[ValueId]| {
+                let is_whole = list.is_empty() || self.lengths.contains(&(*key, list.len()));
+                self.allows_old_reads && is_whole && committed.starts_with(list)
+            };
             let is_right = match step {
+                Step::Read((_, value)) if own.is_empty() && was_value(*value) => true,
+                Step::ReadList(_, list) if list.strip_suffix(own).is_some_and(was_list) => true,
                 Step::Read((_, value)) => {
                     *own.last().or_else(|| committed.last()).unwrap_or(&ValueId::NIL) == *value
                 }
@@ -166,7 +182,12 @@ impl Store {
             return false;
         }
         for (key, mut values) in snapshot.writes {
-            self.values.entry(key).or_default().append(&mut values);
+            let all = self.values.entry(key).or_default();
+            all.append(&mut values);
+            if self.allows_old_reads {
+                self.versions.extend(all.last().map(|value| (key, *value)));
+                self.lengths.insert((key, all.len()));
+            }
             self.committed.insert(key, now);
         }
         true

@@ -2,10 +2,10 @@
 //! the time from the end of each fault to the next success.
 //!
 //! A *gap* begins with the first invocation after a success, or with the success itself if other
-//! operations are still open. It ends with the next success or with the recording. So time in which
-//! no client asks for anything is not part of a gap. It is unknown when a client gave up an
-//! operation that ended *info*: such an operation keeps a gap open beyond the next success, and not
-//! beyond the one after.
+//! operations are still open. It ends with the next success or with the recording, or with the last
+//! of those open operations if no other began. So time in which no client asks for anything is not
+//! part of a gap. It is unknown when a client gave up an operation without a completion: such an
+//! operation keeps a gap open beyond the next success, and not beyond the one after.
 //!
 //! The check only informs unless a limit is given. A limit of time holds for all operations or for
 //! one kind of operation, never for one node: a node that is cut off cannot serve. Time in which
@@ -22,7 +22,7 @@ use super::last_reads::before_final_reads;
 use super::quantiles::duration;
 use super::{Options, counted, faults_effective};
 use crate::history::{History, NEVER, Operation, Outcome};
-use crate::text::{describe_interval, describe_operation, describe_process, seconds};
+use crate::text::{describe_interval, describe_operation, describe_process, name, seconds};
 use crate::verdict::{CheckReport, FaultReport, Violation};
 
 /// Name of the check.
@@ -40,6 +40,9 @@ pub fn check(history: &History, options: &Options) -> CheckReport {
     if gaps.all.last_success.is_none() {
         limits.doubts.push("no operation succeeded".into());
     }
+    let is_absent = |f: &&String| gaps.by_function.iter().all(|(known, _)| known != f);
+    let absent = options.gap_max_by_operation.keys().filter(is_absent);
+    limits.doubts.extend(absent.map(|f| format!("no {} was invoked, so it has no gap", name(f))));
     for (name, tracker) in gaps.limited() {
         limits.judge_gaps(history, name, tracker);
     }
@@ -162,7 +165,7 @@ struct Gap {
     to: u64,
     before: Option<u32>,
     attempt: u32,
-    /// Nothing, if the recording ends first.
+    /// Nothing, if the recording ends first, or no client waits any longer.
     after: Option<u32>,
 }
 
@@ -201,6 +204,7 @@ impl Gap {
                     describe_interval(next)
                 )
             }
+            None if self.to < end_time(history) => format!("No {name} succeeded until it gave up."),
             None => format!("No {name} succeeded until the recording ended."),
         });
         let (length, from, to) = (duration(self.length()), seconds(self.from), seconds(self.to));
@@ -225,10 +229,12 @@ struct GapTracker {
     since: Option<(u64, u32)>,
     /// How many operations are open that will complete.
     open: u32,
-    /// The last of them to begin, and the last operation since the last success that ended *info*
-    /// or never.
+    /// The last of them to begin, and the last operation since the last success that never
+    /// ended.
     opened: Option<u32>,
     hanging: Option<u32>,
+    /// Whether the current gap lasts until a success: it has an attempt of its own.
+    has_attempt: bool,
     last_success: Option<u32>,
     longest: Option<Gap>,
     limit: Option<u64>,
@@ -241,8 +247,9 @@ impl GapTracker {
         Self { limit, ..Self::default() }
     }
 
-    fn begin(&mut self, time: u64, place: u32, operation: &Operation) {
-        if operation.completed == NEVER {
+    fn begin(&mut self, time: u64, place: u32, never_ends: bool) {
+        self.has_attempt = true;
+        if never_ends {
             self.hanging = Some(place);
         } else {
             self.open += 1;
@@ -254,9 +261,13 @@ impl GapTracker {
     fn end(&mut self, time: u64, place: u32, operation: &Operation) {
         self.open -= 1;
         if operation.outcome != Outcome::Ok {
+            if self.open == 0 && !self.has_attempt {
+                self.close(time, None);
+            }
             return;
         }
         self.close(time, Some(place));
+        self.has_attempt = self.hanging.is_some();
         self.last_success = Some(place);
         let waiting = self.hanging.take().or_else(|| self.opened.filter(|_| self.open > 0));
         self.since = waiting.map(|waiting| (time, waiting));
@@ -291,19 +302,20 @@ impl<'a> Gaps<'a> {
         let by_function = history.functions().map(|f| (f, GapTracker::new(limit(f)))).collect();
         let all = GapTracker::new(options.gap_max);
         let mut gaps = Self { all, by_function, by_node: Vec::new() };
-        for (event, place) in steps(history) {
+        let ends = history.ends();
+        for (event, place) in steps(history, &ends) {
             let operation = &history.operations()[place as usize];
             let time = history.time(event as usize);
             let node = history.view(place as usize).node();
             for tracker in gaps.trackers(operation, node) {
                 if event == operation.invoked {
-                    tracker.begin(time, place, operation);
+                    tracker.begin(time, place, ends[place as usize] == NEVER);
                 } else {
                     tracker.end(time, place, operation);
                 }
             }
         }
-        let end = history.events().checked_sub(1).map_or(0, |last| history.time(last));
+        let end = end_time(history);
         let Self { all, by_function, by_node } = &mut gaps;
         let grouped = by_function.iter_mut().chain(by_node).map(|(_, tracker)| tracker);
         grouped.chain([all]).for_each(|tracker| tracker.close(end, None));
@@ -365,13 +377,18 @@ impl<'a> Gaps<'a> {
     }
 }
 
+/// Returns the time of the last event.
+fn end_time(history: &History) -> u64 {
+    history.events().checked_sub(1).map_or(0, |last| history.time(last))
+}
+
 /// The event and the position of each invocation and completion, in order.
-fn steps(history: &History) -> Vec<(u32, u32)> {
+fn steps(history: &History, ends: &[u32]) -> Vec<(u32, u32)> {
     let mut steps = Vec::with_capacity(2 * history.operations().len());
     for (place, operation) in history.operations().iter().enumerate() {
         steps.push((operation.invoked, place as u32));
-        if operation.completed != NEVER {
-            steps.push((operation.completed, place as u32));
+        if ends[place] != NEVER {
+            steps.push((ends[place], place as u32));
         }
     }
     steps.sort_unstable();
@@ -414,14 +431,13 @@ fn recoveries(history: &History) -> Vec<Recovery> {
 impl Recovery {
     /// When something succeeded again, or the recording ended.
     fn served(&self, history: &History) -> u64 {
-        let end = || history.events().checked_sub(1).map_or(0, |last| history.time(last));
-        self.after.map_or_else(end, |after| self.ended + after)
+        self.after.map_or_else(|| end_time(history), |after| self.ended + after)
     }
 
     /// Whether the system recovered in time, or why that is undecided.
     fn is_in_time(&self, history: &History, limit: u64) -> Result<bool, String> {
         let id = &self.fault.id;
-        let end = history.events().checked_sub(1).map_or(0, |last| history.time(last));
+        let end = end_time(history);
         match self.after {
             Some(after) => Ok(after <= limit),
             None if !self.asked => Err(format!("no operation began after {id}")),

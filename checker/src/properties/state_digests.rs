@@ -13,7 +13,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::conditions::conditions_at;
 use super::counted;
@@ -42,7 +42,7 @@ pub fn check(history: &History, traces: &[Trace]) -> CheckReport {
         match read(event) {
             Some(digest) => digests.push(digest),
             None => doubts.push(format!(
-                "the state-digest line at {} lacks a node or a digest",
+                "the state-digest line at {} lacks a node or a digest, or its index is no number",
                 seconds(event.time)
             )),
         }
@@ -83,9 +83,23 @@ pub fn check(history: &History, traces: &[Trace]) -> CheckReport {
 }
 
 fn read(event: &Event) -> Option<Digest<'_>> {
-    let (node, digest) = (event.node.as_deref()?, event.value["digest"].as_str()?);
-    let applied = event.value["applied"].as_u64();
-    Some(Digest { node, applied, digest: digest.into(), time: event.time })
+    let node = event.node.as_deref().or_else(|| event.value["node"].as_str())?;
+    let digest = match &event.value["digest"] {
+        Value::Null => return None,
+        Value::String(text) => text.into(),
+        other => other.to_string().into(),
+    };
+    let applied = match &event.value["applied"] {
+        Value::Null => None,
+        index => Some(whole_number(index)?),
+    };
+    Some(Digest { node, applied, digest, time: event.time })
+}
+
+/// Reads an index, which recorders also write as `"41"` or `41.0`.
+fn whole_number(index: &Value) -> Option<u64> {
+    let text = index.as_str().map_or_else(|| index.to_string(), str::to_string);
+    text.strip_suffix(".0").unwrap_or(&text).parse().ok()
 }
 
 /// The nodes whose last digest tells no index and differs from that of an untouched node, while a

@@ -11,20 +11,21 @@
 //!   writes are not ordered.
 //!
 //! Keys with appends and other writes have no order. The initial value `null` is older than every
-//! version. Values that were written several times, or never, have no version.
+//! version. Values that were written several times, or never, have no version. Neither has `null`
+//! if it is written too.
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::elements::Elements;
-use crate::history::{History, NEVER, Operation, Outcome, ValueId, View};
-use crate::text::{describe_process, seconds};
+use crate::history::{History, NEVER, Operation, Outcome, ValueId, Values, View};
+use crate::text::{describe_process, describe_value, seconds};
 
 /// The interval in which a version became current: after `from` and no later than `by`. The unit is
 /// the event, or the position in the order of versions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Version {
     pub(super) from: u64,
-    by: u64,
+    pub(super) by: u64,
 }
 
 impl Version {
@@ -156,6 +157,7 @@ impl<'a> Versions<'a> {
         versions.find_longest_lists();
         versions.number_values();
         versions.order_writes();
+        versions.find_appenders();
         versions
     }
 
@@ -210,12 +212,11 @@ impl<'a> Versions<'a> {
             }
             "txn" => {
                 for step in values.list(operation.value).unwrap_or_default() {
-                    let Some([f, key, value]) = values.list(*step) else { continue };
-                    match values.as_text(*f) {
-                        Some("r") if succeeded => self.push(place, *key, Kind::Read, *value),
-                        Some("w") => self.push(place, *key, Kind::Write, *value),
-                        Some("append") => self.push(place, *key, Kind::Append, *value),
-                        _ => {}
+                    let step = self::step(values, *step);
+                    if let Some((kind, key, value)) =
+                        step.filter(|of| succeeded || of.0 != Kind::Read)
+                    {
+                        self.push(place, key, kind, value);
                     }
                 }
             }
@@ -283,11 +284,9 @@ impl<'a> Versions<'a> {
         for key in 0..self.longest.len() {
             for (place, element) in self.longest[key].iter().enumerate() {
                 let version = Version::at(place as u64 + 1);
-                numbers.insert(
-                    pair(key as u32, self.values.number(*element)),
-                    self.written.len() as u32,
-                );
-                self.written.push(Written { writer: NONE, proof: NONE, version, again: false });
+                let entry = pair(key as u32, self.values.number(*element));
+                let again = numbers.insert(entry, self.written.len() as u32).is_some();
+                self.written.push(Written { writer: NONE, proof: NONE, version, again });
             }
         }
         self.slots.reserve_exact(self.accesses.len());
@@ -332,10 +331,47 @@ impl<'a> Versions<'a> {
                 } else if !is_read {
                     let version = Version { from: u64::from(operation.invoked) + 1, by };
                     let (writer, proof) = (access.place, access.place);
-                    *written = Written { writer, proof, version, again: false };
+                    let again = access.value == ValueId::NIL;
+                    *written = Written { writer, proof, version, again };
                 }
             }
         }
+    }
+
+    /// Finds the elements that were appended several times.
+    fn find_appenders(&mut self) {
+        for (access, slot) in self.accesses.iter().zip(&self.slots) {
+            if self.orders[access.key as usize] == Order::List && access.kind == Kind::Append {
+                let written = &mut self.written[*slot as usize];
+                written.again |= std::mem::replace(&mut written.writer, access.place) != NONE;
+            }
+        }
+    }
+
+    /// A number that the accesses of one value of a register share.
+    pub(super) fn identity(&self, number: usize) -> u32 {
+        self.slots[number]
+    }
+
+    /// Whether the reads of a list do not agree on an order.
+    pub(super) fn is_forked(&self, key: u32) -> bool {
+        self.order(key) == Order::List && self.forked[key as usize]
+    }
+
+    /// Returns an element that an access of a list saw or made, and that a read lacks.
+    pub(super) fn missing_element(&self, earlier: usize, read: usize) -> Option<String> {
+        let values = self.history.values();
+        let elements = |access: usize| match &self.accesses[access] {
+            Access { kind: Kind::Read, value, .. } => values.list(*value).unwrap_or_default(),
+            Access { value, .. } => std::slice::from_ref(value),
+        };
+        let seen: FxHashSet<_> = elements(read).iter().collect();
+        let is_seen = |element: &ValueId| match element.is_scalar() {
+            true => seen.contains(element),
+            false => seen.iter().any(|other| values.same(**other, *element)),
+        };
+        let missing = elements(earlier).iter().find(|element| !is_seen(element))?;
+        Some(describe_value(&values.json(*missing)))
     }
 
     /// The version that an access, by its number, saw or made; or why it is not known.
@@ -351,7 +387,10 @@ impl<'a> Versions<'a> {
                 let length = self.history.values().list(access.value).map_or(0, <[_]>::len);
                 Ok(Version::at(length as u64))
             }
-            Order::List => Ok(self.written[self.slots[number] as usize].version),
+            Order::List => match self.written[self.slots[number] as usize] {
+                Written { again: true, .. } => Err("was appended several times"),
+                written => Ok(written.version),
+            },
             Order::Growth => Ok(match self.history.values().as_integer(access.value) {
                 // Integers in order, above nothing.
                 Some(number) => Version::at((number as u64 ^ (1 << 63)).saturating_add(1)),
@@ -361,6 +400,9 @@ impl<'a> Versions<'a> {
                 Written { again: true, .. } => Err("was written several times"),
                 Written { writer: NONE, .. } if access.value == ValueId::NIL => Ok(Version::at(0)),
                 Written { writer: NONE, .. } => Err("was written by nobody who may have succeeded"),
+                Written { version, .. } if version.is_older_than(version) => {
+                    Err("was read before anybody began to write it")
+                }
                 written => Ok(written.version),
             },
         }
@@ -391,8 +433,15 @@ impl<'a> Versions<'a> {
         }
     }
 
-    fn shown(&self, access: usize) -> String {
-        crate::text::describe_value(&self.history.values().json(self.accesses[access].value))
+    /// The operation that wrote the value of an access of a register.
+    pub(super) fn writer(&self, access: usize) -> Option<View<'a>> {
+        let writer = self.written[self.slots[access] as usize].writer;
+        (writer != NONE).then(|| self.view(writer))
+    }
+
+    /// The value of an access in words.
+    pub(super) fn shown(&self, access: usize) -> String {
+        describe_value(&self.history.values().json(self.accesses[access].value))
     }
 
     fn why_earlier(&self, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
@@ -413,6 +462,30 @@ impl<'a> Versions<'a> {
         );
         (step, vec![wrote, proof, then])
     }
+}
+
+/// Reads a step of a transaction: what it does, its key and its value.
+pub(super) fn step(values: &Values, step: ValueId) -> Option<(Kind, ValueId, ValueId)> {
+    let [f, key, value @ ..] = values.list(step)? else { return None };
+    let (kind, value) = match (values.as_text(*f)?, value) {
+        ("r" | "read", []) => (Kind::Read, ValueId::NIL),
+        ("r" | "read", [value]) => (Kind::Read, *value),
+        ("w" | "write", [value]) => (Kind::Write, *value),
+        ("d" | "del" | "delete", [] | [ValueId::NIL]) => (Kind::Write, ValueId::NIL),
+        ("append", [value]) => (Kind::Append, *value),
+        _ => return None,
+    };
+    Some((kind, *key, value))
+}
+
+/// Describes the first step of a transaction that is neither a read nor a write.
+pub(super) fn unreadable_step(history: &History) -> Option<String> {
+    let values = history.values();
+    history.views().filter(|view| view.f() == "txn").find_map(|view| {
+        let other = values.list(view.id())?.iter().find(|id| step(values, **id).is_none())?;
+        let (other, line) = (describe_value(&values.json(*other)), view.line());
+        Some(format!("the step {other} in line {line} is not r, w, append or delete of one key"))
+    })
 }
 
 /// When an operation was over.

@@ -97,3 +97,15 @@ fn without_a_success_nothing_is_proved() {
     let report = judge(&(cut + "3 invoke read"));
     assert!(report.detail.contains("the recording ends 1.00 ms after f1"), "{}", report.detail);
 }
+
+#[test]
+fn nobody_waits_for_an_operation_after_giving_it_up() {
+    let idle = "nemesis x problem {};".repeat(9);
+    for before in [
+        "2 invoke read; 2 info read; 1 invoke read; 1 ok read 1;",
+        "2 invoke read; 1 invoke read; 1 ok read 1; 2 fail read;",
+    ] {
+        let report = check_valid(Model::Availability, &format!("{before}{idle}{}", read(1, "1")));
+        assert!(figure(&report, "longest_gap_ns") <= 3_000_000, "{report:?}");
+    }
+}

@@ -60,3 +60,12 @@ fn what_cannot_be_compared_is_undecided() {
         + &txn(2, r#"[["w","y",1],["r","y",1],["r","x",null]]"#);
     check_unknown(Model::LongFork, &own, "fewer than two transactions");
 }
+
+#[test]
+fn three_reads_that_order_three_writes_in_a_circle_are_a_fork() {
+    let ahead = |(x, y)| txn(3, &format!(r#"[["r","{x}",1],["r","{y}",null]]"#));
+    let reads = [("x", "y"), ("y", "z"), ("z", "x")].map(ahead).concat();
+    let report = judge(Model::LongFork, &(writes() + &txn(1, r#"[["w","z",1]]"#) + &reads));
+    assert_eq!(report.violations[0].summary, "the writes of keys x, y, z were seen in a circle");
+    assert_eq!(report.violations[0].operations.len(), 6);
+}

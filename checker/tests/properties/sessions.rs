@@ -124,3 +124,37 @@ fn transactions_are_sessions_too() {
     let summaries: Vec<_> = report.violations.iter().map(|v| v.summary.as_str()).collect();
     assert!(summaries[0].starts_with("key y: read your writes broken"), "{summaries:?}");
 }
+
+#[test]
+fn sessions_must_agree_on_the_order_of_overlapping_writes() {
+    let overlap = "1 invoke write 1; 2 invoke write 2; 1 ok write 1; 2 ok write 2;".to_string();
+    let text = overlap + &read(3, "1") + &read(3, "2") + &read(4, "2") + &read(4, "1");
+    let reads = ["3 read -> 1 ok", "3 read -> 2 ok", "4 read -> 2 ok", "4 read -> 1 ok"];
+    let culprits = [&["1 write 1 ok", "2 write 2 ok"][..], &reads].concat();
+    check_invalid(Model::MonotonicReads, &text, "No order of the writes fits.", &culprits);
+}
+
+#[test]
+fn values_with_several_sources_are_no_violation() {
+    let deleted = read(3, "null") + &write(1, 1) + &read(3, "1");
+    let deleted = deleted + &done(1, "write", "null", "null", "");
+    check_unknown(Model::MonotonicReads, &deleted, "written several times");
+    let twice = append(1, 1) + &append(1, 1) + &read(1, "[1,1]");
+    check_unknown(Model::SessionGuarantees, &twice, "appended several times");
+}
+
+#[test]
+fn an_element_must_stay_although_lists_have_no_order() {
+    let text = append(1, 1) + &append(2, 2) + &read(3, "[1]") + &read(3, "[2]");
+    let culprits = ["3 read -> [1] ok", "3 read -> [2] ok"];
+    check_invalid(Model::MonotonicReads, &text, "The read lacks 1.", &culprits);
+}
+
+#[test]
+fn no_step_of_a_transaction_is_ignored() {
+    let txn = |steps: &str| done(1, "txn", steps, steps, "");
+    let text = txn(r#"[["write","x",1]]"#) + &txn(r#"[["read","x",null]]"#);
+    assert_eq!(judge(Model::SessionGuarantees, &text).verdict, Verdict::Invalid);
+    let text = txn(r#"[["w","x",1]]"#) + &txn(r#"[["r","x",1],["incr","x",1]]"#);
+    check_unknown(Model::SessionGuarantees, &text, "is not r, w, append or delete");
+}

@@ -3,11 +3,14 @@
 //! After Jepsen's `long-fork` (`jepsen.tests.long-fork`). Parallel snapshot isolation (Sovran et
 //! al., SOSP 2011) permits a long fork, snapshot isolation does not. Every key is written at most
 //! once. If one transaction reads `x` and not yet `y`, and another reads `y` and not yet `x`, then
-//! no order of the two writes explains both.
+//! no order of the two writes explains both. Nor does any explain several reads that order several
+//! writes in a circle.
 //!
 //! Transactions are lists of `["r", key, value]` and `["w", key, value]`, in `txn`, `read` or
 //! `write`. Keys that were written several times are not compared. Equal reads are compared once,
 //! so the cost is linear in the size of the reads of a valid history.
+
+mod cycle;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -17,6 +20,7 @@ use serde_json::json;
 use super::counted;
 use super::elements::Elements;
 use super::findings::{Findings, violation};
+use super::versions::{self, Kind};
 use crate::history::{History, Operation, Outcome, ValueId, View};
 use crate::text::name;
 use crate::text::{describe_interval, describe_process};
@@ -35,6 +39,9 @@ pub fn check(history: &History) -> CheckReport {
         if operation.outcome == Outcome::Ok {
             forks.take_read(place as u32, operation);
         }
+    }
+    if forks.findings.count("forks") == 0 {
+        forks.find_longer_fork();
     }
     forks.report()
 }
@@ -82,13 +89,9 @@ impl<'a> Forks<'a> {
             history.function("write") == Some(operation.function) && operation.key != ValueId::NIL;
         let plain = plain_write.then_some(Step::Write(operation.key));
         let steps = values.list(operation.value).filter(|_| !plain_write).unwrap_or_default();
-        let step = |id: &ValueId| match values.list(*id)? {
-            [f, key, value] => match values.as_text(*f)? {
-                "r" => Some(Step::Read(*key, *value)),
-                "w" | "append" => Some(Step::Write(*key)),
-                _ => None,
-            },
-            _ => None,
+        let step = |id: &ValueId| match versions::step(values, *id)? {
+            (Kind::Read, key, value) => Some(Step::Read(key, value)),
+            (_, key, _) => Some(Step::Write(key)),
         };
         plain.into_iter().chain(steps.iter().filter_map(step))
     }
@@ -171,11 +174,31 @@ impl<'a> Forks<'a> {
         }
     }
 
+    /// Looks for reads that order the writes of more than two keys in a circle.
+    fn find_longer_fork(&mut self) {
+        let Some(keys) = cycle::find(self.ahead.keys().copied()) else { return };
+        let view = |place: u32| self.history.view(place as usize);
+        let words = |key: u32| name(&self.history.values().words(self.keys.id(key as usize)));
+        let (mut steps, mut reads) = (Vec::new(), Vec::new());
+        for (there, lacking) in keys.iter().zip(keys.iter().cycle().skip(1)) {
+            let read = view(self.ahead[&(*there, *lacking)]);
+            steps.push(saw(read, &words(*there), &words(*lacking)));
+            reads.push(read);
+        }
+        steps.push("Each key is written once: no order of the writes explains all reads.".into());
+        let Some(last) = reads.iter().copied().max_by_key(View::completed) else { return };
+        let writers = keys.iter().filter_map(|key| *self.writers.get(*key as usize)?);
+        reads.extend(writers.map(|(place, _)| view(place)));
+        let names: Vec<_> = keys.iter().map(|key| words(*key)).collect();
+        let summary = format!("the writes of keys {} were seen in a circle", names.join(", "));
+        self.findings.add("forks", || violation(last, &summary, steps, reads));
+    }
+
     fn report(self) -> CheckReport {
         let again: Vec<_> =
             (0..self.writers.len() as u32).filter(|key| self.is_written_again(*key)).collect();
         let [early, part, late] = self.seen;
-        let mut doubts = Vec::new();
+        let mut doubts = Vec::from_iter(versions::unreadable_step(self.history));
         if let Some(first) = again.first() {
             let (words, keys) = (self.keys.words(*first as usize), counted(again.len(), "key"));
             doubts
@@ -225,13 +248,6 @@ impl Fork {
         let (a, b) = (history.view(self.place as usize), history.view(self.other as usize));
         let [x, y] = [self.there, self.lacking]
             .map(|key| name(&history.values().words(keys.id(key as usize))));
-        let saw = |read: View<'_>, there: &str, lacking: &str| {
-            format!(
-                "{} saw the write of key {there} and not yet that of key {lacking}, {}.",
-                describe_process(read),
-                describe_interval(read)
-            )
-        };
         let writer = |key: u32| writers.get(key as usize).copied().flatten();
         let written = [self.there, self.lacking].into_iter().filter_map(writer);
         let mut shown: Vec<_> = written.map(|(place, _)| history.view(place as usize)).collect();
@@ -245,4 +261,12 @@ impl Fork {
         let summary = format!("the writes of keys {x} and {y} were seen in opposite orders");
         violation(later, &summary, steps, shown)
     }
+}
+
+fn saw(read: View<'_>, there: &str, lacking: &str) -> String {
+    format!(
+        "{} saw the write of key {there} and not yet that of key {lacking}, {}.",
+        describe_process(read),
+        describe_interval(read)
+    )
 }

@@ -6,8 +6,8 @@ mod transactions {
     mod definitions;
     mod deletes;
     mod elle;
+    mod faulty_store;
     mod levels;
-    mod oracle;
     mod read_atomic;
     mod shown;
     mod support;

@@ -12,7 +12,7 @@ use checker::transactions::Consistency;
 use checker::verdict::Verdict;
 use serde_json::{Value, json};
 
-use super::oracle::random_history;
+use super::faulty_store::random_history;
 use super::support::{Random, findings, of_events};
 
 /// How many random histories are tried, unless `FAULTLINE_CASES` says otherwise.

@@ -1,5 +1,205 @@
+//! Checks that compare measurements with limits, or with each other. Each reference server gets the
+//! tightest limit that it keeps.
+
+use checker::Model;
+use checker::history::Outcome;
+use serde_json::{Value, json};
+
+use crate::case::{Case, Op};
+use crate::mutation;
+use crate::random::Random;
+use crate::schedule::{MS, Slot, schedule};
 use crate::subject::Subject;
 
 pub(crate) fn subjects() -> Vec<Box<dyn Subject>> {
-    Vec::new()
+    vec![Box::new(Availability), Box::new(Latency), Box::new(StateDigests)]
+}
+
+/// Draws reads and writes. Their clients record when they give up.
+fn operations(random: &mut Random) -> Vec<Op> {
+    let slots = schedule(random, 3, 8);
+    let op = |mut slot: Slot| {
+        if slot.outcome == Outcome::Open {
+            slot.outcome = Outcome::Info;
+        }
+        let value = random.pick(&[json!(0), json!(false), json!(""), json!(1), Value::Null]);
+        match random.one_in(2) {
+            true => slot.op("read", Value::Null, value),
+            false => slot.op("write", value.clone(), value),
+        }
+    };
+    slots.into_iter().map(op).collect()
+}
+
+/// Delays an operation, or changes it like that of any model.
+fn delay(case: &mut Case, random: &mut Random) {
+    if random.one_in(2) {
+        return mutation::mutate(case, random);
+    }
+    let place = random.below(case.ops.len());
+    case.ops[place].end += random.within(1..=40) * MS;
+}
+
+/// Limits of the time in which clients go without a success, and of the share of successes.
+struct Availability;
+
+impl Subject for Availability {
+    fn name(&self) -> String {
+        "availability".into()
+    }
+
+    fn model(&self) -> Model {
+        Model::Availability
+    }
+
+    fn generate(&self, random: &mut Random) -> Case {
+        let ops = operations(random);
+        let f = ops[0].f.as_str();
+        let options = match random.below(4) {
+            0 => json!({"success_share_min": success_share(&ops)}),
+            1 => json!({"gap_max_by_operation": {f: longest_gap(&ops, Some(f))}}),
+            _ => json!({"gap_max": longest_gap(&ops, None)}),
+        };
+        Case::new(ops, options)
+    }
+
+    fn is_valid(&self, Case { ops, options, .. }: &Case) -> Option<bool> {
+        let keeps = |f, limit: &Value| limit.as_u64().is_none_or(|max| longest_gap(ops, f) <= max);
+        let by_operation = |f| keeps(Some(f), &options["gap_max_by_operation"][f]);
+        let share = options["success_share_min"].as_f64().unwrap_or(0.0);
+        let gaps =
+            keeps(None, &options["gap_max"]) && by_operation("read") && by_operation("write");
+        Some(gaps && success_share(ops) >= share)
+    }
+
+    fn mutate(&self, case: &mut Case, random: &mut Random) {
+        delay(case, random);
+    }
+}
+
+fn success_share(ops: &[Op]) -> f64 {
+    ops.iter().filter(|op| op.is_ok()).count() as f64 / ops.len() as f64
+}
+
+/// Returns the longest time without a success in which the service is down as far as clients know:
+/// one of them waits, or one has tried since the last success.
+fn longest_gap(all: &[Op], f: Option<&str>) -> u64 {
+    let ops = || all.iter().filter(|op| f.is_none_or(|f| op.f == f));
+    let successes = || ops().filter(|op| op.is_ok()).map(|op| op.end);
+    let is_down_after = |time: u64| {
+        let last_success = successes().filter(|end| *end <= time).max();
+        ops().any(|op| op.start <= time && (time < op.end || Some(op.start) > last_success))
+    };
+    let mut times: Vec<_> = all.iter().flat_map(|op| [op.start, op.end]).collect();
+    times.sort_unstable();
+    let (mut gap, mut longest) = (0, 0);
+    for span in times.windows(2) {
+        gap = if successes().any(|end| end == span[0]) { 0 } else { gap };
+        gap = if is_down_after(span[0]) { gap + span[1] - span[0] } else { 0 };
+        longest = longest.max(gap);
+    }
+    longest
+}
+
+/// The quantiles, each with how many of a thousand operations keep it.
+const QUANTILES: [(&str, usize); 6] =
+    [("p50", 500), ("p90", 900), ("p95", 950), ("p99", 990), ("p99.9", 999), ("max", 1000)];
+
+/// Objectives such as "99 % of the successful reads take at most 5 ms".
+struct Latency;
+
+impl Subject for Latency {
+    fn name(&self) -> String {
+        "latency".into()
+    }
+
+    fn model(&self) -> Model {
+        Model::Latency
+    }
+
+    fn generate(&self, random: &mut Random) -> Case {
+        let (ops, (quantile, share)) = (operations(random), random.pick(&QUANTILES));
+        let f = ops[0].f.as_str();
+        let limits = ops.iter().map(|op| op.end - op.start);
+        let limit = limits.filter(|limit| is_kept(&ops, f, share, *limit)).min();
+        let options = json!({"latency_max": {f: {quantile: limit}}});
+        Case::new(ops, options)
+    }
+
+    fn is_valid(&self, case: &Case) -> Option<bool> {
+        let (f, limits) = case.options["latency_max"].as_object()?.iter().next()?;
+        Some(QUANTILES.iter().all(|(quantile, share)| {
+            limits[quantile].as_u64().is_none_or(|limit| is_kept(&case.ops, f, *share, limit))
+        }))
+    }
+
+    fn mutate(&self, case: &mut Case, random: &mut Random) {
+        delay(case, random);
+    }
+}
+
+fn is_kept(ops: &[Op], f: &str, per_thousand: usize, limit: u64) -> bool {
+    let successes = ops.iter().filter(|op| op.f == f && op.is_ok());
+    let fast = successes.clone().filter(|op| op.end - op.start <= limit);
+    1000 * fast.count() >= per_thousand * successes.count()
+}
+
+/// Replicas of a deterministic state machine: the state is a function of the applied index.
+struct StateDigests;
+
+/// Returns the digests of the states. Some states are equal.
+fn digests() -> [Value; 5] {
+    [json!(0), json!(false), json!(""), json!("9c1f"), json!(0)]
+}
+
+impl Subject for StateDigests {
+    fn name(&self) -> String {
+        "state-digests".into()
+    }
+
+    fn model(&self) -> Model {
+        Model::StateDigests
+    }
+
+    fn generate(&self, random: &mut Random) -> Case {
+        let mut case = Case::new(operations(random), json!({}));
+        let (has_index, mut applied) = (!random.one_in(3), [0; 3]);
+        for report in 0..9 {
+            let node = if report < 6 { random.below(3) } else { report % 3 };
+            // In the end all are quiet, and have applied everything.
+            applied[node] = if report < 6 { (applied[node] + random.below(3)).min(4) } else { 4 };
+            let index = random.pick(&[json!(applied[node]), json!(applied[node].to_string())]);
+            let (index, digest) = (has_index.then_some(index), &digests()[applied[node]]);
+            let value = json!({"node": format!("n{node}"), "applied": index, "digest": digest});
+            case.nemesis.push((report as u64 * MS, "state-digest".into(), value));
+        }
+        case
+    }
+
+    fn is_valid(&self, case: &Case) -> Option<bool> {
+        let reports: Vec<_> = case.nemesis.iter().map(|(_, _, value)| value).collect();
+        let position = |at: usize| match &reports[at]["applied"] {
+            Value::Null => {
+                let is_last = reports[at + 1..].iter().all(|of| of["node"] != reports[at]["node"]);
+                is_last.then(|| "the end".to_string())
+            }
+            index => Some(index.to_string().replace('"', "")),
+        };
+        let differ = |a: usize, b: usize| {
+            let is_same_position = position(a).is_some() && position(a) == position(b);
+            is_same_position && reports[a]["digest"] != reports[b]["digest"]
+        };
+        Some(!(0..reports.len()).any(|a| (0..a).any(|b| differ(a, b))))
+    }
+
+    fn mutate(&self, case: &mut Case, random: &mut Random) {
+        let place = random.below(case.nemesis.len());
+        let report = &mut case.nemesis[place].2;
+        match random.below(4) {
+            0 => drop(case.nemesis.remove(place)),
+            1 => report["node"] = json!(format!("n{}", random.below(4))),
+            2 if !report["applied"].is_null() => report["applied"] = json!(random.below(6)),
+            _ => report["digest"] = random.pick(&digests()),
+        }
+    }
 }

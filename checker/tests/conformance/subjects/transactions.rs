@@ -1,5 +1,266 @@
+//! Transactions over lists and registers. The oracle tries every order of the commits, and asks
+//! from which committed states each transaction may have read (Crooks et al., *Seeing is
+//! believing*, 2017). It knows nothing of dependencies and cycles.
+
+use checker::Model;
+use checker::history::Outcome;
+use checker::judge::Settings;
+use serde_json::{Value, json};
+
+use self::Isolation::{Committed, Serial, Snapshot};
+use crate::case::{Case, Op};
+use crate::mutation;
+use crate::random::Random;
+use crate::schedule::schedule;
 use crate::subject::Subject;
 
+const KEYS: usize = 2;
+
+/// The consistency models, each with what it promises.
+const LEVELS: [(&str, Isolation, Time); 7] = [
+    ("strict-serializable", Serial, Op::precedes),
+    ("strong-session-serializable", Serial, in_session),
+    ("serializable", Serial, |_, _| false),
+    ("strong-snapshot-isolation", Snapshot, Op::precedes),
+    ("strong-session-snapshot-isolation", Snapshot, in_session),
+    ("snapshot-isolation", Snapshot, |_, _| false),
+    ("read-committed", Committed, |_, _| false),
+];
+
 pub(crate) fn subjects() -> Vec<Box<dyn Subject>> {
-    Vec::new()
+    let of_model = |model| {
+        LEVELS.map(|(level, isolation, must_see)| {
+            Box::new(Database { model, level, isolation, must_see }) as Box<dyn Subject>
+        })
+    };
+    [Model::ListAppend, Model::RwRegister].into_iter().flat_map(of_model).collect()
+}
+
+/// The states from which a transaction reads.
+#[derive(Clone, Copy, PartialEq)]
+enum Isolation {
+    /// The one before its commit.
+    Serial,
+    /// One for all reads, after which nobody else wrote what it writes.
+    Snapshot,
+    /// Any for each read.
+    Committed,
+}
+
+/// Whether the second transaction must see the first.
+type Time = fn(&Op, &Op) -> bool;
+
+fn in_session(first: &Op, second: &Op) -> bool {
+    first.process == second.process && first.start < second.start
+}
+
+/// The values that were written to each key, in order.
+type State = [Vec<Value>; KEYS];
+
+/// A step: whether it reads, its key, and its value.
+type Step<'a> = (bool, usize, &'a Value);
+
+/// The transactions that have committed, and the state before each and after the last.
+struct Log<'a> {
+    commits: Vec<&'a Op>,
+    states: Vec<State>,
+}
+
+impl<'a> Log<'a> {
+    fn new() -> Self {
+        Self { commits: vec![], states: vec![State::default()] }
+    }
+
+    fn push(&mut self, op: &'a Op) {
+        let mut state = self.states[self.commits.len()].clone();
+        writes(op).for_each(|(_, key, value)| state[key].push(value.clone()));
+        self.states.push(state);
+        self.commits.push(op);
+    }
+
+    fn pop(&mut self) {
+        self.states.pop();
+        self.commits.pop();
+    }
+}
+
+struct Database {
+    model: Model,
+    level: &'static str,
+    isolation: Isolation,
+    must_see: Time,
+}
+
+impl Subject for Database {
+    fn name(&self) -> String {
+        format!("{}, {}", self.model, self.level)
+    }
+
+    fn model(&self) -> Model {
+        self.model
+    }
+
+    fn configure(&self, settings: &mut Settings) {
+        settings.base.consistency = self.level.parse().unwrap();
+    }
+
+    fn generate(&self, random: &mut Random) -> Case {
+        let count = random.within(3..=5);
+        let (slots, mut written) = (schedule(random, 3, count), [0; KEYS]);
+        let requests = slots.iter().map(|slot| {
+            let steps = (0..random.within(1..=3)).map(|_| self.step(&mut written, random));
+            slot.op("txn", steps.collect(), Value::Null)
+        });
+        let (requests, mut log): (Vec<_>, _) = (requests.collect(), Log::new());
+        let mut ops = requests.clone();
+        for (place, request) in requests.iter().enumerate().filter(|(at, _)| slots[*at].is_executed)
+        {
+            let response = self.execute(&log, request, random);
+            log.push(request);
+            if request.is_ok() {
+                ops[place].response = response;
+            }
+        }
+        Case::new(ops, json!({}))
+    }
+
+    fn is_valid(&self, case: &Case) -> Option<bool> {
+        case.ops.iter().all(|op| self.is_transaction(op)).then_some(())?;
+        let possible: Vec<_> = case.ops.iter().filter(|op| op.outcome != Outcome::Fail).collect();
+        Some(self.can_commit(&mut Log::new(), &possible))
+    }
+
+    fn mutate(&self, case: &mut Case, random: &mut Random) {
+        let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
+        let op = &mut case.ops[place];
+        if random.one_in(3) || !op.is_ok() {
+            return mutation::mutate(case, random);
+        }
+        let at = random.below(steps(&op.response).count());
+        let (_, _, donor) = random.pick(&steps(&other.response).collect::<Vec<_>>());
+        match &mut op.response[at][2] {
+            Value::Array(list) if !donor.is_array() && !donor.is_null() && random.one_in(3) => {
+                list.push(donor.clone());
+            }
+            seen => mutation::change_value(seen, donor, random),
+        }
+    }
+}
+
+impl Database {
+    /// Draws a step. A key gets a value again only seldom, because that leaves the verdict unknown.
+    fn step(&self, written: &mut [usize; KEYS], random: &mut Random) -> Value {
+        let key = random.below(KEYS);
+        if random.one_in(2) {
+            return json!(["r", key, null]);
+        }
+        written[key] += usize::from(!random.one_in(400));
+        let value = match written[key] {
+            0 | 1 => json!(0),
+            2 => json!(false),
+            3 => json!(""),
+            number => json!(number),
+        };
+        match self.model {
+            Model::ListAppend => json!(["append", key, value]),
+            _ if random.one_in(4) => json!(["w", key, null]),
+            _ => json!(["w", key, value]),
+        }
+    }
+
+    /// Runs a transaction on any states that the level allows.
+    fn execute(&self, log: &Log<'_>, op: &Op, random: &mut Random) -> Value {
+        let states = self.visible_states(log, op);
+        let (mut snapshot, mut response) = (random.below(states.len()), op.argument.clone());
+        for (at, (is_read, key, _)) in steps(&op.argument).enumerate() {
+            if self.isolation == Committed {
+                snapshot = random.below(states.len());
+            }
+            if is_read {
+                response[at][2] = self.read(&states[snapshot], op, at, key);
+            }
+        }
+        response
+    }
+
+    /// Returns the states from which a transaction may read if it commits next.
+    fn visible_states<'a>(&self, log: &'a Log<'_>, op: &Op) -> &'a [State] {
+        let conflicts = |other: &Op| writes(other).any(|a| writes(op).any(|b| a.1 == b.1));
+        let is_included = |other: &&Op| match self.isolation {
+            Serial => true,
+            Snapshot => (self.must_see)(other, op) || conflicts(other),
+            Committed => false,
+        };
+        &log.states[log.commits.iter().rposition(is_included).map_or(0, |last| last + 1)..]
+    }
+
+    /// Returns what a step of a transaction reads from a state, with its own earlier writes.
+    fn read(&self, state: &State, op: &Op, at: usize, key: usize) -> Value {
+        let own = steps(&op.argument).take(at).filter(|(is_read, of, _)| !is_read && *of == key);
+        let values = state[key].iter().chain(own.map(|(_, _, value)| value));
+        match self.model {
+            Model::ListAppend => values.cloned().collect(),
+            _ => values.last().cloned().unwrap_or_default(),
+        }
+    }
+
+    /// Whether all successful transactions can follow in some order, with any of the others.
+    fn can_commit<'a>(&self, log: &mut Log<'a>, left: &[&'a Op]) -> bool {
+        left.iter().all(|op| !op.is_ok())
+            || (0..left.len()).any(|next| {
+                let op = left[next];
+                let is_late = log.commits.iter().any(|other| (self.must_see)(op, other));
+                if is_late || op.is_ok() && !self.has_reads(log, op) {
+                    return false;
+                }
+                log.push(op);
+                let is_possible =
+                    self.can_commit(log, &[&left[..next], &left[next + 1..]].concat());
+                log.pop();
+                is_possible
+            })
+    }
+
+    /// Whether a transaction can have read what it did if it commits next.
+    fn has_reads(&self, log: &Log<'_>, op: &Op) -> bool {
+        let mut reads = steps(&op.response).enumerate().filter(|(_, (is_read, ..))| *is_read);
+        let shows = |state: &State, (at, (_, key, seen)): (usize, Step<'_>)| {
+            let value = self.read(state, op, at, key);
+            value == *seen || value == json!([]) && seen.is_null()
+        };
+        let states = self.visible_states(log, op);
+        match self.isolation {
+            Committed => reads.all(|read| states.iter().any(|state| shows(state, read))),
+            _ => states.iter().any(|state| reads.clone().all(|read| shows(state, read))),
+        }
+    }
+
+    /// Whether an operation has well-formed steps, and its response only adds what they read.
+    fn is_transaction(&self, op: &Op) -> bool {
+        let is_list = self.model == Model::ListAppend;
+        let is_element = |value: &Value| !value.is_array() && !value.is_null();
+        let is_step = |(asked, step): (&Value, &Value)| {
+            let Some([f, key, value]) = step.as_array().map(Vec::as_slice) else { return false };
+            let is_value = match (f.as_str(), value) {
+                (Some("r"), Value::Array(list)) => is_list && list.iter().all(is_element),
+                (Some("r"), _) => !is_list || value.is_null(),
+                (Some("append"), _) => is_list && is_element(value),
+                (name, _) => name == Some("w") && !is_list && !value.is_array(),
+            };
+            let request = if f == "r" { &json!([f, key, null]) } else { step };
+            is_value && asked == request && key.as_u64().is_some_and(|key| key < KEYS as u64)
+        };
+        op.argument.as_array().zip(op.response.as_array()).is_some_and(|(asked, steps)| {
+            !steps.is_empty() && asked.len() == steps.len() && asked.iter().zip(steps).all(is_step)
+        })
+    }
+}
+
+fn steps(txn: &Value) -> impl Iterator<Item = Step<'_>> + Clone {
+    let steps = txn.as_array().unwrap().iter();
+    steps.map(|step| (step[0] == "r", step[1].as_u64().unwrap() as usize, &step[2]))
+}
+
+fn writes(op: &Op) -> impl Iterator<Item = Step<'_>> {
+    steps(&op.argument).filter(|(is_read, ..)| !is_read)
 }

@@ -3,7 +3,7 @@
 //! Each text has one source: the doc comment of the type that defines the name.
 
 use checker::models::Model;
-use checker::power::{self, Lie};
+use checker::power::{self, Lie, Mutation};
 use checker::properties::{
     convergence, disk_repairs, durable_copies, faults_effective, final_reads, follower_reads, host,
     messages_per_operation, node_logs, nodes_alive, operations, progress, recovery, run_complete,
@@ -73,7 +73,7 @@ impl Group {
             Self::Operations => OPERATIONS.map(operation).into(),
             Self::Bugs => PlantedBug::ALL.map(bug).into(),
             Self::Systems => systems(),
-            Self::Mistakes => Lie::ALL.map(mistake).into(),
+            Self::Mistakes => Mutation::all().map(mistake).collect(),
             Self::ExitCodes => ExitCode::ALL.map(exit_code).into(),
         }
     }
@@ -188,21 +188,21 @@ fn exit_code(code: ExitCode) -> Entry {
     Entry::new((code as i32).to_string(), code.description(), None)
 }
 
-fn mistake(lie: Lie) -> Entry {
-    let text = format!("{} {}", lie.description(), lie.advice());
-    Entry::new(lie.name(), text, Some(expectation_of(lie)))
+fn mistake(kind: Mutation) -> Entry {
+    let text = format!("{} {}", kind.description(), kind.advice());
+    Entry::new(kind.name(), text, Some(expectation_of(kind)))
 }
 
-fn expectation_of(lie: Lie) -> String {
-    format!("expect: {{ notices: {{ {}: 95% }} }}", lie.name())
+fn expectation_of(kind: Mutation) -> String {
+    format!("expect: {{ notices: {{ {}: 95% }} }}", kind.name())
 }
 
 fn checks() -> Vec<Entry> {
     let mut checks = variants::<Check>(|name| Some(format!("checks: [{name}]")));
     checks.extend(STANDING_CHECKS.map(|(name, text)| match name {
         power::NAME => Entry {
-            keys: Lie::ALL.map(|lie| (lie.name().into(), lie.description().into())).into(),
-            ..Entry::new(name, text, Some(expectation_of(Lie::LostWrite)))
+            keys: Mutation::all().map(|kind| (kind.name().into(), kind.description().into())).collect(),
+            ..Entry::new(name, text, Some(expectation_of(Lie::LostWrite.into())))
         },
         _ => Entry::new(name, text, None),
     }));

@@ -48,6 +48,7 @@ pub(crate) struct Run {
     pub(crate) host: Host,
     /// The directory of the traces, if the run still goes on.
     pub(crate) growing: Option<PathBuf>,
+    pub(crate) is_simulated: bool,
 }
 
 impl<'a> Input<'a> {

@@ -1,12 +1,14 @@
 //! Mutation testing of a history in which the other checks found no violation ([`crate::power`]).
 
 use std::collections::BTreeMap;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 
 use super::input::Input;
-use super::{Check, Error, Output, Reads};
+use super::{Check, Error, Output, Reads, Task};
 use crate::history::History;
 use crate::linearizability::Limits;
-use crate::power::{self, Budget, Subject};
+use crate::power::{self, Budget, Scores, Subject};
 use crate::trace::Trace;
 use crate::verdict::Verdict;
 
@@ -22,34 +24,56 @@ impl Check for Notices {
         if !is_wanted || is_violated || input.is_running() {
             return Ok(Output::default());
         }
-        // The verdict on an expectation must not depend on the speed of the host.
-        let budget = &match expected.is_empty() {
-            true => Budget::after(input.spent, input.prepared.operations().len(), &input.limits),
-            false => Budget::full(&input.limits),
+        // The speed of the host must decide no expectation, and change no report of a simulation.
+        let is_exact = !expected.is_empty() || input.run.is_some_and(|run| run.is_simulated);
+        let budget = match is_exact {
+            true => Budget::full(&input.limits),
+            false => Budget::after(input.spent, input.prepared.operations().len(), &input.limits),
         };
-        let of_models = input.tasks.iter().filter(|task| task.is_of_model());
-        let own = of_models.rev().find(|task| task.model == input.model);
-        let subject = Subject {
-            // Only the end shows what nodes have permanently, and a mutant is a short part.
-            history: Some(input.prepared).filter(|_| !input.settings.options.eventual),
-            model: input.model,
-            consistency: own.map_or(input.consistency, |task| task.consistency),
-            traces: input.traces,
-            detects: &|history: &History| {
-                detects(&Input { history, prepared: history, ..*input }, Reads::Operations, budget)
-            },
-            detects_in_traces: &|traces: &[Trace]| {
-                detects(&Input { traces, ..*input }, Reads::Traces, budget)
-            },
-        };
-        Ok(power::measure(&subject, budget).report(expected).into())
+        Ok(measure(input, &budget).report(expected).into())
     }
 }
 
-/// Whether any check that reads this finds a violation in the time that is left.
-fn detects(mutant: &Input<'_>, reads: Reads, budget: &Budget) -> bool {
-    let tasks = mutant.tasks.iter().filter(|task| task.reads == reads);
-    tasks.take_while(|_| !budget.is_over()).any(|task| {
-        task.detects(&Input { limits: Limits { time: budget.left(), ..mutant.limits }, ..*mutant })
-    })
+fn measure(input: &Input<'_>, budget: &Budget) -> Scores {
+    let [of_history, of_traces] =
+        [Reads::Operations, Reads::Traces].map(|reads| Detectors::new(input.tasks, reads, budget));
+    let own = input.tasks.iter().rfind(|task| task.is_of_model() && task.model == input.model);
+    let subject = Subject {
+        // Only the end shows what nodes have permanently, and a mutant is a short part.
+        history: Some(input.prepared).filter(|_| !input.settings.options.eventual),
+        model: input.model,
+        consistency: own.map_or(input.consistency, |task| task.consistency),
+        traces: input.traces,
+        detects: &|history: &History| {
+            of_history.detect(&Input { history, prepared: history, ..*input })
+        },
+        detects_in_traces: &|traces: &[Trace]| of_traces.detect(&Input { traces, ..*input }),
+    };
+    power::measure(&subject, budget)
+}
+
+/// The checks of a mutant.
+struct Detectors<'a> {
+    /// Each with whether it has detected a mutant. Such checks run first, which only saves time.
+    tasks: Vec<(&'a Task<'a>, AtomicBool)>,
+    budget: &'a Budget,
+}
+
+impl<'a> Detectors<'a> {
+    fn new(tasks: &'a [Task<'a>], reads: Reads, budget: &'a Budget) -> Self {
+        let tasks = tasks.iter().filter(|task| task.reads == reads);
+        Self { tasks: tasks.map(|task| (task, AtomicBool::new(false))).collect(), budget }
+    }
+
+    /// Whether any of them finds a violation in the time that is left.
+    fn detect(&self, mutant: &Input<'_>) -> bool {
+        let (first, others): (Vec<_>, Vec<_>) =
+            self.tasks.iter().partition(|(_, has_detected)| has_detected.load(Relaxed));
+        let mut in_time = first.into_iter().chain(others).take_while(|_| !self.budget.is_over());
+        let detector = in_time.find(|(task, _)| {
+            let limits = Limits { time: self.budget.left(), ..mutant.limits };
+            task.detects(&Input { limits, ..*mutant })
+        });
+        detector.inspect(|(_, has_detected)| has_detected.store(true, Relaxed)).is_some()
+    }
 }

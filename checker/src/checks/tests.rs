@@ -11,6 +11,7 @@ use crate::history::History;
 use crate::history::tests::history;
 use crate::judge::{Settings, check_object};
 use crate::power;
+use crate::properties::host::Host;
 use crate::specification::{Call, DescribedObject, ObjectConsistency, Specification};
 
 fn written_and_read(read: u64) -> History {
@@ -103,4 +104,35 @@ fn no_mutant_is_tried_beyond_the_time_limit() {
     };
     assert!(is_measured(Duration::from_secs(60)));
     assert!(!is_measured(Duration::ZERO));
+}
+
+#[test]
+fn expectation_is_measured_unasked_and_is_unknown_at_the_time_limit() {
+    let lines = (1..=12).flat_map(|value| {
+        ["invoke write", "ok write", "invoke read", "ok read"].map(|line| format!("0 {line} {value}"))
+    });
+    let lines: Vec<_> = lines.collect();
+    let mut events: Vec<_> = (0..).zip(lines.iter().map(String::as_str)).collect();
+    events.push((99, r#"nemesis info phase {"phase":"end"}"#));
+    let history = history(&events);
+    let plan = r#"{"model":"register","checks":["linearizable"],"expect":{"notices":{"lost_write":95}}}"#;
+    let run = Run {
+        plan: serde_json::from_str(plan).unwrap(),
+        traces: Vec::new(),
+        wire: Vec::new(),
+        host: Host::of(&history, None),
+        growing: None,
+        is_simulated: false,
+    };
+    let notices = |time| {
+        let mut settings = Settings::default();
+        settings.base.limits.time = time;
+        let tasks = of_run(&run.plan, Model::Register, Consistency::default());
+        let results = compose(&tasks, &Input::new(&history, &history, &settings).in_run(&run));
+        results.unwrap().reports.into_iter().find(|report| report.name == power::NAME).unwrap()
+    };
+    assert_eq!(notices(Duration::from_secs(60)).verdict, Verdict::Valid);
+    let late = notices(Duration::ZERO);
+    assert_eq!(late.verdict, Verdict::Unknown);
+    assert!(late.detail.starts_with("lost_write reached the time limit"), "{}", late.detail);
 }

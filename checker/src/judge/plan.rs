@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
 use super::error::Error;
 use crate::input::{self, InputLimits};
@@ -76,14 +77,26 @@ pub struct Expectations {
 impl JudgePlan {
     /// Reads the plan of a run directory.
     pub fn read(dir: &Path) -> Result<Self, Error> {
-        read_plan(&dir.join("run.json"))
+        Ok(RunFile::read(dir)?.plan)
+    }
+}
+
+/// What the checker needs of `run.json`.
+pub(super) struct RunFile {
+    pub(super) plan: JudgePlan,
+    pub(super) is_simulated: bool,
+}
+
+impl RunFile {
+    pub(super) fn read(dir: &Path) -> Result<Self, Error> {
+        read_file(&dir.join("run.json"))
     }
 }
 
 /// The largest `run.json` that is read, in bytes.
 const PLAN_BYTES_MAX: u64 = 64 << 20;
 
-fn read_plan(path: &Path) -> Result<JudgePlan, Error> {
+fn read_file(path: &Path) -> Result<RunFile, Error> {
     #[derive(Deserialize)]
     struct Head {
         #[serde(default)]
@@ -94,6 +107,10 @@ fn read_plan(path: &Path) -> Result<JudgePlan, Error> {
         #[serde(default)]
         nodes: Vec<String>,
         judge: JudgePlan,
+        #[serde(default)]
+        node_binary: Value,
+        #[serde(default)]
+        folder: Value,
     }
     let wrong = |reason| Error::Run { path: path.to_path_buf(), reason };
     let limits = InputLimits { bytes_in_memory: PLAN_BYTES_MAX, ..InputLimits::default() };
@@ -110,5 +127,7 @@ fn read_plan(path: &Path) -> Result<JudgePlan, Error> {
     }
     let run: Run = serde_json::from_slice(&text)
         .map_err(|error| wrong(format!("not the description of a run: {error}")))?;
-    Ok(JudgePlan { nodes: run.nodes, ..run.judge })
+    // Every other run has a program or a system file.
+    let is_simulated = run.node_binary.as_object().is_some_and(Map::is_empty) && run.folder.is_null();
+    Ok(RunFile { plan: JudgePlan { nodes: run.nodes, ..run.judge }, is_simulated })
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::error::Error;
 use super::evaluate::evaluate;
 use super::options::{JudgeOptions, Judged};
-use super::plan::JudgePlan;
+use super::plan::{JudgePlan, RunFile};
 use super::settings::Settings;
 use crate::checks::{self, Run};
 use crate::coverage;
@@ -41,20 +41,21 @@ impl JudgePlan {
 
 /// Reads a run directory, and runs the checks of its plan and those of every run.
 pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Judged, Error> {
-    let plan = JudgePlan::read(dir)?;
+    let file = RunFile::read(dir)?;
+    let plan = &file.plan;
     let settings = &Settings { options: plan.options.clone().into(), ..settings.clone() };
     let path = dir.join("history.jsonl");
     let history = History::read_within(&path, Tuples::Detect, &settings.input_limits)?;
     let model: Model =
         plan.model.parse().map_err(|reason| Error::Run { path: dir.join("run.json"), reason })?;
-    let run = read_run(dir, plan, &history, &settings.input_limits)?;
+    let run = read_run(dir, file, &history, &settings.input_limits)?;
     let judged = evaluate(&history, &path, model, settings, Some(&run))?;
     Ok(Judged { coverage: coverage::reached(&history, &run.traces), ..judged })
 }
 
 fn read_run(
     dir: &Path,
-    plan: JudgePlan,
+    RunFile { plan, is_simulated }: RunFile,
     history: &History,
     limits: &InputLimits,
 ) -> Result<Run, Error> {
@@ -65,6 +66,7 @@ fn read_run(
         host: Host::of(history, plan.options.slow_host),
         growing: is_running.then(|| dir.join("trace")),
         plan,
+        is_simulated,
     })
 }
 

@@ -31,8 +31,9 @@ pub use self::kinds::Lie;
 pub use self::mutation::Mutation;
 use self::retold::first;
 use self::sample::{MUTANTS, Series};
-use self::score::Scores;
+pub(crate) use self::score::Scores;
 pub use self::score::{Noticed, describe, of, scores, summary};
+use self::witness::Witness;
 use crate::history::History;
 use crate::models::Model;
 use crate::trace::Trace;
@@ -78,17 +79,17 @@ pub(crate) fn measure(subject: &Subject<'_>, budget: &Budget) -> Scores {
 
 fn measure_replays(history: &History, subject: &Subject<'_>, budget: &Budget) -> Scores {
     let lies = Lie::of_operations(subject.model, &history.functions().collect::<Vec<_>>());
+    let measure = |witnesses: &[Witness<'_>]| {
+        let series = lies.iter().map(|lie| replay::series(witnesses, subject, *lie));
+        with_traces(series.collect(), subject, budget)
+    };
     if lies.is_empty() || budget.is_over() {
-        return with_traces(Vec::new(), subject, budget);
+        return measure(&[]);
     }
     let part = first(history, budget.operations(CHECKS_FOR_REPLAY));
     let checked_as = (subject.model, subject.consistency);
     let history = part.as_ref().unwrap_or(history);
-    let scores = replay::with_witnesses(history, checked_as, &budget.search, |witnesses| {
-        let series = lies.into_iter().map(|lie| replay::series(witnesses, subject, lie));
-        with_traces(series.collect(), subject, budget)
-    });
-    scores.of_part(part.as_ref())
+    replay::with_witnesses(history, checked_as, &budget.search, measure).of_part(part.as_ref())
 }
 
 fn measure_edits(history: &History, subject: &Subject<'_>, budget: &Budget) -> Scores {

@@ -9,7 +9,6 @@ use super::object::{Answer, Request, State};
 use super::replay::{orders, told_as};
 use super::retold::retold;
 use super::spread::spread;
-use super::witness::Witness;
 use super::*;
 use crate::checks::{self, Input};
 use crate::history::ValueId;

@@ -17,11 +17,13 @@ pub(super) fn series<'a>(subject: &'a Subject<'a>, lie: Lie) -> Series<'a> {
     Series::new(lie, move || {
         let lines: usize = traces.iter().map(|trace| trace.lines.len()).sum();
         let count = MISTAKES.min(LINES_MAX / lines.max(1)).max(1);
+        let mut mutant = traces.to_vec();
         spread(&places(traces, lie), count).into_iter().map(move |(place, line)| {
-            let mut mutant = traces.to_vec();
             let nodes = traces.iter().map(|trace| trace.node.clone()).collect();
             make(lie, &mut mutant[place].lines, line, nodes);
-            Some((subject.detects_in_traces)(&mutant))
+            let is_detected = (subject.detects_in_traces)(&mutant);
+            mutant[place].lines.clone_from(&traces[place].lines);
+            Some(is_detected)
         })
     })
 }

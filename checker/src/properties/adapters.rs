@@ -21,7 +21,7 @@ pub(crate) fn set_full_so_far(history: &History, options: &CheckOptions) -> Chec
 }
 
 pub(crate) fn stream_so_far(history: &History, options: &CheckOptions) -> CheckReport {
-    super::stream::check_so_far(history, options.linearizable)
+    super::stream::check_so_far(history, options.stream())
 }
 
 pub(crate) fn total_queue_so_far(history: &History, _: &CheckOptions) -> CheckReport {

@@ -100,8 +100,8 @@ impl TrialRecord {
 }
 
 fn notices(judgement: &Judgement) -> BTreeMap<String, Noticed> {
-    let found = power::of(judgement).into_iter();
-    found.map(|(lie, noticed)| (lie.name().to_string(), noticed)).collect()
+    let found = power::scores(judgement).into_iter();
+    found.map(|(kind, noticed)| (kind.name().to_string(), noticed)).collect()
 }
 
 /// Returns all fingerprints, that of the report's first violation first.

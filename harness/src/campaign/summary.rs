@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use checker::power::{self, Lie, Noticed};
+use checker::power::{self, Mutation, Noticed};
 use checker::verdict::ExitCode;
 use serde::Serialize;
 
@@ -138,11 +138,11 @@ impl Summary {
     fn power(&self) -> String {
         let known = self.notices.iter();
         let known = known.filter_map(|(name, noticed)| Some((name.parse().ok()?, *noticed)));
-        let found: BTreeMap<Lie, _> = known.collect();
+        let found: BTreeMap<Mutation, _> = known.collect();
         if found.is_empty() {
             String::new()
         } else {
-            format!(" The trials {}.", power::summary(&found))
+            format!(" The trials {}.", power::describe(&found))
         }
     }
 

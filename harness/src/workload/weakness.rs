@@ -1,6 +1,6 @@
 //! Says why the clients of a workload could hardly notice a mistake of the system.
 
-use checker::power::Lie;
+use checker::power::{Lie, Mutation};
 
 use super::{ObjectKind, Workload};
 use crate::yaml::words;
@@ -17,12 +17,12 @@ impl Workload {
         // Only the end shows what nodes know for good, and the measurement looks at short parts.
         let mut mistakes = match self.workload.is_eventual() {
             true => Vec::new(),
-            false => Lie::of_operations(self.workload.model(), &functions),
+            false => Mutation::of_operations(self.workload.model(), &functions),
         };
         if self.system.is_reference() {
-            mistakes.extend(Lie::IN_TRACES);
+            mistakes.extend(Lie::IN_TRACES.map(Mutation::from));
         }
-        mistakes.into_iter().map(Lie::name).collect()
+        mistakes.into_iter().map(Mutation::name).collect()
     }
 
     /// Whether the seed decides on what clients work.
@@ -65,8 +65,15 @@ impl Workload {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::{of_kind, workload};
+    use super::super::tests::{of_broker, of_kind, workload};
     use super::super::units::Share;
+
+    #[test]
+    fn streams_and_brokers_have_mutants_of_their_own() {
+        let (stream, broker) = (of_kind("stream", "keys: 2"), of_broker("keys: 2"));
+        assert!(stream.mistakes().contains(&"lost_entry"));
+        assert_eq!(broker.mistakes(), ["lost_message", "duplicated_message", "invented_message"]);
+    }
 
     #[test]
     fn workloads_that_hardly_look_are_told_why() {

@@ -1,7 +1,7 @@
 //! The tables of the page.
 
 use checker::history::Outcome;
-use checker::power::{self, Lie, Noticed};
+use checker::power::{self, Mutation, Noticed};
 use checker::verdict::{CheckReport, FailureReason, FaultReport, Judgement};
 
 use super::super::{NO_FAULTS, blind_checks, had_no_faults, span, word};
@@ -28,13 +28,13 @@ pub(super) fn checks(info: Option<&RunInfo>, judgement: &Judgement) -> String {
 
 /// Lists the mistakes that were put into the recording, and how many its checks noticed.
 pub(super) fn notices(judgement: &Judgement) -> String {
-    let found = power::of(judgement);
+    let found = power::scores(judgement);
     if found.is_empty() {
         return String::new();
     }
-    let row = |(lie, noticed): (&Lie, &Noticed)| {
+    let row = |(kind, noticed): (&Mutation, &Noticed)| {
         let of = format!("{} of {}", noticed.noticed, noticed.told);
-        vec![lie.to_string(), of, format!("{} %", noticed.whole_percent())]
+        vec![kind.to_string(), of, format!("{} %", noticed.whole_percent())]
     };
     let rows: Vec<_> = found.iter().map(row).collect();
     let legend = "The system was right. Had it made one such mistake, so many would have shown.";

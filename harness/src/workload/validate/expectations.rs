@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use checker::power::Lie;
+use checker::power::Mutation;
 
 use super::super::check::Check;
 use super::super::expect::{GapMax, Progress, Staleness};
@@ -106,7 +106,7 @@ impl Validation<'_> {
     /// Only unknown names are wrong. A mistake that these objects cannot show is worth a warning
     /// ([`Workload::weakness`](crate::workload::Workload::weakness)): the seed may have drawn them.
     fn notices(&mut self) {
-        let known = Lie::ALL.map(Lie::name);
+        let known: Vec<_> = Mutation::all().map(Mutation::name).collect();
         for name in self.workload.expect.notices.keys().filter(|name| !known.contains(&&***name)) {
             let place = self.map.at(&path!["expect", "notices"]).key(name);
             let message = format!("unknown mistake `{name}`{}", suggest(name, &known));

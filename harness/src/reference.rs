@@ -199,12 +199,16 @@ fn expectation_of(kind: Mutation) -> String {
 
 fn checks() -> Vec<Entry> {
     let mut checks = variants::<Check>(|name| Some(format!("checks: [{name}]")));
-    checks.extend(STANDING_CHECKS.map(|(name, text)| match name {
-        power::NAME => Entry {
-            keys: Mutation::all().map(|kind| (kind.name().into(), kind.description().into())).collect(),
-            ..Entry::new(name, text, Some(expectation_of(Lie::LostWrite.into())))
-        },
-        _ => Entry::new(name, text, None),
+    checks.extend(STANDING_CHECKS.map(|(name, text)| {
+        match name {
+            power::NAME => Entry {
+                keys: Mutation::all()
+                    .map(|kind| (kind.name().into(), kind.description().into()))
+                    .collect(),
+                ..Entry::new(name, text, Some(expectation_of(Lie::LostWrite.into())))
+            },
+            _ => Entry::new(name, text, None),
+        }
     }));
     checks
 }

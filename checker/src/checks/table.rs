@@ -46,7 +46,6 @@ pub(super) static CHECKS: &[(When, &dyn Check)] = &[
     (When::Model(Model::BoundedStaleness), &Property(|h, o| bounded_staleness::check(h, o))),
     (When::Model(Model::CounterBounds), &Property(|h, _| counter_bounds::check(h))),
     (When::Model(Model::Echo), &Property(|h, _| echo::check(h))),
-    (When::Model(Model::Lease), &Property(|h, o| lease::check(h, o))),
     (When::Model(Model::LongFork), &Property(|h, _| long_fork::check(h))),
     (When::Model(Model::MonotonicIds), &Property(|h, _| monotonic_ids::check(h))),
     (When::Model(Model::MonotonicReads), &Property(|h, _| monotonic_reads::check(h))),
@@ -55,6 +54,10 @@ pub(super) static CHECKS: &[(When, &dyn Check)] = &[
     (When::Model(Model::Delivery), &Split {
         at_end: |h, o| delivery::check(h, o.delivery, o.redelivers_within),
         so_far: adapters::delivery_so_far,
+    }),
+    (When::Model(Model::Lease), &Split {
+        at_end: |h, o| lease::check(h, o),
+        so_far: |h, o| lease::check_so_far(h, o),
     }),
     (When::Model(Model::SetFull), &Split {
         at_end: adapters::set_full,

@@ -109,13 +109,15 @@ fn no_mutant_is_tried_beyond_the_time_limit() {
 #[test]
 fn expectation_is_measured_unasked_and_is_unknown_at_the_time_limit() {
     let lines = (1..=12).flat_map(|value| {
-        ["invoke write", "ok write", "invoke read", "ok read"].map(|line| format!("0 {line} {value}"))
+        ["invoke write", "ok write", "invoke read", "ok read"]
+            .map(|line| format!("0 {line} {value}"))
     });
     let lines: Vec<_> = lines.collect();
     let mut events: Vec<_> = (0..).zip(lines.iter().map(String::as_str)).collect();
     events.push((99, r#"nemesis info phase {"phase":"end"}"#));
     let history = history(&events);
-    let plan = r#"{"model":"register","checks":["linearizable"],"expect":{"notices":{"lost_write":95}}}"#;
+    let plan =
+        r#"{"model":"register","checks":["linearizable"],"expect":{"notices":{"lost_write":95}}}"#;
     let run = Run {
         plan: serde_json::from_str(plan).unwrap(),
         traces: Vec::new(),

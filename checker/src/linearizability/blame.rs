@@ -104,19 +104,18 @@ impl<'a> Blame<'a> {
         begun.into_iter().rev().take(NEAR_MAX).filter(is_change).take(SHOWN_MAX).collect()
     }
 
-    /// Whether the accused read misses a change that another operation saw while it was open. All
-    /// reads of a lagging replica do that, and the other operation is correct nevertheless.
+    /// Whether the accused read misses a change that another read saw while it was open. All
+    /// reads of a lagging replica do that, and the other read is correct nevertheless.
     fn may_lag(&self, core: &[u32], argument: &Argument, other: u32) -> bool {
-        let is_read = matches!(self.view(argument.culprit).f(), "read" | "get");
+        let is_read = |place| matches!(self.view(place).f(), "read" | "get");
+        let are_reads = is_read(argument.culprit) && is_read(other) && argument.kind != IMPOSSIBLE;
         let end = self.view(other).operation().completed;
         let is_open =
             |view: &View<'_>| (view.operation().invoked..view.operation().completed).contains(&end);
         let changes = core.iter().map(|place| self.view(*place)).filter(|view| !has_result(*view));
         let changes: Vec<_> = changes.collect();
         // The core of a counter needs no add.
-        is_read
-            && argument.kind != IMPOSSIBLE
-            && (changes.is_empty() || changes.iter().any(is_open))
+        are_reads && (changes.is_empty() || changes.iter().any(is_open))
     }
 
     fn is_only_fault(&self, place: u32) -> Option<bool> {

@@ -83,6 +83,13 @@ impl Subject for Object {
         (op.outcome, op.error) = (Outcome::Ok, None);
         self.execute(&mut state, op, random);
     }
+
+    /// The writes of the values that were read. Without them any read would be invalid.
+    fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
+        let is_write = ["write", "put", "append", "enqueue", "push"].contains(&op.f.as_str());
+        let reads_it = |read: &&Op| read.key == op.key && contains(&read.response, &op.argument);
+        is_write && listed.iter().any(reads_it)
+    }
 }
 
 impl Object {
@@ -103,6 +110,14 @@ impl Object {
 /// Whether an operation may have changed its object, or says something about it.
 fn matters(op: &Op) -> bool {
     op.outcome != Outcome::Fail || op.error.as_deref() == Some(MISMATCH)
+}
+
+fn contains(whole: &Value, part: &Value) -> bool {
+    match (whole, part) {
+        (Value::Array(elements), _) => elements.iter().any(|element| contains(element, part)),
+        (Value::String(whole), Value::String(part)) => whole.contains(part),
+        _ => whole == part,
+    }
 }
 
 /// Tries every order of the operations on one object that respects real time.

@@ -3,7 +3,9 @@
 use std::io::{self, Write};
 
 use checker::models::Model;
+use serde_json::{Value, json};
 
+use crate::services::{Broker, Leases, Logs, Replicas};
 use crate::simulate::{Load, simulate};
 use crate::systems::{Collection, Registers, Text, Transactions};
 
@@ -70,6 +72,14 @@ pub enum Object {
         /// Whether the steps of a transaction take effect separately, without concurrency control.
         interleaved: bool,
     },
+    /// Logs with producers and consumers.
+    Logs,
+    /// A broker with acknowledgements.
+    Broker,
+    /// Leases with fencing tokens.
+    Leases,
+    /// A register that is read from lagging replicas.
+    Replicas,
 }
 
 const UNIQUE: Object = Object::Registers { keys: 1, domain: 0, cas: 0.0, bad: false };
@@ -107,13 +117,32 @@ pub const CASES: &[Case] = &[
     collection("stack-1m-10c", Model::Stack, Object::Stack, 0.4),
     searched("kv-100k-10c", Model::Kv, Object::Text { letters: 0 }, 0.0),
     searched("kv-100k-10c-info", Model::Kv, Object::Text { letters: 0 }, 0.01),
-    searched("kv-100k-10c-letters-info", Model::Kv, Object::Text { letters: 5 }, 0.01),
+    Case {
+        target: Target::Check(0.5),
+        ..searched("kv-100k-10c-letters-info", Model::Kv, Object::Text { letters: 5 }, 0.01)
+    },
     searched("map-100k-10c", Model::MultiRegister, Object::Map { rotates: false }, 0.0),
     searched("map-100k-10c-info", Model::MultiRegister, Object::Map { rotates: false }, 0.01),
     searched("map-100k-10c-rotating", Model::MultiRegister, Object::Map { rotates: true }, 0.0),
     transactions("list-append-1m", true, false, MILLION, Target::File(2.0)),
     transactions("rw-register-1m", false, false, MILLION, Target::File(3.0)),
     transactions("list-append-10k-anomalies", true, true, 10_000, Target::File(0.2)),
+    service("stream-100k", Object::Logs, 100_000, 0.0),
+    service("stream-1m", Object::Logs, MILLION, 0.0),
+    service("stream-100k-info", Object::Logs, 100_000, 0.01),
+    service("stream-1m-info", Object::Logs, MILLION, 0.01),
+    service("delivery-100k", Object::Broker, 100_000, 0.0),
+    service("delivery-1m", Object::Broker, MILLION, 0.0),
+    service("delivery-100k-info", Object::Broker, 100_000, 0.01),
+    service("delivery-1m-info", Object::Broker, MILLION, 0.01),
+    service("lease-100k", Object::Leases, 100_000, 0.0),
+    service("lease-1m", Object::Leases, MILLION, 0.0),
+    service("lease-100k-info", Object::Leases, 100_000, 0.01),
+    service("lease-1m-info", Object::Leases, MILLION, 0.01),
+    service("staleness-100k", Object::Replicas, 100_000, 0.0),
+    service("staleness-1m", Object::Replicas, MILLION, 0.0),
+    service("staleness-100k-info", Object::Replicas, 100_000, 0.01),
+    service("staleness-1m-info", Object::Replicas, MILLION, 0.01),
 ];
 
 const fn register(
@@ -150,10 +179,28 @@ const fn transactions(
     Case { name, model, object, load, target, is_valid: !interleaved }
 }
 
+const fn service(name: &'static str, object: Object, operations: usize, info: f64) -> Case {
+    let model = match object {
+        Object::Logs => Model::Stream,
+        Object::Broker => Model::Delivery,
+        Object::Leases => Model::Lease,
+        _ => Model::BoundedStaleness,
+    };
+    let load = Load { operations, clients: 10, info, seed: 7 };
+    let target = Target::File(2.0 * operations as f64 / MILLION as f64);
+    Case { name, model, object, load, target, is_valid: true }
+}
+
 impl Case {
     /// Returns a case by name.
     pub fn named(name: &str) -> Option<&'static Self> {
         CASES.iter().find(|case| case.name == name)
+    }
+
+    /// Returns the cases whose names begin with one of these, or all without any.
+    pub fn chosen(names: &[String]) -> impl Iterator<Item = &'static Self> {
+        let begins = |case: &Self| names.iter().any(|name| case.name.starts_with(name.as_str()));
+        CASES.iter().filter(move |case| names.is_empty() || begins(case))
     }
 
     /// Writes the case's history with this number of operations.
@@ -171,7 +218,40 @@ impl Case {
             Object::Transactions { lists, interleaved } => {
                 simulate(&mut Transactions::new(lists, interleaved), &load, out)
             }
+            Object::Logs => simulate(&mut Logs::new(&load), &load, out),
+            Object::Broker => simulate(&mut Broker::new(&load), &load, out),
+            Object::Leases => simulate(&mut Leases::new(&load), &load, out),
+            Object::Replicas => simulate(&mut Replicas::default(), &load, out),
         }
+    }
+
+    /// Returns the options of the check.
+    pub fn options(&self) -> Value {
+        match self.object {
+            Object::Broker => json!({"redelivers_within": 2 * Broker::VISIBILITY_TIMEOUT}),
+            Object::Leases => json!({"ttl": Leases::TTL}),
+            Object::Replicas => json!({"staleness_max": Replicas::LAG_MAX}),
+            _ => json!({}),
+        }
+    }
+
+    /// Returns the flags that a user must give to `faultline check`.
+    pub fn flags(&self) -> Vec<String> {
+        let mut flags = Vec::new();
+        // Their operations alone suggest another model.
+        if matches!(self.object, Object::Map { .. } | Object::Replicas) {
+            flags.extend(["--model".into(), self.model.to_string()]);
+        }
+        if self.options() != json!({}) {
+            flags.extend(["--options".into(), self.options().to_string()]);
+        }
+        flags
+    }
+
+    /// Returns a verdict, and marks it if it is not the right one.
+    pub fn marked(&self, verdict: &str) -> String {
+        let expected = if self.is_valid { "valid" } else { "invalid" };
+        if verdict == expected { verdict.into() } else { format!("{verdict} (WRONG)") }
     }
 
     /// Whether the peer supports the object.

@@ -3,17 +3,20 @@
 //!
 //! ```console
 //! $ cargo run --release --manifest-path checker/bench/Cargo.toml            # the table
+//! $ cargo run --release --manifest-path checker/bench/Cargo.toml -- command NEW OLD
 //! $ cargo run --release --manifest-path checker/bench/Cargo.toml -- scale scaling.svg
 //! $ cargo run --release --manifest-path checker/bench/Cargo.toml -- stream
 //! ```
 
 mod cases;
+mod command;
 mod measure;
 mod measured;
 mod notices;
 mod peer;
 mod plot;
 mod random;
+mod services;
 mod simulate;
 mod systems;
 
@@ -26,7 +29,7 @@ use checker::history::Event;
 use checker::online;
 use clap::{Parser, Subcommand};
 
-use self::cases::{CASES, Case, Target};
+use self::cases::{Case, Target};
 use self::measure::{Judge, judge_here, measure};
 use self::measured::Measured;
 use self::plot::Series;
@@ -52,6 +55,19 @@ enum Command {
         /// Leave the peer out
         #[arg(long)]
         no_peer: bool,
+    },
+    /// Time `faultline check FILE` of two builds in turn, and print the table
+    #[command(name = "command")]
+    Compare {
+        /// The `faultline` of this build
+        new: PathBuf,
+        /// The `faultline` of the build before
+        old: PathBuf,
+        /// Names of cases, or beginnings of names
+        names: Vec<String>,
+        /// Each build checks each file so often; the best counts
+        #[arg(long, default_value_t = 3)]
+        runs: usize,
     },
     /// Measure 1, 2, 4 and 8 million operations and draw the cost as SVG
     Scale {
@@ -87,12 +103,23 @@ enum Command {
         #[arg(long)]
         peer: bool,
     },
+    /// Run one command and print the measurement as JSON (used by `command`)
+    #[command(hide = true)]
+    Time {
+        program: PathBuf,
+        #[arg(last = true)]
+        arguments: Vec<String>,
+    },
 }
 
 fn main() -> Result<()> {
     let all = || Command::Table { names: vec![], runs: 3, no_peer: false };
     match Arguments::parse().command.unwrap_or_else(all) {
         Command::Table { names, runs, no_peer } => table(&names, runs, !no_peer),
+        Command::Compare { new, old, names, runs } => compare([&new, &old], &names, runs),
+        Command::Time { program, arguments } => {
+            Ok(serde_json::to_writer(io::stdout(), &command::time_here(&program, &arguments)?)?)
+        }
         Command::Scale { output } => scale(&output),
         Command::Notices { correct, bugs, output } => {
             std::fs::write(output, notices::svg(&correct, &bugs)?)?;
@@ -123,10 +150,7 @@ fn table(names: &[String], runs: usize, with_peer: bool) -> Result<()> {
     let directory = tempfile::tempdir()?;
     println!("{HEAD}");
     println!("{}|", "|---".repeat(11));
-    let chosen = |case: &&Case| {
-        names.is_empty() || names.iter().any(|name| case.name.starts_with(name.as_str()))
-    };
-    for case in CASES.iter().filter(chosen) {
+    for case in Case::chosen(names) {
         let path = directory.path().join(case.name);
         generate(case, case.load.operations, &path)?;
         let ours = measure(Judge::Ours, case, &path, runs);
@@ -137,11 +161,21 @@ fn table(names: &[String], runs: usize, with_peer: bool) -> Result<()> {
     Ok(())
 }
 
+fn compare(builds: [&Path; 2], names: &[String], runs: usize) -> Result<()> {
+    let directory = tempfile::tempdir()?;
+    println!("{}\n{}|", command::HEAD, "|---".repeat(10));
+    for case in Case::chosen(names) {
+        let path = directory.path().join(format!("{}.jsonl", case.name));
+        generate(case, case.load.operations, &path)?;
+        println!("{}", command::row(case, &command::time_in_turn(builds, case, &path, runs)?));
+        std::fs::remove_file(&path)?;
+    }
+    Ok(())
+}
+
 const HEAD: &str = "| history | verdict | read s | check s | check CPU s | CPU s | peak MB | bytes/op | target | porcupine-rs check s | ratio |";
 
 fn row(case: &Case, ours: &Measured, peer: Option<&Measured>) -> String {
-    let expected = if case.is_valid { "valid" } else { "invalid" };
-    let wrong = if ours.verdict == expected { "" } else { " (WRONG)" };
     let (target, took) = match case.target {
         Target::Check(seconds) => (format!("check {seconds}"), Some((seconds, ours.check))),
         Target::File(seconds) => {
@@ -158,9 +192,9 @@ fn row(case: &Case, ours: &Measured, peer: Option<&Measured>) -> String {
         Some(peer) => (format!("{:.3}", peer.check), ratio(peer.check, ours.check)),
     };
     format!(
-        "| {} | {}{wrong} | {:.3} | {:.4} | {:.4} | {:.2} | {:.0} | {:.0} | {target}{met} | {peer} | {ratio} |",
+        "| {} | {} | {:.3} | {:.4} | {:.4} | {:.2} | {:.0} | {:.0} | {target}{met} | {peer} | {ratio} |",
         case.name,
-        ours.verdict,
+        case.marked(&ours.verdict),
         ours.read,
         ours.check,
         ours.check_cpu,

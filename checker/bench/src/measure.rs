@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Instant;
 
+use checker::models::Family;
 use checker::verdict::Verdict;
 
 use crate::cases::Case;
@@ -74,7 +75,13 @@ fn ours(case: &Case, path: &Path) -> Result<Measured, Box<dyn std::error::Error>
     let history = checker::history::History::read(path)?;
     let read = began.elapsed().as_secs_f64();
     let (began, before) = (Instant::now(), cpu_seconds());
-    let report = checker::check(&history, case.model);
+    let report = match case.model.family() {
+        Family::Property => {
+            let options = serde_json::from_value(case.options())?;
+            checker::properties::check(&history, case.model, &options)
+        }
+        _ => checker::check(&history, case.model),
+    };
     let check = began.elapsed().as_secs_f64();
     let verdict = match report.verdict {
         Verdict::Valid => "valid",

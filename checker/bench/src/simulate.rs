@@ -30,6 +30,8 @@ pub trait System {
     /// An operation with its result.
     type Operation: Clone;
 
+    /// Learns the time and the client of the next call of `invoke`, `apply` or `complete`.
+    fn at(&mut self, _time: u64, _client: usize) {}
     /// Draws the next operation.
     fn invoke(&mut self, random: &mut Random) -> Self::Operation;
     /// Applies an operation and sets its result. Returns false if it fails.
@@ -39,6 +41,12 @@ pub trait System {
     /// Returns the number of steps before an operation is applied.
     fn steps(&self, _operation: &Self::Operation) -> u64 {
         0
+    }
+    /// Lets the client act on the outcome of its operation: `ok`, `fail` or `info`.
+    fn complete(&mut self, _operation: &mut Self::Operation, _outcome: &str) {}
+    /// Whether the clients only fetch what is left. Then all outcomes are known.
+    fn is_draining(&self) -> bool {
+        false
     }
     /// Writes `"f":…,"key":…,"value":…` of an invocation, or of a completion.
     fn write(&self, out: &mut dyn Write, operation: &Self::Operation, done: bool)
@@ -93,6 +101,7 @@ impl<O: Clone> Simulation<O> {
         out: &mut dyn Write,
         (time, moment, client, number): (u64, Moment, usize, usize),
     ) -> io::Result<()> {
+        system.at(time, client);
         match moment {
             Moment::Invoke if self.operations.len() >= load.operations => Ok(()),
             Moment::Invoke => {
@@ -112,13 +121,14 @@ impl<O: Clone> Simulation<O> {
                 Ok(())
             }
             Moment::Return | Moment::Crash => {
-                let (operation, succeeded) = self.operations[number].clone();
+                let (mut operation, succeeded) = self.operations[number].clone();
                 let is_crash = moment == Moment::Crash;
                 let name = match (is_crash, succeeded) {
                     (true, _) => "info",
                     (false, true) => "ok",
                     (false, false) => "fail",
                 };
+                system.complete(&mut operation, name);
                 let done = !is_crash && succeeded;
                 self.line(system, out, (time, client), name, &operation, done)?;
                 if is_crash {
@@ -143,7 +153,7 @@ impl<O: Clone> Simulation<O> {
     ) {
         let number = self.operations.len();
         let latency = self.random.exponential(LATENCY) + 1_000;
-        let crashes = self.random.chance(load.info);
+        let crashes = self.random.chance(load.info) && !system.is_draining();
         let effect = match crashes {
             false => Some(time + self.random.below(latency)),
             true => self.random.chance(0.5).then(|| time + self.random.below(LATE_EFFECT)),

@@ -1,8 +1,10 @@
-//! Judges recordings of replicated systems.
+//! Checks histories of replicated systems.
 //!
 //! The crate reads files and nothing else: a *history* (what clients saw), *traces* (what nodes
 //! did) and the plan of the run, and gives a *verdict*. It knows nothing of processes, sockets or
 //! the system under test.
+//!
+//! # Check a history in memory
 //!
 //! In a test of your own, record what clients see and ask:
 //!
@@ -24,29 +26,88 @@
 //! assert!(report.violations[0].summary.contains("stale read"));
 //! ```
 //!
-//! [`judge::judge`] judges a run directory or a history file.
+//! [`Model`] lists the built-in models. For an object of your own, implement [`Specification`] and
+//! call [`check_object`].
+//!
+//! # Check a file
+//!
+//! [`analyze`] does what `faultline check` does, for a history file in any format or for a run
+//! directory. [`Settings`] has the model, the [`Consistency`] of transactions, the options of the
+//! checks and the [`Limits`].
+//!
+//! ```no_run
+//! use checker::{Consistency, Model, Settings, Verdict};
+//!
+//! let mut settings = Settings::default();
+//! settings.base.model = Some(Model::ListAppend);
+//! settings.base.consistency = Consistency::SnapshotIsolation;
+//! let analysis = checker::analyze("history.edn".as_ref(), &settings)?;
+//! // Unknown is not a pass: a limit was reached, or the history proves nothing.
+//! assert_eq!(analysis.judged.judgement.verdict, Verdict::Valid);
+//! # Ok::<(), checker::CheckError>(())
+//! ```
+//!
+//! With [`JudgeOptions::certify`], the result has a [`Certificate`]. [`Certificate::verify`] checks
+//! it with code that shares nothing with the search.
+//!
+//! # Stability
+//!
+//! The items on this page are the API. The modules of the crate are public for the `faultline`
+//! program and hidden from the documentation; what was released of them keeps compiling.
 #![warn(missing_docs)]
 
+#[doc(hidden)]
 pub mod certificate;
 mod checks;
+#[doc(hidden)]
 pub mod coverage;
+#[doc(hidden)]
 pub mod fingerprint;
+#[doc(hidden)]
 pub mod history;
+#[doc(hidden)]
 pub mod input;
+#[doc(hidden)]
 pub mod judge;
+#[doc(hidden)]
 pub mod linearizability;
+#[doc(hidden)]
 pub mod models;
+#[doc(hidden)]
 pub mod online;
+#[doc(hidden)]
 pub mod power;
+#[doc(hidden)]
 pub mod properties;
+#[doc(hidden)]
 pub mod specification;
 mod text;
+#[doc(hidden)]
 pub mod trace;
+#[doc(hidden)]
 pub mod transactions;
+#[doc(hidden)]
 pub mod verdict;
 
-pub use history::{History, Recorder};
-pub use judge::{Limits, check, check_object};
-pub use models::Model;
-pub use specification::Specification;
-pub use verdict::{CheckReport, Verdict};
+pub use certificate::{
+    Accepted, Certificate, Error as CertificateError, Fingerprint, Refusal, VerifyLimits,
+};
+pub use history::{
+    Error as ReadError, Event, EventType, Format, History, OpenOperation, Outcome, Process,
+    Recorder, View,
+};
+pub use input::InputLimits;
+pub use judge::{
+    Analysis, Error as CheckError, JudgeOptions, Judged, Limits, Settings, analyze, check,
+    check_object, fits,
+};
+pub use models::{InitialValues, Model};
+pub use properties::{CheckOptions, Options};
+pub use specification::{Call, Specification};
+pub use transactions::Consistency;
+pub use verdict::{CheckReport, ExitCode, Judgement, OperationReport, Verdict, Violation};
+
+// Options were unwind safe before they could hold a specification, and programs rely on it. A
+// specification computes states from states, so a panic leaves nothing in it half changed.
+impl std::panic::UnwindSafe for specification::DescribedObject {}
+impl std::panic::RefUnwindSafe for specification::DescribedObject {}

@@ -1,9 +1,10 @@
-//! Programs that were written for commit aaf388e still compile.
+//! Programs that were written for commits aaf388e and 8c82c0e still compile. `.ci/api` checks the
+//! whole API of the last release.
 #![expect(deprecated, reason = "some names have changed since")]
 
 use checker::history::{Begun, History, Tuples};
-use checker::judge::{Question, judge};
-use checker::{Recorder, Verdict};
+use checker::judge::{JudgeOptions, Question, judge};
+use checker::{Model, Recorder, Verdict};
 use serde_json::json;
 
 /// Every path that the crate offered.
@@ -174,4 +175,15 @@ fn program_of_that_time_records_and_judges() {
     let judged = judge(file.path(), &question).unwrap();
     assert_eq!(judged.judgement.verdict, Verdict::Valid);
     assert_eq!(History::read_with(file.path(), Tuples::Detect).unwrap().operations().len(), 1);
+}
+
+#[test]
+fn program_of_8c82c0e_catches_panics_of_a_check() {
+    fn is_unwind_safe<T: std::panic::UnwindSafe + std::panic::RefUnwindSafe>() {}
+    is_unwind_safe::<JudgeOptions>();
+    is_unwind_safe::<checker::online::Judge>();
+
+    let options = JudgeOptions { model: Some(Model::Register), certify: true, ..Default::default() };
+    let judged = std::panic::catch_unwind(|| judge("no-history.jsonl".as_ref(), &options).is_ok());
+    assert!(matches!(judged, Ok(false)));
 }

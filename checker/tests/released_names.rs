@@ -183,7 +183,8 @@ fn program_of_8c82c0e_catches_panics_of_a_check() {
     is_unwind_safe::<JudgeOptions>();
     is_unwind_safe::<checker::online::Judge>();
 
-    let options = JudgeOptions { model: Some(Model::Register), certify: true, ..Default::default() };
+    let options =
+        JudgeOptions { model: Some(Model::Register), certify: true, ..Default::default() };
     let judged = std::panic::catch_unwind(|| judge("no-history.jsonl".as_ref(), &options).is_ok());
     assert!(matches!(judged, Ok(false)));
 }

@@ -7,7 +7,7 @@ use super::input::{Input, Run};
 use super::{Check, Error, Output};
 use crate::models::Model;
 use crate::properties::{
-    availability, final_reads, nodes_alive, operations, progress, recovery, run_complete,
+    Writes, availability, final_reads, nodes_alive, operations, progress, recovery, run_complete,
 };
 use crate::trace::Trace;
 use crate::verdict::{CheckReport, Verdict};
@@ -73,7 +73,11 @@ pub(super) fn recovery(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
 
 pub(super) fn operations(input: &Input<'_>) -> Option<CheckReport> {
     let none = BTreeMap::new();
-    Some(operations::check(input.history, input.run.map_or(&none, |run| &run.plan.expect.ok)))
+    let expected = input.run.map_or(&none, |run| &run.plan.expect.ok);
+    let object = input.settings.object.as_deref().filter(|_| input.model == Model::Described);
+    let initial = &input.settings.options.initial;
+    let writes = Writes { history: input.prepared, model: input.model, object, initial };
+    Some(operations::check_with_writes(input.history, expected, &writes))
 }
 
 pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<CheckReport> {

@@ -54,11 +54,13 @@ mod last_reads;
 mod options;
 mod quantiles;
 mod versions;
+mod writes;
 
 pub use self::answers::is_answer;
 pub use self::check_options::CheckOptions;
 pub use self::conditions::Premise;
 pub use self::options::Options;
+pub(crate) use self::writes::Writes;
 use crate::checks;
 use crate::history::History;
 use crate::judge::Settings;

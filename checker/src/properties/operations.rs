@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::writes::Writes;
 use crate::history::History;
-use crate::text::name;
+use crate::text::{counted, name};
 use crate::verdict::{CheckReport, Verdict};
 
 /// Name of the check.
@@ -41,6 +42,21 @@ pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport
             format!("{all} operations succeeded: {}", each.join(", ")),
         )
     }
+}
+
+/// Like [`check`], and at least one write must have succeeded if any was tried.
+pub(crate) fn check_with_writes(
+    history: &History,
+    expected: &BTreeMap<String, u64>,
+    writes: &Writes<'_>,
+) -> CheckReport {
+    let report = check(history, expected);
+    let Some(count) = writes.all_in_vain().filter(|_| report.verdict == Verdict::Valid) else {
+        return report;
+    };
+    let (tried, error) = (counted(count, "write"), commonest_error(history));
+    let detail = format!("no write succeeded ({tried} tried): nothing was proved{error}");
+    CheckReport::new(NAME, Verdict::Unknown, detail)
 }
 
 /// Quotes the error that most operations ended with, which often tells what is wrong.

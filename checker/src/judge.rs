@@ -11,7 +11,6 @@ mod settings;
 use std::path::Path;
 
 pub use self::error::Error;
-use self::evaluate::check_history;
 #[expect(deprecated, reason = "released")]
 pub use self::options::Question;
 pub use self::options::{JudgeOptions, Judged};
@@ -53,8 +52,10 @@ pub fn check(history: &History, model: Model) -> CheckReport {
 /// [`Limits::default`]. If the specification panics, the verdict is unknown.
 pub fn check_object<S: Specification + Sync>(history: &History, specification: &S) -> CheckReport {
     let (consistency, limits) = (ObjectConsistency::default(), Limits::default());
-    let check =
-        || linearizability::check_described(history, specification, consistency, &limits, false).0;
+    let check = || {
+        let history = models::read_results(history, specification, &[]);
+        linearizability::check_described(&history, specification, consistency, &limits, false).0
+    };
     checks::isolated(consistency.name(), check).unwrap_or_else(|report| *report)
 }
 

@@ -1,5 +1,6 @@
 //! The file format of certificates (`docs/certificates.md`): one JSON object.
 
+use std::borrow::Cow;
 use std::collections::{HashMap, VecDeque};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -251,7 +252,13 @@ impl Certificate {
         limits: VerifyLimits,
     ) -> Result<Accepted, Refusal> {
         let model = self.model.parse::<Model>().map_err(Refusal::Undecided)?;
-        let history = &*models::meant(history, model, &self.initial).map_err(Refusal::Unproved)?;
+        let history = match object {
+            Some(object) => {
+                models::read_results(history, &*object.specification, &object.operations)
+            }
+            None => Cow::Borrowed(history),
+        };
+        let history = &*models::meant(&history, model, &self.initial).map_err(Refusal::Unproved)?;
         self.check_mark(history, file)?;
         match object {
             Some(object) => check_object(model, &self.consistency, object)?,

@@ -42,6 +42,22 @@ pub struct Event {
 }
 
 impl Event {
+    /// The names of its fields in a line, and that of the process which it continues.
+    pub(super) const FIELDS: [&str; 12] = [
+        "index",
+        "time",
+        "process",
+        "type",
+        "f",
+        "key",
+        "value",
+        "node",
+        "error",
+        "fault",
+        "stage",
+        "continues",
+    ];
+
     /// Parses a line of a history. Numbers that 64 bits cannot hold exactly become texts.
     pub fn parse(line: &[u8]) -> serde_json::Result<Self> {
         super::number::parse(line)

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
+use serde_json::{Map, Value};
 
 use super::{History, Shape, ValueId};
 
@@ -49,6 +50,29 @@ impl History {
         let mut written: Vec<_> = keys.into_iter().map(|key| self.values.words(key)).collect();
         written.sort_unstable();
         written.into_iter().map(|name| (field_name(&name), name)).collect()
+    }
+
+    /// Removes the fields that have become a part of something else. `keep` gets each name as it is
+    /// written.
+    pub(crate) fn retain_fields(&mut self, keep: impl Fn(&str) -> bool) {
+        let mut is_kept = FxHashMap::default();
+        let mut is_kept =
+            |key| *is_kept.entry(key).or_insert_with(|| keep(&self.values.words(key)));
+        let kept: Vec<_> = self.field_entries().filter(|(_, key, _)| is_kept(*key)).collect();
+        let map = |(place, key, value)| (place as u32, self.values.push_map(&[key, value]));
+        self.fields = kept.into_iter().map(map).collect();
+    }
+
+    /// Returns the other fields of each operation that has some, as they are written.
+    pub(super) fn fields_by_operation(&self) -> FxHashMap<usize, Map<String, Value>> {
+        let mut fields: FxHashMap<_, Map<_, _>> = FxHashMap::default();
+        for (place, key, value) in self.field_entries() {
+            fields
+                .entry(place)
+                .or_default()
+                .insert(self.values.words(key), self.values.json(value));
+        }
+        fields
     }
 
     /// Lists operation, name and value of every field that is not nil.

@@ -11,9 +11,11 @@ mod pairing;
 mod read;
 mod recorder;
 mod rewrite;
+mod rows;
 mod sessions;
 mod times;
 mod value;
+mod whole_numbers;
 mod write;
 
 pub use event::{Event, EventType, Process, Stage};
@@ -24,10 +26,11 @@ pub(crate) use number::parse_value;
 pub use operation::{History, Malformed, NEVER, Operation, Outcome, View};
 pub(crate) use operation::{Recorded, is_observer};
 pub(crate) use pairing::{HistoryBuilder, is_retired};
-pub use read::{Error, Tuples};
-pub(crate) use read::{lines, read_unpacked, reason};
+pub use read::{Error, FieldMap, ReadOptions, Tuples};
+pub(crate) use read::{lines, outputs, read_unpacked, reason, wrapper};
 pub use recorder::{OpenOperation, Recorder};
 pub(crate) use rewrite::{EarlierOperation, is_initial};
+pub(crate) use rows::{Completion, Layout, OUTPUT, Reading, Row, Rows};
 pub use value::{Shape, ValueId, Values};
 pub use write::{Compression, Compressor, Format, WriteError};
 

@@ -19,6 +19,13 @@ pub(crate) fn parse_value(json: &str) -> Option<Value> {
     parse(json.as_bytes()).ok()
 }
 
+/// Returns a whole number that is not negative, also one that is written as `7.0`: pandas saves
+/// columns with gaps so.
+pub(super) fn natural(value: &Value) -> Option<u64> {
+    let whole = value.as_f64().filter(|number| number.fract() == 0.0 && *number >= 0.0);
+    value.as_u64().or_else(|| whole.map(|number| number as u64))
+}
+
 /// Corrects what was parsed from `json` if a number was rounded.
 pub(super) fn with_exact_numbers<T: DeserializeOwned>(
     parsed: T,

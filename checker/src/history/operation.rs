@@ -3,10 +3,12 @@
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde_json::Value;
 
 use super::names::Names;
+use super::rows::Rows;
 use super::times::Times;
 use super::{Event, ValueId, Values};
 use crate::verdict::{FailureReason, OutcomeCounts};
@@ -107,6 +109,8 @@ pub struct History {
     pub(super) fields: Vec<(u32, ValueId)>,
     /// The value that explanations show for each operation, if it is checked by another.
     pub(super) shown: Vec<ValueId>,
+    /// The operations as the file has them, until a model has read their outputs.
+    pub(super) rows: Option<Arc<Rows>>,
     pub(super) values: Values,
     pub(super) functions: Names,
     pub(super) nodes: Names,

@@ -33,13 +33,13 @@ pub(super) struct Pairing {
 
 impl Pairing {
     /// Adds an event of a client, with the map of its other fields or nil. Its names and values are
-    /// interned in `self.history`.
+    /// interned in `self.history`. Returns the index of its operation.
     pub(super) fn take(
         &mut self,
         event: &ClientEvent,
         fields: ValueId,
         line: usize,
-    ) -> Result<(), Malformed> {
+    ) -> Result<u32, Malformed> {
         let position = self.position(event.time, line)?;
         let place = match event.event_type {
             EventType::Invoke => self.begin(event, position),
@@ -49,7 +49,7 @@ impl Pairing {
         if fields != ValueId::NIL {
             self.history.fields.push((place, fields));
         }
-        Ok(())
+        Ok(place)
     }
 
     /// Adds an event of the fault injector.
@@ -231,7 +231,7 @@ impl Pairing {
                 let history = &mut self.history;
                 let numbered = history.numbered(&event);
                 let event = numbered.map_err(|reason| Malformed { line, reason })?;
-                self.take(&event, ValueId::NIL, line)
+                self.take(&event, ValueId::NIL, line).map(drop)
             }
         }
     }

@@ -54,6 +54,14 @@ impl History {
         Ok(())
     }
 
+    /// Gives an operation another key and other values.
+    pub(crate) fn replace_values(&mut self, place: usize, key: ValueId, recorded: Recorded) {
+        let operation = &mut self.operations[place];
+        let has_response = operation.outcome == Outcome::Ok && recorded.response != ValueId::NIL;
+        operation.value = if has_response { recorded.response } else { recorded.argument };
+        (operation.key, self.recorded[place]) = (key, recorded);
+    }
+
     /// Gives operations the values by which they are judged. Explanations still show the recorded
     /// ones.
     pub(crate) fn judge_by_values(&mut self, values: Vec<ValueId>) {
@@ -68,7 +76,7 @@ impl History {
         &self,
         mut end: impl FnMut(&mut Values, usize, &Operation) -> Option<(ValueId, Outcome)>,
     ) -> Self {
-        let mut other = Self { shown: Vec::new(), ..self.clone() };
+        let mut other = Self { shown: Vec::new(), rows: None, ..self.clone() };
         let mismatch = other.errors.id_or_other("mismatch");
         for (place, operation) in other.operations.iter_mut().enumerate() {
             let Some((value, outcome)) = end(&mut other.values, place, operation) else { continue };
@@ -111,7 +119,7 @@ impl History {
             completed: later(operation.completed),
             ..*operation
         }));
-        self.operations = operations;
+        (self.operations, self.rows) = (operations, None);
         self.infos
             .iter_mut()
             .for_each(|(place, event)| (*place, *event) = (*place + count, later(*event)));

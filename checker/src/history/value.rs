@@ -91,6 +91,11 @@ impl Values {
         self.words.len()
     }
 
+    /// Whether some number is not an integer.
+    pub(super) fn has_floats(&self) -> bool {
+        self.scalars.iter().any(Value::is_f64)
+    }
+
     /// A value as its kind and content.
     pub fn shape(&self, id: ValueId) -> Shape<'_> {
         let place = (id.0 & !KIND) as usize;

@@ -3,6 +3,7 @@
 use std::ops::Deref;
 
 use super::{JudgeOptions, Judged};
+use crate::history::{FieldMap, ReadOptions};
 use crate::properties::CheckOptions;
 
 /// How to check a history. It has all of [`JudgeOptions`], and may get more fields.
@@ -13,11 +14,28 @@ pub struct Settings {
     pub base: JudgeOptions,
     /// The options of the checks of a history file. A run directory has its own.
     pub options: CheckOptions,
+    /// The names that a history file has for fields.
+    pub fields: FieldMap,
+}
+
+impl Settings {
+    /// Returns how a history file is read.
+    pub fn read_options(&self) -> ReadOptions {
+        ReadOptions {
+            limits: self.input_limits,
+            fields: self.fields.clone(),
+            ..ReadOptions::default()
+        }
+    }
 }
 
 impl From<JudgeOptions> for Settings {
     fn from(mut base: JudgeOptions) -> Self {
-        Self { options: std::mem::take(&mut base.options).into(), base }
+        Self {
+            options: std::mem::take(&mut base.options).into(),
+            base,
+            fields: FieldMap::default(),
+        }
     }
 }
 

@@ -3,9 +3,12 @@
 //! the new total) in the place of the argument, or the argument was changed on its way. Nobody
 //! knows which of the two took effect, so neither is judged.
 
+use rustc_hash::FxHashSet;
+
 use super::Model;
-use super::names::{Meaning, meaning};
-use crate::history::{History, ValueId, Values};
+use super::names::{Meaning, meaning, own_name};
+use crate::history::wrapper::outcome;
+use crate::history::{History, Outcome, ValueId, Values, View};
 use crate::text::{describe_value, name};
 
 /// What the completion of an operation may have as its value, beside the argument.
@@ -31,9 +34,74 @@ pub(crate) fn agree(history: &History, model: Model) -> Result<(), String> {
         let allowed = answers[operation.function as usize];
         !allowed.permits(history.values(), *argument, operation.value)
     };
-    match history.arguments().find(differs) {
-        None => Ok(()),
+    let mut contradictions = history.arguments().filter(differs).peekable();
+    if contradictions.peek().is_none() {
+        return Ok(());
+    }
+    let writes = Writes::of(history, model);
+    match contradictions
+        .find(|(place, argument)| *argument != ValueId::NIL || !writes.names_value(*place))
+    {
+        None => writes.check_unknown(),
         Some((place, argument)) => Err(contradiction(history, place, argument)),
+    }
+}
+
+/// Decides what a write means that begins without a value and ends with one. It may write that
+/// value, or write `null` and have the response of the server in its completion.
+struct Writes<'a> {
+    history: &'a History,
+    is_write: Vec<bool>,
+    /// Whether no write begins with a value.
+    are_named_late: bool,
+    /// What the other operations returned or expected.
+    seen: FxHashSet<String>,
+}
+
+impl<'a> Writes<'a> {
+    fn of(history: &'a History, model: Model) -> Self {
+        let is_write = history.by_function(false, |f| {
+            let is_same = meaning(model, f).is_none_or(|(_, meaning)| meaning == Meaning::Same);
+            is_same && matches!(own_name(model, f), Some("write" | "put"))
+        });
+        let (mut are_named_late, mut seen) = (true, FxHashSet::default());
+        for (operation, recorded) in history.operations().iter().zip(history.recorded()) {
+            if is_write[operation.function as usize] {
+                are_named_late &= recorded.argument == ValueId::NIL;
+            } else if operation.outcome == Outcome::Ok {
+                seen.insert(history.values().json(operation.value).to_string());
+            }
+        }
+        Self { history, is_write, are_named_late, seen }
+    }
+
+    /// Whether the completion of an operation names the value that it wrote.
+    fn names_value(&self, place: usize) -> bool {
+        let (operation, values) = (&self.history.operations()[place], self.history.values());
+        let is_response =
+            operation.value != ValueId::FALSE && outcome(values, operation.value).is_some();
+        self.is_write[operation.function as usize]
+            && ((self.are_named_late && !is_response)
+                || self.seen.contains(&values.json(operation.value).to_string()))
+    }
+
+    /// Rejects a write of unknown outcome and unknown value that may explain a read.
+    fn check_unknown(mut self) -> Result<(), String> {
+        let writes = || {
+            self.history.views().filter(|view| self.is_write[view.operation().function as usize])
+        };
+        writes().for_each(|write| _ = self.seen.remove(&write.value().to_string()));
+        self.seen.retain(|value| value != "null" && !value.starts_with('['));
+        let is_unknown =
+            |write: &View<'_>| write.completed().is_none() && write.id() == ValueId::NIL;
+        match writes().find(is_unknown).filter(|_| !self.seen.is_empty()) {
+            None => Ok(()),
+            Some(write) => Err(format!(
+                "line {}: this write may have taken effect, and it is not known with which value: \
+                 record the value on the invocation of each write",
+                write.line()
+            )),
+        }
     }
 }
 
@@ -118,7 +186,8 @@ fn is_same_transaction(values: &Values, argument: ValueId, answer: ValueId) -> b
             return false;
         };
         let [value, result] = [value, result].map(|rest| rest.first().copied().unwrap_or_default());
-        let is_same_value = || values.same(value, result) || values.is_read(begun);
+        let is_same_value =
+            || values.same(value, result) || values.is_read(begun) || !is_change(values, *f);
         let is_same_kind =
             f == g || short(values, *f).is_some_and(|f| short(values, *g) == Some(f));
         is_same_kind && values.same(*key, *of) && is_same_value()
@@ -128,6 +197,11 @@ fn is_same_transaction(values: &Values, argument: ValueId, answer: ValueId) -> b
         ended.next_if(|ended| is_same_step(*begun, **ended)).is_some() || values.is_read(*begun)
     };
     begun.iter().all(&mut is_answered) && ended.next().is_none()
+}
+
+/// Whether a step has an argument. The check of transactions rejects those that it does not know.
+fn is_change(values: &Values, f: ValueId) -> bool {
+    matches!(short(values, f), Some("w" | "append"))
 }
 
 /// The name of a step. Reads and writes have two.
@@ -202,7 +276,8 @@ mod tests {
         check(Model::CasRegister, "cas [1,2] [1,2]", true);
         check(Model::CasRegister, "cas [1,2] [1,3]", false);
         check(Model::CasRegister, "cas [1,2] true", false);
-        check(Model::Register, "write null 5", false);
+        check(Model::Register, "write null 5", true);
+        check(Model::Register, "write null \"OK\"", false);
         check(Model::Counter, "incr null 5", false);
         check(Model::Queue, "enqueue null 5", true);
     }

@@ -1,14 +1,17 @@
 //! Guesses the model of a history from its operations and their values.
 
+use std::borrow::Cow;
+
 use super::Model;
 use super::names::{canonical, has_steps};
+use super::shapes::token_in;
 use crate::history::{History, Outcome, Shape, ValueId, View};
 
 impl Model {
     /// Returns the first model that has all operations of a history and fits their values. If none
     /// has them, they may have other names for the same. If no values tell, returns the first one
     /// that has the operations.
-    pub fn guess(history: &History) -> Self {
+    pub(super) fn of_operations(history: &History) -> Self {
         if let Some(model) = of_transactions(history) {
             return model;
         }
@@ -16,8 +19,9 @@ impl Model {
         let reads_all = |model: &Self| history.functions().all(|f| model.reads(f));
         let known: Vec<_> = Self::all().filter(has_all).collect();
         let others = || Self::all().filter(reads_all);
-        let fits =
-            |model: &Self| canonical(history, *model).is_ok_and(|history| model.fits(&history));
+        let fits = |model: &Self| {
+            canonical(Cow::Borrowed(history), *model).is_ok_and(|history| model.fits(&history))
+        };
         let fitting = known.iter().copied().find(|model| model.fits(history));
         let fitting = fitting.or_else(|| others().find(fits));
         fitting
@@ -27,13 +31,15 @@ impl Model {
     }
 
     /// Whether the values fit this model, if they tell it from others with the same operations.
-    fn fits(self, history: &History) -> bool {
+    pub(super) fn fits(self, history: &History) -> bool {
         let values = history.values();
         let is_map = |id| matches!(values.shape(id), Shape::Map(_));
         let micro = |names: &[&str]| history.views().any(|view| has_micro(history, view, names));
         match self {
             Self::Register | Self::CasRegister => {
-                !answers(history, "read").any(is_map) && !micro(&["r", "w", "append"])
+                let has_changes = history.functions().any(|f| f != "read");
+                (has_changes || !answers(history, "read").any(is_map))
+                    && !micro(&["r", "w", "append"])
             }
             Self::MultiRegister => micro(&["read", "write"]),
             Self::ListAppend => micro(&["append"]),
@@ -58,7 +64,10 @@ impl Model {
             Self::Set | Self::SetFull | Self::List => {
                 !answers(history, "read").any(is_map) && !micro(&["r", "w"])
             }
-            Self::Lock => answers(history, "acquire").any(|id| values.as_integer(id).is_some()),
+            Self::Lock => {
+                let is_token = |id| values.as_integer(token_in(values, id).unwrap_or(id)).is_some();
+                answers(history, "acquire").any(is_token) || !history.field("token").is_absent()
+            }
             Self::Bank => {
                 history.function("transfer").is_some() || answers(history, "read").any(is_map)
             }
@@ -86,8 +95,9 @@ fn of_transactions(history: &History) -> Option<Model> {
 
 /// Returns the results of all successful operations of a function.
 fn answers<'a>(history: &'a History, f: &'a str) -> impl Iterator<Item = ValueId> + 'a {
-    let ok = |view: &View<'a>| view.outcome() == Outcome::Ok;
-    history.views().filter(move |view| view.f() == f && ok(view)).map(|view| view.id())
+    let function = history.function(f);
+    let operations = history.operations().iter().filter(move |o| Some(o.function) == function);
+    operations.filter(|o| o.outcome == Outcome::Ok).map(|o| o.value)
 }
 
 /// Whether a value is a list of steps, one of which has one of these names.

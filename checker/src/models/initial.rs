@@ -306,7 +306,9 @@ impl Beginning {
 fn deleted(values: &Values, step: ValueId) -> Option<ValueId> {
     let [f, key, value @ ..] = values.list(step)? else { return None };
     match (values.as_text(*f)?, value) {
-        ("w" | "write", [ValueId::NIL]) | ("d" | "del" | "delete", [] | [ValueId::NIL]) => Some(*key),
+        ("w" | "write", [ValueId::NIL]) | ("d" | "del" | "delete", [] | [ValueId::NIL]) => {
+            Some(*key)
+        }
         _ => None,
     }
 }

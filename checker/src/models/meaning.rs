@@ -8,7 +8,8 @@ use std::borrow::Cow;
 
 use super::initial::InitialValues;
 use super::names::{canonical, others, syntax};
-use super::{Model, answers};
+use super::outputs::read_outputs;
+use super::{Model, answers, shapes};
 use crate::history::History;
 use crate::properties::CheckOptions;
 use crate::text::name;
@@ -45,8 +46,16 @@ pub(crate) fn meant<'a>(
 /// Returns a history in which operations have the names of the model. Fails if one ended with
 /// another argument than it began with.
 pub(crate) fn named(history: &History, model: Model) -> Result<Cow<'_, History>, String> {
+    let mut history = Cow::Borrowed(history);
+    if history.rows().is_some() {
+        read_outputs(history.to_mut(), model);
+    }
+    if !model.operations().is_empty() && history.has_whole_floats() {
+        history.to_mut().round_whole_floats();
+    }
     if syntax(model).is_none() {
-        answers::agree(history, model)?;
+        shapes::normalize(&mut history, model);
+        answers::agree(&history, model)?;
     }
     canonical(history, model)
 }
@@ -65,7 +74,10 @@ fn check_operations(history: &History, model: Model) -> Result<(), String> {
             && model != Model::Described
             && history.values().pair(operation.value).is_none()
         {
-            return Err(format!("line {}: a cas carries its value as [old, new]", line()));
+            return Err(format!(
+                "line {}: a cas carries its value as [old, new], or each as [key, old, new]",
+                line()
+            ));
         }
     }
     Ok(())

@@ -5,6 +5,7 @@
 //! `specification.rs` explains how to add one.
 
 mod answers;
+mod choice;
 pub(crate) mod counter;
 mod found;
 mod guess;
@@ -16,11 +17,15 @@ mod meaning;
 pub(crate) mod multi_register;
 pub(crate) mod mutex;
 mod names;
+mod outputs;
 mod prefixes;
 pub(crate) mod sequence;
 pub(crate) mod set;
+mod shapes;
 pub(crate) mod specification;
 mod syntax;
+mod unused;
+mod user_defined;
 
 use std::fmt;
 use std::str::FromStr;
@@ -28,9 +33,14 @@ use std::str::FromStr;
 use strum::EnumMessage;
 
 pub(crate) use self::answers::agree;
+pub(crate) use self::choice::{Choice, Rival};
 pub use self::initial::InitialValues;
 pub(crate) use self::meaning::{meant, named, prepare};
-pub(crate) use self::syntax::{Completion, Syntax};
+pub(crate) use self::outputs::read_outputs;
+pub(crate) use self::syntax::Syntax;
+pub(crate) use self::unused::{unused_fields, unused_options};
+pub(crate) use self::user_defined::read_results;
+pub(crate) use crate::history::Completion;
 
 /// The model by which a history is judged.
 // New ones stand at the end, so that the numbers of the others stay the same.

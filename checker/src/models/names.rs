@@ -75,8 +75,16 @@ fn aliases(model: Model) -> impl Iterator<Item = (&'static str, Meaning, &'stati
 
 /// Returns the operation of the model that another name stands for, and what it means.
 pub(super) fn meaning(model: Model, f: &str) -> Option<(&'static str, Meaning)> {
-    let row = aliases(model).find(|(_, _, others)| others.contains(&f));
-    row.map(|(operation, meaning, _)| (operation, meaning))
+    let is_same = |name: &&str| name.eq_ignore_ascii_case(f);
+    let capitalized = model.operations().iter().copied().find(is_same).filter(|own| *own != f);
+    let row = || aliases(model).find(|(_, _, others)| others.iter().any(is_same));
+    capitalized.map(|own| (own, Same)).or_else(|| row().map(|(own, meaning, _)| (own, meaning)))
+}
+
+/// Returns the name that a model has for an operation.
+pub(super) fn own_name(model: Model, f: &str) -> Option<&'static str> {
+    let own = model.operations().iter().copied().find(|own| *own == f);
+    own.or_else(|| meaning(model, f).map(|(own, _)| own))
 }
 
 /// Lists the other names that a model reads.
@@ -85,8 +93,11 @@ pub(super) fn others(model: Model) -> impl Iterator<Item = &'static str> {
 }
 
 /// Gives every operation the name that the model has for it.
-pub(crate) fn canonical(history: &History, model: Model) -> Result<Cow<'_, History>, String> {
-    let is_txn = |f: &str| matches!(model, ListAppend | RwRegister) && has_steps(history, f);
+pub(crate) fn canonical(
+    history: Cow<'_, History>,
+    model: Model,
+) -> Result<Cow<'_, History>, String> {
+    let is_txn = |f: &str| matches!(model, ListAppend | RwRegister) && has_steps(&history, f);
     let other = |f: &str| match meaning(model, f) {
         _ if f == "txn" => None,
         None if is_txn(f) => Some(("txn", Same)),
@@ -94,9 +105,9 @@ pub(crate) fn canonical(history: &History, model: Model) -> Result<Cow<'_, Histo
     };
     let others = history.by_function(None, other);
     if others.iter().all(Option::is_none) {
-        return Ok(Cow::Borrowed(history));
+        return Ok(history);
     }
-    let mut renamed = history.clone();
+    let mut renamed = history.into_owned();
     renamed.change_operations(|values, operation| {
         let (f, meaning) = others[operation.function as usize]?;
         Some((f, meaning.value(values, operation.value)))
@@ -132,7 +143,9 @@ pub(super) fn has_steps(history: &History, f: &str) -> bool {
 fn is_transaction(values: &Values, value: ValueId) -> bool {
     let is_step = |step: &ValueId| match values.list(*step) {
         Some([f, _, ..]) => {
-            matches!(values.as_text(*f), Some("r" | "w" | "append" | "read" | "write"))
+            const STEPS: [&str; 9] =
+                ["r", "w", "append", "read", "write", "d", "del", "delete", "rp"];
+            values.as_text(*f).is_some_and(|f| STEPS.contains(&f))
         }
         _ => false,
     };
@@ -148,7 +161,7 @@ mod tests {
     fn check(model: Model, operation: &str, expected: &str) {
         let (begin, end) = (format!("0 invoke {operation}"), format!("0 ok {operation}"));
         let history = history(&[(0, &begin), (1, &end)]);
-        let renamed = canonical(&history, model).unwrap();
+        let renamed = canonical(Cow::Borrowed(&history), model).unwrap();
         let view = renamed.view(0);
         assert_eq!(format!("{} {}", view.f(), view.value()), expected, "{model}");
     }

@@ -1,6 +1,6 @@
 //! What a model reads in a history, beyond the names of its operations.
 
-use crate::history::{History, Recorded, ValueId, Values};
+use crate::history::{Completion, History, Recorded, Values};
 use crate::properties::CheckOptions;
 
 /// How a model reads the lines of a history.
@@ -17,17 +17,4 @@ pub(crate) struct Syntax {
     /// Converts the input and the output of an operation on one line, which did not fail, to the
     /// completion that two lines would have. It gets the model's own name of the operation.
     pub(crate) complete: fn(&mut Values, &str, Recorded) -> Completion,
-}
-
-/// How an operation ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Completion {
-    /// It took effect, and this is the value of its completion.
-    Ok(ValueId),
-    /// It had no effect.
-    Fail,
-    /// It had no effect, because the state of the object forbade it: the error `mismatch`.
-    Mismatch,
-    /// The output leaves open whether it had an effect.
-    Info,
 }

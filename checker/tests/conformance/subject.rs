@@ -41,7 +41,8 @@ pub(crate) trait Subject {
 
     /// Returns what the server responded to an *ok* operation, for formats with one line for each.
     fn output(&self, op: &Op) -> Value {
-        if op.response == op.argument { Value::Null } else { op.response.clone() }
+        let has_steps = op.argument[0].is_array();
+        if op.response == op.argument && !has_steps { Value::Null } else { op.response.clone() }
     }
 }
 
@@ -121,7 +122,13 @@ impl File {
         // ext4 writes a file to the disk at once if it replaces the content of another.
         _ = std::fs::remove_file(&self.path);
         std::fs::write(&self.path, text).unwrap();
-        analyze(&self.path, settings).map_err(|error| error.to_string())
+        let analysis = analyze(&self.path, settings).map_err(|error| error.to_string())?;
+        let checks = &analysis.judged.judgement.checks;
+        assert!(
+            checks.iter().all(|check| !check.detail.contains("panicked")),
+            "{checks:?}\n{text}"
+        );
+        Ok(analysis)
     }
 
     /// Checks a history, and returns the report of its model.

@@ -174,6 +174,9 @@ impl Chunk {
     fn line(&mut self, line: &[u8], may_be_torn: bool) {
         if let Some((index, event)) = line::event(line, &mut self.tables) {
             if self.in_order(index) {
+                if let Some(fields) = self.tables.take_fields() {
+                    self.fields.push((self.events.len(), fields));
+                }
                 self.events.push(event);
             }
         } else if line.trim_ascii().is_empty() {
@@ -198,21 +201,7 @@ impl Chunk {
     /// Keeps the fields of the next event that an [`Event`] does not have.
     fn other_fields(&mut self, line: &[u8]) {
         let mut fields: Map<String, Value> = super::super::number::parse(line).unwrap_or_default();
-        const KNOWN: [&str; 12] = [
-            "index",
-            "time",
-            "process",
-            "type",
-            "f",
-            "key",
-            "value",
-            "node",
-            "error",
-            "fault",
-            "stage",
-            "continues",
-        ];
-        fields.retain(|name, _| !KNOWN.contains(&name.as_str()));
+        fields.retain(|name, _| !Event::FIELDS.contains(&name.as_str()));
         if !fields.is_empty() {
             self.fields.push((self.events.len(), self.tables.values.of(&fields.into())));
         }

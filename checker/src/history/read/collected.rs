@@ -12,6 +12,8 @@ pub(super) struct Collected {
     pub(super) event: ClientEvent,
     /// The map of its other fields, or nil.
     pub(super) fields: ValueId,
+    /// Whether the file says which type the event has.
+    pub(super) has_outcome: bool,
     pub(super) place: Place,
 }
 

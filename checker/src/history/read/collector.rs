@@ -11,23 +11,51 @@
 
 use std::path::Path;
 
+use rustc_hash::FxHashMap;
 use serde_json::{Map, Value};
 
 use super::super::names::NONE;
 use super::super::operation::Malformed;
 use super::super::pairing::{ClientEvent, Pairing, Tables, numbered};
+use super::super::rows::Layout;
+use super::super::whole_numbers::{Numbers, with_integers};
 use super::super::{Event, EventType, History, Process, Shape, ValueId, Values};
 use super::collected::Collected;
 use super::error::Error;
+use super::field_map::FieldMap;
 use super::last_line::LastWord;
 use super::order::{NO_TIME, Order};
 use super::partial_event::{PartialEvent, Tuples};
 use super::text::{Place, no_event};
 
+/// An event with what else its line says.
+#[derive(Debug)]
+pub(super) struct Line {
+    pub(super) event: Event,
+    /// The fields that an event does not have.
+    pub(super) others: Map<String, Value>,
+    /// Whether the file says which type the event has.
+    pub(super) has_outcome: bool,
+    pub(super) place: Place,
+}
+
+impl Line {
+    pub(super) fn of(event: Event, place: Place) -> Self {
+        Self { event, others: Map::new(), has_outcome: true, place }
+    }
+}
+
 /// Collects the events of a file.
 pub(super) struct Collector<'a> {
     path: &'a Path,
     tuples: Tuples,
+    field_map: &'a FieldMap,
+    /// The fields that the user named, and that no line has had.
+    missing_fields: Vec<&'a str>,
+    /// Present if completions have outputs as their values.
+    layout: Option<Layout>,
+    /// Whether the file may have `1.0` for `1`.
+    has_floats: bool,
     pairing: Pairing,
     events: Vec<Collected>,
     nemesis: Vec<Option<Event>>,
@@ -47,10 +75,14 @@ pub(super) struct Collector<'a> {
 }
 
 impl<'a> Collector<'a> {
-    pub(super) fn new(tuples: Tuples, path: &'a Path) -> Self {
+    pub(super) fn new(tuples: Tuples, field_map: &'a FieldMap, path: &'a Path) -> Self {
         Self {
             path,
             tuples,
+            field_map,
+            missing_fields: field_map.entries().map(|(_, name)| name).collect(),
+            layout: None,
+            has_floats: false,
             pairing: Pairing::default(),
             events: Vec::new(),
             nemesis: Vec::new(),
@@ -97,77 +129,84 @@ impl<'a> Collector<'a> {
         {
             self.order.continued.insert(number as u32, process);
         }
-        let fields = self.fields(std::mem::take(&mut partial.others));
+        self.has_floats |= partial.has_floats;
+        let others = std::mem::take(&mut partial.others);
         let event = partial.event(index).map_err(|reason| self.no_event(place, &reason))?;
-        self.add(&event, time, fields, place)
-    }
-
-    /// Interns the other fields of a line.
-    fn fields(&mut self, fields: Map<String, Value>) -> ValueId {
-        match fields.is_empty() {
-            true => ValueId::NIL,
-            false => self.pairing.history.values.of(&fields.into()),
-        }
+        self.add(Line { others, ..Line::of(Event { time, ..event }, place) })
     }
 
     /// Adds an operation: its begin, and its end if it has one.
-    pub(super) fn push_operation(&mut self, events: &(Event, Option<Event>), place: Place) {
+    pub(super) fn push_operation(&mut self, begin: Line, end: Option<Line>) {
         self.order.has_operations = true;
-        self.has_process = true;
-        self.may_be_tuples = false;
-        for event in [Some(&events.0), events.1.as_ref()].into_iter().flatten() {
-            if self.wrong.is_none() {
-                self.wrong = self.add(event, event.time, ValueId::NIL, place).err();
-            }
+        [Some(begin), end].into_iter().flatten().for_each(|line| self.push_call(line));
+    }
+
+    /// Adds a call, or a return with its output.
+    pub(super) fn push_call(&mut self, line: Line) {
+        self.layout();
+        (self.has_process, self.may_be_tuples) = (true, false);
+        if self.wrong.is_none() {
+            self.wrong = self.add(line).err();
         }
+    }
+
+    /// Returns what the names of the fields say about inputs and outputs, to add to it.
+    pub(super) fn layout(&mut self) -> &mut Layout {
+        self.layout.get_or_insert_default()
+    }
+
+    /// Returns the names that the user gave for fields.
+    pub(super) fn field_map(&self) -> &'a FieldMap {
+        self.field_map
+    }
+
+    /// Notes that the file has a field.
+    pub(super) fn see_field(&mut self, name: &str) {
+        self.missing_fields.retain(|missing| *missing != name);
     }
 
     /// Multiplies all times, whose unit was not known.
     pub(super) fn multiply_times(&mut self, factor: u64) {
+        self.order.multiply_times(factor);
         for Collected { event, .. } in &mut self.events {
             event.time = event.time.saturating_mul(factor);
         }
     }
 
-    /// Takes `1.0` for `1` if all values are whole numbers, and likewise if all keys are: tables
-    /// with gaps have one for the other.
-    pub(super) fn unite_whole_numbers(&mut self) {
-        let fields: [fn(&mut ClientEvent) -> &mut ValueId; 2] =
-            [|event| &mut event.key, |event| &mut event.value];
+    /// Notes that the file may have `1.0` for `1`.
+    pub(super) fn expect_whole_floats(&mut self) {
+        self.has_floats = true;
+    }
+
+    /// Takes `1.0` for `1` if all numbers among the values are whole, and likewise among the keys
+    /// and the other fields.
+    fn unite_whole_numbers(&mut self) {
+        let parts: [fn(&mut Collected) -> &mut ValueId; 3] =
+            [|line| &mut line.event.key, |line| &mut line.event.value, |line| &mut line.fields];
         let values = &mut self.pairing.history.values;
-        for field in fields {
-            let clients = || self.events.iter().filter(|collected| collected.is_client());
-            let are_whole = clients().all(|collected| {
-                let id = *field(&mut { collected.event });
-                id == ValueId::NIL || whole(values, id).is_some()
-            });
-            let events = self.events.iter_mut().filter(|collected| collected.is_client());
-            for Collected { event, .. } in events.filter(|_| are_whole) {
-                let id = field(event);
-                if let Some(number) = whole(values, *id) {
-                    *id = values.integer(number);
-                }
+        for part in
+            parts.into_iter().take(if self.has_floats && values.has_floats() { 3 } else { 0 })
+        {
+            let numbers = Numbers::of(values, self.events.iter_mut().map(|line| *part(line)));
+            if numbers.are_whole() {
+                self.events.iter_mut().map(part).for_each(|id| *id = with_integers(values, *id));
             }
         }
     }
 
-    fn add(
-        &mut self,
-        event: &Event,
-        time: u64,
-        fields: ValueId,
-        place: Place,
-    ) -> Result<(), Error> {
-        let mut collected = match event.process {
-            Process::Nemesis => self.nemesis(event.clone()),
+    fn add(&mut self, Line { event, others, has_outcome, place }: Line) -> Result<(), Error> {
+        let time = event.time;
+        let History { values, functions, nodes, errors, .. } = &mut self.pairing.history;
+        let fields = if others.is_empty() { ValueId::NIL } else { values.of(&others.into()) };
+        let event = match event.process {
+            Process::Nemesis => self.nemesis(event),
             Process::Client(_) => {
-                let History { values, functions, nodes, errors, .. } = &mut self.pairing.history;
-                let numbered = numbered(event, &mut Tables { values, functions, nodes, errors });
+                let numbered = numbered(&event, &mut Tables { values, functions, nodes, errors });
                 numbered.map_err(|reason| self.malformed(place, &reason))?
             }
         };
-        collected.time = time;
-        let collected = Collected { event: collected, fields, place };
+        let collected =
+            Collected { event: ClientEvent { time, ..event }, fields, has_outcome, place };
         self.order.see(&collected);
         self.events.push(collected);
         Ok(())
@@ -202,32 +241,55 @@ impl<'a> Collector<'a> {
 
     /// Builds the history.
     pub(super) fn history(mut self) -> Result<History, Error> {
+        if let Some(name) = self.missing_fields.first() {
+            return Err(self.no_event(
+                Place::row(1),
+                &format!("--field names `{name}`, but no line has such a field"),
+            ));
+        }
         self.wrong.take().map_or(Ok(()), Err)?;
         let History { cut_off, lacks_operations, .. } = &mut self.pairing.history;
         *lacks_operations = cut_off.is_some() && self.order.has_operations;
         if let Some(place) = self.without_process.filter(|_| self.has_process) {
             return Err(self.no_event(place, "missing field `process`"));
         }
+        self.unite_whole_numbers();
         self.split_tuples();
         self.name_timeouts();
         let events = std::mem::take(&mut self.events);
         let ordered = std::mem::take(&mut self.order).apply(events);
         let (events, continued) =
             ordered.map_err(|(place, reason)| self.malformed(place, &reason))?;
-        for Collected { event, fields, place } in events {
+        let has_outcomes = self.pair(events)?;
+        let mut history = self.pairing.history;
+        let malformed = |malformed| Error::Malformed { path: self.path.into(), malformed };
+        continued.apply(&mut history).map_err(malformed)?;
+        if let Some(layout) = self.layout {
+            let rows = history
+                .to_rows(layout, |place| (history.recorded[place].response, has_outcomes[place]));
+            history.read_outputs_by_name(rows).map_err(malformed)?;
+        }
+        Ok(history)
+    }
+
+    /// Pairs the events. Returns for each operation whether the file says how it ended.
+    fn pair(&mut self, events: Vec<Collected>) -> Result<Vec<bool>, Error> {
+        let mut has_outcomes = Vec::new();
+        for Collected { event, fields, has_outcome, place } in events {
             let line = place.line as usize;
             let nemesis = self.nemesis.get_mut(event.process as usize);
             let taken = match nemesis.filter(|_| event.function == NONE).and_then(Option::take) {
                 Some(nemesis) => {
                     self.pairing.take_nemesis(Event { time: event.time, ..nemesis }, line)
                 }
-                None => self.pairing.take(&event, fields, line),
+                None => self.pairing.take(&event, fields, line).map(|operation| {
+                    has_outcomes.resize(self.pairing.history.operations.len(), true);
+                    has_outcomes[operation as usize] = has_outcome;
+                }),
             };
             taken.map_err(|wrong| self.malformed(place, &wrong.reason))?;
         }
-        let united = continued.apply(&mut self.pairing.history);
-        united.map_err(|malformed| Error::Malformed { path: self.path.into(), malformed })?;
-        Ok(self.pairing.history)
+        Ok(has_outcomes)
     }
 
     /// Splits all values into key and value, if that is what they are.
@@ -238,10 +300,19 @@ impl<'a> Collector<'a> {
             Tuples::Detect => !self.has_tagged_tuple && self.may_be_tuples && self.must_be_tuples,
         };
         let values = &self.pairing.history.values;
-        for Collected { event, .. } in self.events.iter_mut().filter(|_| are_tuples) {
+        let mut keys = FxHashMap::default();
+        for Collected { event, .. } in
+            self.events.iter_mut().filter(|line| are_tuples && line.is_client())
+        {
             let pair = values.pair(event.value).filter(|_| event.key == ValueId::NIL);
             if let Some((key, value)) = pair.filter(|(key, _)| is_key(values, *key)) {
                 (event.key, event.value) = (key, value);
+            }
+            // A completion without a value has lost its key with it.
+            let invoked =
+                keys.insert(event.process, event.key).filter(|_| event.event_type.is_completion());
+            if (event.key, event.value) == (ValueId::NIL, ValueId::NIL) {
+                event.key = invoked.unwrap_or_default();
             }
         }
     }
@@ -268,18 +339,6 @@ impl<'a> Collector<'a> {
         let reason = place.explain(reason);
         let malformed = Malformed { line: place.line as usize, reason };
         Error::Malformed { path: self.path.into(), malformed }
-    }
-}
-
-/// Returns a whole number. Beyond 2^53, a float may stand for several.
-fn whole(values: &Values, id: ValueId) -> Option<i64> {
-    match values.shape(id) {
-        Shape::Integer(number) => Some(number),
-        Shape::Number(number) => {
-            let number = number.as_f64()?;
-            (number.fract() == 0.0 && number.abs() < (1_u64 << 53) as f64).then_some(number as i64)
-        }
-        _ => None,
     }
 }
 

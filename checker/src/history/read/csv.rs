@@ -9,13 +9,15 @@ use csv::{Reader, ReaderBuilder, StringRecord};
 use serde_json::Value;
 
 use super::super::number;
+use super::calls::Calls;
 use super::collector::Collector;
+use super::entries::Entries;
 use super::error::Error;
+use super::field_map::FieldMap;
 use super::fields::{Fields, Role};
 use super::last_line::{LastWord, may_become_mismatch};
-use super::operations::Operations;
-use super::partial_event::PartialEvent;
 use super::quotes::Quotes;
+use super::record::Record;
 use super::text::Place;
 use super::thousands::Thousands;
 
@@ -32,15 +34,17 @@ pub(super) struct Head {
     /// Its line, from 1.
     line: u64,
     names: Vec<String>,
-    fields: Fields,
+    fields: Rc<Fields>,
+    /// Whether the rows are events.
+    has_events: bool,
 }
 
 impl Head {
     /// Finds the line that names the columns of an operation or of an event.
-    pub(super) fn find(prefix: &[u8]) -> Option<Self> {
+    pub(super) fn find(prefix: &[u8], map: &FieldMap) -> Option<Self> {
         let lines = prefix.split(|byte| *byte == b'\n').take(HEAD_LINES_MAX);
         let heads = lines.zip(1..).flat_map(|(text, line)| {
-            SEPARATORS.iter().filter_map(move |separator| Self::of(text, *separator, line))
+            SEPARATORS.iter().filter_map(move |separator| Self::of(text, *separator, line, map))
         });
         let mut heads: Vec<_> = heads.collect();
         let whole = heads.iter().position(|head| head.missing().is_none()).unwrap_or(0);
@@ -49,25 +53,32 @@ impl Head {
 
     /// Says which column an operation lacks.
     fn missing(&self) -> Option<&'static str> {
-        let is_event =
-            ["process", "type", "f"].iter().all(|name| self.names.iter().any(|n| n == name));
-        if self.fields.are_an_operation() || is_event {
+        if self.fields.are_an_operation() || self.has_events {
             None
         } else if self.fields.has(Role::Begin) {
-            Some("the end of each operation, such as `end_ms`")
+            Some(
+                "the end of each operation, such as `end_ms` (`--field end_ms=NAME` names another)",
+            )
         } else {
-            Some("the begin of each operation, such as `start_ms`")
+            Some(
+                "the begin of each operation, such as `start_ms` (`--field start_ms=NAME` names another)",
+            )
         }
     }
 
-    fn of(text: &[u8], separator: u8, line: u64) -> Option<Self> {
+    fn of(text: &[u8], separator: u8, line: u64, map: &FieldMap) -> Option<Self> {
         let row = table(text, separator).into_records().next()?.ok()?;
         let names: Vec<_> = row.iter().map(|name| name.trim().to_string()).collect();
-        let fields = Fields::of(names.iter().map(String::as_str));
+        let fields = Rc::new(Fields::of(names.iter().map(String::as_str), map));
+        let has = |wanted: &&str| names.iter().any(|name| map.in_event(name) == Some(wanted));
+        let has_events = ["process", "type", "f"].iter().all(has)
+            || (!fields.has(Role::Begin)
+                && !fields.has(Role::End)
+                && Calls::may_be_in(&names, map));
         let has_time =
             [Role::Begin, Role::End, Role::Duration].iter().any(|role| fields.has(*role));
         let is_head = fields.has(Role::Function) && (has_time || fields.has(Role::Client));
-        let head = Self { separator, line, names, fields };
+        let head = Self { separator, line, names, fields, has_events };
         (is_head || head.missing().is_none()).then_some(head)
     }
 
@@ -102,7 +113,8 @@ pub(super) fn read(
     let seen = Rc::new(Cell::new(Quotes::new(head.separator)));
     let mut rows =
         table(Watched { inner: input, seen: seen.clone(), is_returned: false }, head.separator);
-    let mut operations = Operations::default();
+    let mut entries = Entries::new(events.field_map());
+    head.names.iter().for_each(|name| events.see_field(name));
     let mut thousands = Thousands::default();
     let mut spellings = Spellings::default();
     let mut row = StringRecord::new();
@@ -132,7 +144,7 @@ pub(super) fn read(
         }
         let one_spelling = spellings.see(head, &row);
         one_spelling.map_err(|reason| events.no_event(place, &reason))?;
-        match take(head, &row, place, &mut operations, events) {
+        match take(head, &row, place, &mut entries, events) {
             Ok(()) if is_cut_off => events.may_be_cut_off(place, head.last_cell(&row)),
             Err(_) if is_cut_off => {
                 events.cut_off(place);
@@ -148,8 +160,8 @@ pub(super) fn read(
     if let Some((place, reason)) = thousands.finish() {
         return Err(events.no_event(place, &reason));
     }
-    events.unite_whole_numbers();
-    operations.finish().map_err(|reason| events.no_event(Place::row(head.line), &reason))
+    events.expect_whole_floats();
+    entries.finish().map_err(|reason| events.no_event(Place::row(head.line), &reason))
 }
 
 fn table<R: Read>(input: R, separator: u8) -> Reader<R> {
@@ -160,7 +172,7 @@ fn take(
     head: &Head,
     row: &StringRecord,
     place: Place,
-    operations: &mut Operations,
+    entries: &mut Entries<'_>,
     events: &mut Collector<'_>,
 ) -> Result<(), Error> {
     if row.len() < head.names.len() {
@@ -168,17 +180,15 @@ fn take(
         return Err(events.no_event(place, &reason));
     }
     let values = row.iter().map(value);
-    if head.fields.are_an_operation() {
-        let operation = operations.convert(&head.fields, values.collect());
-        let operation = operation.map_err(|reason| events.no_event(place, &reason))?;
-        operations.push(&operation, place, events);
-        return Ok(());
-    }
-    let mut event = PartialEvent::new(place);
-    let set = head.names.iter().zip(values).try_for_each(|(name, value)| event.set(name, value));
-    set.map_err(|reason| events.no_event(place, &reason))?;
-    events.push(event);
-    Ok(())
+    let pushed = match head.fields.are_an_operation() {
+        true => entries.push_operation(
+            Record { fields: head.fields.clone(), values: values.collect() },
+            place,
+            events,
+        ),
+        false => entries.push(head.names.iter().cloned().zip(values).collect(), place, events),
+    };
+    pushed.map_err(|reason| events.no_event(place, &reason))
 }
 
 /// How a table spells `null`, `true` and `false` among its values. With two spellings, nobody knows

@@ -5,6 +5,7 @@ use serde_json::{Map, Value};
 use super::collector::Collector;
 use super::edn::{Cursor, duplicate};
 use super::error::Error;
+use super::field_map::FieldMap;
 use super::partial_event::PartialEvent;
 use super::text::{Place, SyntaxError, Text};
 
@@ -26,8 +27,12 @@ pub(super) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
             Some(_) => {}
         }
         let place = text.place();
-        match text.parse(|bytes| event(bytes, place))? {
-            Ok(event) => events.push(event),
+        let map = events.field_map();
+        match text.parse(|bytes| event(bytes, map, place))? {
+            Ok((event, names)) => {
+                names.keys().for_each(|name| events.see_field(name));
+                events.push(event);
+            }
             Err(wrong) if wrong.is_end && close.is_none() && text.is_last_line() => {
                 events.cut_off(place);
                 return Ok(());
@@ -52,9 +57,12 @@ fn skip_blanks(text: &mut Text<'_>) -> Result<(), Error> {
     skipped.map_err(|wrong| text.error(&wrong))
 }
 
-fn event(bytes: &[u8], place: Place) -> Result<(PartialEvent, usize), SyntaxError> {
+/// An event, and the names of its fields.
+type Named = (PartialEvent, Map<String, Value>);
+
+fn event(bytes: &[u8], map: &FieldMap, place: Place) -> Result<(Named, usize), SyntaxError> {
     let mut cursor = Cursor::new(bytes);
-    let event = fields(&mut cursor, place);
+    let event = fields(&mut cursor, map, place);
     event.map(|event| (event, cursor.at)).map_err(|wrong| {
         // A text that ends within a word (`:type :inv`) looks like one with a wrong word.
         let is_end = wrong.is_end
@@ -64,7 +72,7 @@ fn event(bytes: &[u8], place: Place) -> Result<(PartialEvent, usize), SyntaxErro
 }
 
 /// Parses an event: a map, with or without the tag of a record.
-fn fields(cursor: &mut Cursor<'_>, place: Place) -> Result<PartialEvent, SyntaxError> {
+fn fields(cursor: &mut Cursor<'_>, map: &FieldMap, place: Place) -> Result<Named, SyntaxError> {
     let mut event = PartialEvent::new(place);
     if cursor.peek() == Some(b'#') {
         cursor.tag()?;
@@ -83,19 +91,19 @@ fn fields(cursor: &mut Cursor<'_>, place: Place) -> Result<PartialEvent, SyntaxE
         let at = cursor.at;
         if cursor.peek() == Some(b'}') {
             cursor.at += 1;
-            return Ok(event);
+            return Ok((event, names));
         }
         let name = match cursor.value(0)? {
             Value::String(name) => name,
             other => return Err(SyntaxError::new(at, format!("a field has a name, not {other}"))),
         };
         cursor.skip_blanks()?;
-        event.is_tuple |= name == "value" && is_tagged_tuple(cursor)?;
+        event.is_tuple |= map.in_event(&name) == Some("value") && is_tagged_tuple(cursor)?;
         let value = cursor.value(0)?;
         if let Some(twice) = duplicate(&mut names, name.clone(), Value::Null) {
             return Err(SyntaxError::new(at, twice));
         }
-        event.set(&name, value).map_err(|reason| SyntaxError::new(at, reason))?;
+        event.set_named(map, &name, value).map_err(|reason| SyntaxError::new(at, reason))?;
     }
 }
 

@@ -1,7 +1,6 @@
 //! The names of the fields of an operation that stands on one line.
 
-use std::sync::Arc;
-
+use super::field_map::FieldMap;
 use super::moment::{self, Unit};
 
 /// The role of a field in an operation.
@@ -20,6 +19,14 @@ pub(super) enum Role {
     Unknown,
     Error,
     Node,
+}
+
+impl Role {
+    /// Returns the role of a field that stands alone.
+    pub(super) fn of(name: &str) -> Option<Self> {
+        let (name, _) = moment::without_unit(name);
+        NAMES.iter().find(|(_, names)| names.contains(&name.as_str())).map(|(role, _)| *role)
+    }
 }
 
 /// The names of each role, the most specific first. A field has one role: the first that wants it.
@@ -97,29 +104,59 @@ const NAMES: [(Role, &[&str]); 12] = [
 ];
 
 /// Which field has which role, by place.
-#[derive(Clone, Debug, Default)]
+#[derive(Debug, Default)]
 pub(super) struct Fields {
     /// As they are written.
-    names: Arc<[String]>,
+    names: Vec<String>,
     roles: Vec<Option<Role>>,
     units: Vec<Option<Unit>>,
+    /// What the user said that each means.
+    meanings: Vec<Option<String>>,
 }
 
 impl Fields {
-    pub(super) fn of<'a>(names: impl Iterator<Item = &'a str>) -> Self {
-        let written: Arc<[String]> = names.map(str::to_string).collect();
-        let (names, units): (Vec<_>, Vec<_>) =
+    pub(super) fn of<'a>(names: impl Iterator<Item = &'a str>, map: &FieldMap) -> Self {
+        let written: Vec<_> = names.map(str::to_string).collect();
+        let meanings: Vec<_> =
+            written.iter().map(|name| map.meaning(name).map(str::to_string)).collect();
+        let (names, mut units): (Vec<_>, Vec<_>) =
             written.iter().map(|name| moment::without_unit(name)).unzip();
         let mut roles = vec![None; names.len()];
-        for (role, known) in NAMES {
+        for (place, meaning) in meanings.iter().enumerate() {
+            if let Some(meaning) = meaning {
+                roles[place] = Role::of(meaning);
+                units[place] = moment::without_unit(meaning).1.or(units[place]);
+            }
+        }
+        let is_mapped = |role| map.entries().any(|(meaning, _)| Role::of(meaning) == Some(role));
+        for (role, known) in NAMES.into_iter().filter(|(role, _)| !is_mapped(*role)) {
+            let is_free = |place: &usize| roles[*place].is_none() && meanings[*place].is_none();
             let free = |name: &&str| {
-                (0..names.len()).find(|place| roles[*place].is_none() && names[*place] == **name)
+                (0..names.len()).filter(is_free).find(|place| names[*place] == **name)
             };
             if let Some(place) = known.iter().find_map(free) {
                 roles[place] = Some(role);
             }
         }
-        Self { names: written, roles, units }
+        Self { names: written, roles, units, meanings }
+    }
+
+    /// Lists the names as they are written.
+    pub(super) fn names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// Lists the fields without a role: the place of each, and what it means.
+    pub(super) fn others(&self) -> impl Iterator<Item = (usize, &str)> {
+        let places = (0..self.names.len()).filter(|place| self.roles[*place].is_none());
+        places.map(|place| {
+            (place, self.meanings[place].as_ref().unwrap_or(&self.names[place]).as_str())
+        })
+    }
+
+    /// Whether the user said which field has this role.
+    pub(super) fn is_declared(&self, role: Role) -> bool {
+        self.place(role).is_some_and(|place| self.meanings[place].is_some())
     }
 
     /// Whether they describe a whole operation.

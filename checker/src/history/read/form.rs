@@ -3,7 +3,9 @@
 
 use serde_json::{Map, Value};
 
+use super::calls::Calls;
 use super::csv::Head;
+use super::field_map::FieldMap;
 use super::log;
 
 /// The form of a history.
@@ -27,23 +29,26 @@ pub(super) enum Form {
 pub(super) const PREFIX_BYTES: usize = 4096;
 
 /// Recognises a form from the first bytes of a text.
-type Recogniser = fn(&[u8]) -> Option<Form>;
+type Recogniser = fn(&[u8], &FieldMap) -> Option<Form>;
 
 /// All forms, in the order in which they are tried.
 const FORMS: [Recogniser; 6] = [
-    |text| is_edn(text).then_some(Form::Edn),
-    |text| text.starts_with(b"[").then_some(Form::Objects),
-    |text| text.starts_with(b"{").then(|| of_objects(text)),
-    |text| log::is_operation(text).then_some(Form::JepsenText),
-    |text| log::is_log(text).then_some(Form::JepsenLog),
-    |text| Head::find(text).map(Form::Table),
+    |text, _| is_edn(text).then_some(Form::Edn),
+    |text, _| text.starts_with(b"[").then_some(Form::Objects),
+    |text, map| {
+        text.starts_with(b"{")
+            .then(|| if map.is_empty() { of_objects(text) } else { Form::Objects })
+    },
+    |text, _| log::is_operation(text).then_some(Form::JepsenText),
+    |text, _| log::is_log(text).then_some(Form::JepsenLog),
+    |text, map| Head::find(text, map).map(Form::Table),
 ];
 
 impl Form {
     /// Detects the form; nothing if it is none of these.
-    pub(super) fn of(prefix: &[u8]) -> Option<Self> {
+    pub(super) fn of(prefix: &[u8], map: &FieldMap) -> Option<Self> {
         let text = prefix.trim_ascii_start();
-        FORMS.iter().find_map(|recognise| recognise(text))
+        FORMS.iter().find_map(|recognise| recognise(text, map))
     }
 }
 
@@ -75,7 +80,15 @@ fn of_objects(text: &[u8]) -> Form {
     };
     let is_known = |value: Option<&Value>| value.is_some_and(|value| value != -1);
     let is_ours = match serde_json::from_slice::<Map<String, Value>>(line) {
-        Ok(event) => is_known(event.get("index")) && is_known(event.get("time")),
+        Ok(event) => {
+            let has_floats = ["index", "time", "process"]
+                .iter()
+                .any(|name| event.get(*name).is_some_and(Value::is_f64));
+            is_known(event.get("index"))
+                && is_known(event.get("time"))
+                && !has_floats
+                && Calls::of_first(&event.into_iter().collect(), &FieldMap::default()).is_none()
+        }
         // An object over several lines is not ours. A long line may have both fields behind.
         // Nor does a line of ours end with a comma.
         Err(_) if is_complete && line.trim_ascii_end().ends_with(b",") => false,
@@ -120,8 +133,8 @@ mod tests {
             ("My test\n\nop;begin (ms);end (ms)", "Table"),
         ];
         for (text, form) in cases {
-            let found =
-                Form::of(text.as_bytes()).map_or_else(|| "None".into(), |form| format!("{form:?}"));
+            let found = Form::of(text.as_bytes(), &FieldMap::default())
+                .map_or_else(|| "None".into(), |form| format!("{form:?}"));
             assert!(found.starts_with(form), "{text}: {found}");
         }
     }

@@ -1,13 +1,13 @@
 //! Parses the usual JSON lines without an allocation.
 //!
-//! Reading takes most of the time of judging a long history. This parser accepts the known fields
-//! in any order, with integers, texts, `null`, booleans and lists of these. It leaves everything
-//! else (escapes, floats, maps, fields of faults) to serde: `None` means *not supported here*,
+//! Reading takes most of the time of judging a long history. This parser accepts fields in any
+//! order, with integers, texts, `null`, booleans, and lists and maps of these. It leaves everything
+//! else (escapes, floats, fields of faults) to serde: `None` means *not supported here*,
 //! never *invalid*. A test shows that serde gives the same result for every accepted line.
 
 use super::super::names::{NONE, Names};
 use super::super::pairing::ClientEvent;
-use super::super::{EventType, ValueId, Values};
+use super::super::{Event, EventType, ValueId, Values};
 
 /// The interned names and values of a chunk.
 #[derive(Debug, Default)]
@@ -20,12 +20,29 @@ pub(super) struct ChunkTables {
     first_texts: Vec<(Box<[u8]>, ValueId)>,
     /// Elements of the lists that are being parsed.
     stack: Vec<ValueId>,
+    /// The names and values of the other fields of the last line.
+    fields: Vec<ValueId>,
 }
 
 /// How many texts are found without a hash.
 const FIRST_TEXTS: usize = 4;
 
 impl ChunkTables {
+    /// Returns the map of the fields of the last line that an event does not have.
+    #[inline]
+    pub(super) fn take_fields(&mut self) -> Option<ValueId> {
+        (!self.fields.is_empty()).then(|| self.values.push_map(&self.fields))
+    }
+
+    /// Adds the map whose names and values are on the stack. Equal maps have their names in the
+    /// same order. Returns nothing if a name occurs twice.
+    fn map(&mut self, base: usize) -> Option<ValueId> {
+        let (entries, _) = self.stack[base..].as_chunks_mut::<2>();
+        entries.sort_unstable_by_key(|[name, _]| self.values.as_text(*name));
+        let are_distinct = entries.windows(2).all(|two| two[0][0] != two[1][0]);
+        are_distinct.then(|| self.values.push_map(&self.stack[base..]))
+    }
+
     #[inline]
     fn text(&mut self, text: &[u8]) -> Option<ValueId> {
         if let Some((_, id)) = self.first_texts.iter().find(|(known, _)| **known == *text) {
@@ -46,6 +63,7 @@ impl ChunkTables {
 #[inline]
 pub(super) fn event(line: &[u8], tables: &mut ChunkTables) -> Option<(u64, ClientEvent)> {
     let mut cursor = Cursor { rest: line };
+    tables.fields.clear();
     let mut fields = match Fields::usual_beginning(&mut cursor, tables) {
         Some(fields) => fields,
         None => {
@@ -138,7 +156,12 @@ impl Fields {
                 let text = std::str::from_utf8(cursor.text()?).ok()?;
                 once(&mut self.error, tables.errors.id_or_other(text))
             }
-            _ => None,
+            _ if Event::FIELDS.iter().any(|known| known.as_bytes() == name) => None,
+            _ => {
+                let field = [tables.text(name)?, cursor.value(tables, DEPTH_MAX)?];
+                tables.fields.extend(field);
+                Some(())
+            }
         }
     }
 }
@@ -263,7 +286,16 @@ impl<'a> Cursor<'a> {
 
     fn value(&mut self, tables: &mut ChunkTables, depth: u32) -> Option<ValueId> {
         match *self.rest.first()? {
-            b'0'..=b'9' => ValueId::integer(self.integer()?),
+            b'0'..=b'9' => {
+                let number = self.integer()?;
+                ValueId::integer(number)
+                    .or_else(|| Some(tables.values.integer(number.try_into().ok()?)))
+            }
+            b'-' => {
+                self.next();
+                Some(tables.values.integer(-i64::try_from(self.integer()?).ok()?))
+            }
+            b'{' => self.map(tables, depth.checked_sub(1)?),
             b'n' => self.literal(b"null", ValueId::NIL),
             b't' => self.literal(b"true", ValueId::TRUE),
             b'f' => self.literal(b"false", ValueId::FALSE),
@@ -284,6 +316,33 @@ impl<'a> Cursor<'a> {
         tables.stack.truncate(base);
         self.skip_blanks();
         list
+    }
+
+    fn map(&mut self, tables: &mut ChunkTables, depth: u32) -> Option<ValueId> {
+        self.expect(b'{')?;
+        let base = tables.stack.len();
+        let map = self.entries(tables, depth).and_then(|()| tables.map(base));
+        tables.stack.truncate(base);
+        self.skip_blanks();
+        map
+    }
+
+    /// Pushes the names and values up to the closing brace onto the stack.
+    fn entries(&mut self, tables: &mut ChunkTables, depth: u32) -> Option<()> {
+        if self.skip(b"}").is_some() {
+            return Some(());
+        }
+        loop {
+            let name = tables.text(self.text()?)?;
+            self.expect(b':')?;
+            let value = self.value(tables, depth)?;
+            tables.stack.extend([name, value]);
+            match self.next()? {
+                b',' => self.skip_blanks(),
+                b'}' => return Some(()),
+                _ => return None,
+            }
+        }
     }
 
     /// Pushes the elements up to the closing bracket onto the stack.
@@ -327,7 +386,7 @@ mod tests {
     use super::super::super::{Event, Process};
     use super::*;
 
-    const GOOD: &str = r#"{"index":7,"time":12,"process":3,"type":"ok","f":"cas","key":"k1","value":[1,[null,"x",true]],"node":"n2","error":"mismatch"}"#;
+    const GOOD: &str = r#"{"index":7,"time":12,"process":3,"type":"ok","f":"cas","key":"k1","value":[1,[null,"x",true],{"b":-2,"a":{}}],"ttl":5000000000,"node":"n2","error":"mismatch"}"#;
 
     /// Parses a line with this parser and with serde.
     fn both(line: &[u8]) -> (Option<Event>, Option<Event>) {
@@ -425,7 +484,7 @@ mod tests {
             value in any::<i64>(),
         ) {
             let mut line: Value = serde_json::from_str(GOOD).unwrap();
-            line["value"] = json!([value, "v"]);
+            line["value"] = json!([value, {"v": value}]);
             let mut line = if changes.len() % 2 == 0 { GOOD.to_string() } else { line.to_string() }.into_bytes();
             for (place, byte) in changes {
                 let place = place % line.len();

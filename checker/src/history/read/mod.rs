@@ -1,14 +1,17 @@
 //! Reads histories of every form.
 
-mod answer;
+mod calls;
 mod chunk;
 mod collected;
 mod collector;
+mod column;
 mod csv;
 mod edn;
 mod edn_events;
 mod encoding;
+mod entries;
 mod error;
+mod field_map;
 mod fields;
 mod foreign;
 mod form;
@@ -19,13 +22,17 @@ mod moment;
 mod objects;
 mod operations;
 mod order;
+pub(crate) mod outputs;
 mod partial_event;
 mod quotes;
+mod record;
 mod sessions;
+mod status;
 mod text;
 mod thousands;
 mod times;
 mod unpack;
+pub(crate) mod wrapper;
 
 use std::path::Path;
 
@@ -34,6 +41,7 @@ use self::collector::Collector;
 use self::encoding::Stream;
 pub use self::error::Error;
 pub(crate) use self::error::reason;
+pub use self::field_map::FieldMap;
 use self::form::Form;
 pub use self::partial_event::Tuples;
 use self::text::Text;
@@ -44,6 +52,24 @@ use super::operation::Malformed;
 use super::pairing::Pairing;
 use super::sessions::Continued;
 use crate::input::InputLimits;
+
+/// How to read a history file.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct ReadOptions {
+    /// What `[key value]` means.
+    pub tuples: Tuples,
+    /// The limits of the size of the file.
+    pub limits: InputLimits,
+    /// The names that the file has for fields.
+    pub fields: FieldMap,
+}
+
+impl From<InputLimits> for ReadOptions {
+    fn from(limits: InputLimits) -> Self {
+        Self { limits, ..Self::default() }
+    }
+}
 
 impl History {
     /// Reads a history and pairs its events. Detects the form from the content: JSON, EDN, Jepsen's
@@ -63,28 +89,33 @@ impl History {
 
     /// Like [`History::read_with`], with other limits.
     pub fn read_within(path: &Path, tuples: Tuples, limits: &InputLimits) -> Result<Self, Error> {
-        let opened = unpack::open(path, limits);
+        Self::read_as(path, &ReadOptions { tuples, limits: *limits, ..ReadOptions::default() })
+    }
+
+    /// Like [`History::read`], with all options.
+    pub fn read_as(path: &Path, options: &ReadOptions) -> Result<Self, Error> {
+        let opened = unpack::open(path, &options.limits, &options.fields);
         let opened = opened.map_err(|source| Error::Io { path: path.into(), source })?;
-        read_form(opened, tuples, limits.line_bytes, path)
+        read_form(opened, options, path)
     }
 
     /// Like [`History::read_with`], from bytes in memory. Error messages show the name.
     pub fn from_bytes(bytes: &[u8], tuples: Tuples, name: &Path) -> Result<Self, Error> {
         let opened =
             unpack::of_bytes(bytes).map_err(|source| Error::Io { path: name.into(), source })?;
-        read_form(opened, tuples, InputLimits::default().line_bytes, name)
+        read_form(opened, &ReadOptions { tuples, ..ReadOptions::default() }, name)
     }
 }
 
 fn read_form(
     (form, input): (Option<Form>, Input),
-    tuples: Tuples,
-    line_bytes_max: u64,
+    options: &ReadOptions,
     path: &Path,
 ) -> Result<History, Error> {
+    let line_bytes_max = options.limits.line_bytes;
     match (form, input) {
         (Some(Form::JsonLines), input) => read_json_lines(Source::new(input, line_bytes_max), path),
-        (Some(form), Input::Stream(stream)) => collect(form, stream, tuples, path),
+        (Some(form), Input::Stream(stream)) => collect(form, stream, options, path),
         (_, input) => {
             let read = read_json_lines(Source::new(input, line_bytes_max), path);
             read.map_err(Error::with_readable_forms)
@@ -93,8 +124,13 @@ fn read_form(
 }
 
 /// Reads a history of any form but our own.
-fn collect(form: Form, stream: Stream, tuples: Tuples, path: &Path) -> Result<History, Error> {
-    let mut events = Collector::new(tuples, path);
+fn collect(
+    form: Form,
+    stream: Stream,
+    options: &ReadOptions,
+    path: &Path,
+) -> Result<History, Error> {
+    let mut events = Collector::new(options.tuples, &options.fields, path);
     if let Form::Table(head) = form {
         csv::read(&head, stream, path, &mut events)?;
         return events.history();

@@ -4,14 +4,14 @@ use serde_json::{Map, Value};
 
 use super::super::number;
 use super::collector::Collector;
+use super::entries::Entries;
 use super::error::{Error, reason};
-use super::operations::Operations;
-use super::partial_event::PartialEvent;
 use super::text::{Place, SyntaxError, Text};
 
 /// Reads all objects of a text.
 pub(super) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<(), Error> {
-    let mut operations = Operations::default();
+    let map = events.field_map();
+    let mut entries = Entries::new(map);
     skip_blanks(text)?;
     let is_list = text.peek()? == Some(b'[');
     text.advance(usize::from(is_list));
@@ -20,8 +20,11 @@ pub(super) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
         is_first = false;
         let place = text.place();
         match text.parse(object)? {
-            Ok(fields) => take(fields, place, &mut operations, events)
-                .map_err(|reason| events.no_event(place, &reason))?,
+            Ok(mut fields) => {
+                map.lift(&mut fields);
+                let pushed = entries.push(fields.into_iter().collect(), place, events);
+                pushed.map_err(|reason| events.no_event(place, &reason))?;
+            }
             Err(wrong) if wrong.is_end && !is_list && text.is_last_line() => {
                 events.cut_off(place);
                 break;
@@ -30,7 +33,7 @@ pub(super) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<()
             Err(wrong) => return Err(text.error(&wrong)),
         }
     }
-    operations.finish().map_err(|reason| events.no_event(Place::line(1), &reason))
+    entries.finish().map_err(|reason| events.no_event(Place::line(1), &reason))
 }
 
 /// Moves on to the next object, and says whether there is none.
@@ -58,36 +61,6 @@ fn is_end(text: &mut Text<'_>, is_list: bool, is_first: bool) -> Result<bool, Er
         return Err(text.error(&SyntaxError::new(0, "nothing may follow the list of events")));
     }
     Ok(is_closed)
-}
-
-/// Adds an object, which is an operation if it says when it began and ended.
-fn take(
-    fields: Map<String, Value>,
-    place: Place,
-    operations: &mut Operations,
-    events: &mut Collector<'_>,
-) -> Result<(), String> {
-    if operations.has(&fields) {
-        let operation = operations.of_object(fields)?;
-        operations.push(&operation, place, events);
-        return Ok(());
-    }
-    let is_list = |value: &Value| value.get(0).is_some_and(Value::is_object);
-    let list = fields.iter().find(|(_, value)| !fields.contains_key("type") && is_list(value));
-    if let Some((name, _)) = list {
-        return Err(format!(
-            "the field `{name}` holds a list of objects: write the list alone, `[{{…}}, {{…}}]`, \
-             or one object a line"
-        ));
-    }
-    events.push(event(fields, place)?);
-    Ok(())
-}
-
-fn event(fields: Map<String, Value>, place: Place) -> Result<PartialEvent, String> {
-    let mut event = PartialEvent::new(place);
-    fields.into_iter().try_for_each(|(name, value)| event.set(&name, value))?;
-    Ok(event)
 }
 
 fn skip_blanks(text: &mut Text<'_>) -> Result<(), Error> {

@@ -49,6 +49,12 @@ impl Order {
         }
     }
 
+    /// Multiplies all times so far.
+    pub(super) fn multiply_times(&mut self, factor: u64) {
+        self.latest = self.latest.saturating_mul(factor);
+        self.backwards = self.backwards.saturating_mul(factor);
+    }
+
     /// Puts the events in order, with times that never decrease.
     pub(super) fn apply(self, events: Vec<Collected>) -> Result<Ordered, Misplaced> {
         let is_disordered =

@@ -2,8 +2,9 @@
 
 use serde_json::{Map, Value};
 
-use super::super::{Event, EventType, Process, Stage, sessions};
+use super::super::{Event, EventType, Process, Stage, number, sessions};
 use super::edn::words;
+use super::field_map::FieldMap;
 use super::text::Place;
 
 /// The meaning of a list of two in Jepsen's histories. Tests with independent keys write
@@ -27,6 +28,8 @@ pub(super) struct PartialEvent {
     pub(super) place: Place,
     /// Whether the value has the tag of a key with a value.
     pub(super) is_tuple: bool,
+    /// Whether its index, time or process is written as a float.
+    pub(super) has_floats: bool,
     pub(super) index: Option<u64>,
     pub(super) time: Option<u64>,
     pub(super) process: Option<Process>,
@@ -49,6 +52,7 @@ impl PartialEvent {
         Self {
             place,
             is_tuple: false,
+            has_floats: false,
             index: None,
             time: None,
             process: None,
@@ -65,8 +69,22 @@ impl PartialEvent {
         }
     }
 
+    /// Sets a field by the name that the file has for it.
+    pub(super) fn set_named(
+        &mut self,
+        map: &FieldMap,
+        name: &str,
+        value: Value,
+    ) -> Result<(), String> {
+        match map.in_event(name) {
+            Some(name) => self.set(name, value),
+            None => Ok(()),
+        }
+    }
+
     /// Sets a field.
     pub(super) fn set(&mut self, name: &str, value: Value) -> Result<(), String> {
+        self.has_floats |= value.is_f64() && matches!(name, "index" | "time" | "process");
         match name {
             "index" => self.index = whole(name, &value)?,
             "time" => self.time = whole(name, &value)?,
@@ -106,7 +124,9 @@ impl PartialEvent {
 
     /// Whether the value can be a key with a value.
     pub(super) fn may_be_tuple(&self) -> bool {
-        self.key.is_none() && self.tuple().is_some()
+        let is_silent = self.value.is_null()
+            && matches!(self.event_type, Some(EventType::Fail | EventType::Info));
+        self.key.is_none() && (is_silent || self.tuple().is_some())
     }
 
     /// Whether the value must be a key with a value: a read is invoked without a value.
@@ -152,9 +172,9 @@ impl PartialEvent {
 
 /// Reads an index or a time. Jepsen writes -1 for one that it does not know.
 fn whole(name: &str, value: &Value) -> Result<Option<u64>, String> {
-    match (value, value.as_u64()) {
+    match (value, number::natural(value)) {
         (Value::Null, _) => Ok(None),
-        _ if value.as_i64() == Some(-1) => Ok(None),
+        _ if value.as_f64() == Some(-1.0) => Ok(None),
         (_, Some(number)) => Ok(Some(number)),
         (other, None) => Err(format!("`{name}` is a whole number, not {other}")),
     }
@@ -164,7 +184,7 @@ fn process(value: &Value) -> Result<Option<Process>, String> {
     match value {
         Value::Null => Ok(None),
         Value::String(name) if name == "nemesis" => Ok(Some(Process::Nemesis)),
-        _ => match value.as_u64() {
+        _ => match number::natural(value) {
             Some(number) => Ok(Some(Process::Client(number))),
             None => Err(format!("`process` is a number or the nemesis, not {value}")),
         },

@@ -35,7 +35,7 @@ impl Times {
     ) -> Result<(u64, Option<u64>), String> {
         let had_point = self.are_seconds();
         for (role, value) in &values {
-            self.see(fields, *role, value)?;
+            self.see(fields.name(*role), unit(fields, *role), *role, value)?;
         }
         self.were_seconds |= !had_point && self.are_seconds();
         let unnamed = if self.are_seconds() { SECOND } else { 1 };
@@ -52,6 +52,19 @@ impl Times {
             return Err(format!("it ends at {end}, before it begins at {begin}"));
         }
         Ok((begin, end))
+    }
+
+    /// Returns the time of an event, from the field with this name and unit.
+    pub(super) fn read_one(
+        &mut self,
+        name: &str,
+        unit: Option<Unit>,
+        value: &Value,
+    ) -> Result<Option<u64>, String> {
+        let had_point = self.are_seconds();
+        self.see(name, unit, Role::Begin, value)?;
+        self.were_seconds |= !had_point && self.are_seconds();
+        moment::nanoseconds(value, unit.unwrap_or(if self.are_seconds() { SECOND } else { 1 }))
     }
 
     /// Returns by what the times of all earlier operations must be multiplied.
@@ -77,9 +90,15 @@ impl Times {
         self.moments.has_point || self.durations.has_point
     }
 
-    fn see(&mut self, fields: &Fields, role: Role, value: &Value) -> Result<(), String> {
+    fn see(
+        &mut self,
+        name: &str,
+        unit: Option<Unit>,
+        role: Role,
+        value: &Value,
+    ) -> Result<(), String> {
         let Some(text) = moment::text(value)? else { return Ok(()) };
-        if moment::is_date(&text) || unit(fields, role).is_some() {
+        if moment::is_date(&text) || unit.is_some() {
             self.has_known = true;
         } else {
             let whole = text.split(['.', ',']).next().and_then(|whole| whole.parse::<u64>().ok());
@@ -96,11 +115,10 @@ impl Times {
         let largest = self.moments.largest.max(self.durations.largest);
         let is_ambiguous = self.has_known && largest > 0;
         if is_ambiguous || (self.are_seconds() && largest.saturating_mul(SECOND) >= NEVER) {
-            let name = fields.name(role);
             return Err(format!(
                 "the unit of `{text}` in `{name}` is not clear beside the other times: write the \
                  unit into the name of each field with times, such as `{}`",
-                if unit(fields, role).is_some() { "start_ms".into() } else { format!("{name}_ms") }
+                if unit.is_some() { "start_ms".into() } else { format!("{name}_ms") }
             ));
         }
         Ok(())

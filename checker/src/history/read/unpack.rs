@@ -12,6 +12,7 @@ use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
 use super::super::Compression;
 use super::encoding::{Newlines, Stream};
+use super::field_map::FieldMap;
 use super::form::{Form, PREFIX_BYTES};
 use super::{encoding, foreign};
 use crate::input::{self, InputLimits, Limited};
@@ -25,12 +26,16 @@ pub(super) enum Input {
 }
 
 /// Opens a file or a pipe and detects its form from the first bytes; none if it is not known.
-pub(super) fn open(path: &Path, limits: &InputLimits) -> io::Result<(Option<Form>, Input)> {
+pub(super) fn open(
+    path: &Path,
+    limits: &InputLimits,
+    map: &FieldMap,
+) -> io::Result<(Option<Form>, Input)> {
     let mut file = input::open(path, limits)?;
     let metadata = file.metadata()?;
     let prefix = prefix(&mut file)?;
     if metadata.is_file() && compression(&prefix) == Compression::None {
-        let form = Form::of(&prefix);
+        let form = Form::of(&prefix, map);
         let (length, bytes_max) = (metadata.len(), bytes_max(form.as_ref(), limits));
         if length > bytes_max {
             return Err(input::too_large(bytes_max));
@@ -39,7 +44,7 @@ pub(super) fn open(path: &Path, limits: &InputLimits) -> io::Result<(Option<Form
             return Ok((form, Input::File(file, length)));
         }
     }
-    unpacked(compression(&prefix), io::Cursor::new(prefix).chain(file), limits)
+    unpacked(compression(&prefix), io::Cursor::new(prefix).chain(file), limits, map)
 }
 
 /// Reads a whole file into memory, unpacked.
@@ -57,7 +62,12 @@ pub(crate) fn read(path: &Path, limits: &InputLimits) -> io::Result<Vec<u8>> {
 
 /// Detects the form of a text in memory.
 pub(super) fn of_bytes(bytes: &[u8]) -> io::Result<(Option<Form>, Input)> {
-    unpacked(compression(bytes), io::Cursor::new(bytes.to_vec()), &InputLimits::default())
+    unpacked(
+        compression(bytes),
+        io::Cursor::new(bytes.to_vec()),
+        &InputLimits::default(),
+        &FieldMap::default(),
+    )
 }
 
 /// JSON lines are read in chunks. All other forms are collected before they are judged.
@@ -72,6 +82,7 @@ fn unpacked(
     compression: Compression,
     packed: impl Read + Send + 'static,
     limits: &InputLimits,
+    map: &FieldMap,
 ) -> io::Result<(Option<Form>, Input)> {
     let packed_bytes = Arc::new(AtomicU64::new(0));
     let packed = Counted { inner: packed, count: packed_bytes.clone() };
@@ -95,7 +106,7 @@ fn unpacked(
         stream = Box::new(Newlines(io::Cursor::new(prefix).chain(stream)));
         prefix = self::prefix(&mut stream)?;
     }
-    let form = Form::of(&prefix);
+    let form = Form::of(&prefix, map);
     let bytes_max = bytes_max(form.as_ref(), limits);
     let whole = io::Cursor::new(prefix).chain(stream);
     Ok((form, Input::Stream(Box::new(Limited::new(whole, bytes_max)))))

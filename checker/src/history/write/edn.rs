@@ -2,9 +2,9 @@
 
 use std::io::{self, Write};
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use super::super::{Event, EventType, History, Process, Stage, sessions};
+use super::super::{Event, EventType, History, Process, Stage};
 use super::events::is_step;
 
 /// The reason why an event was not written.
@@ -44,7 +44,7 @@ impl Form {
 /// Writes an event as a map on one line.
 pub(super) fn event(
     event: &Event,
-    continues: Option<u32>,
+    fields: &Map<String, Value>,
     form: Form,
     out: &mut dyn Write,
 ) -> Result<(), EventError> {
@@ -77,8 +77,8 @@ pub(super) fn event(
     if let Some(stage) = event.stage {
         write!(out, ", :stage {}", stage_name(stage))?;
     }
-    if let Some(process) = continues {
-        write!(out, ", :{} {process}", sessions::FIELD)?;
+    for (field, value) in fields {
+        write!(out, ", {} {}", name(field), value_text(value))?;
     }
     out.write_all(b"}\n")?;
     Ok(())

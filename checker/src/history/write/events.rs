@@ -3,39 +3,49 @@
 use std::collections::VecDeque;
 
 use rustc_hash::FxHashMap;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use super::super::is_observer;
-use super::super::{Event, EventType, History, NEVER, Outcome, Process, ValueId, View};
+use super::super::{Event, EventType, History, NEVER, Outcome, Process, Recorded, ValueId, View};
 
 /// An event as it is written.
 pub(super) struct Written {
     pub(super) event: Event,
     /// The process that the event's own continues.
     pub(super) continues: Option<u32>,
+    /// The other fields of its operation, on its last line.
+    pub(super) fields: Map<String, Value>,
 }
 
 /// Lists all events in order, each with its position, which is also its index.
 pub(super) fn events(history: &History) -> impl Iterator<Item = (usize, Written)> {
     let places = places(history);
     let processes = processes(history);
-    let arguments: FxHashMap<_, _> = history.arguments().collect();
+    let mut fields = history.fields_by_operation();
     let mut nemesis = history.nemesis().iter();
     (0..history.events()).filter_map(move |position| {
         let written = match places[position] {
             NEVER => {
                 let event = Event { index: position as u64, ..nemesis.next()?.clone() };
-                Written { event, continues: None }
+                Written { event, continues: None, fields: Map::new() }
             }
             place => {
-                let (argument, number) =
-                    (arguments.get(&(place as usize)).copied(), processes[place as usize]);
+                let (recorded, number) =
+                    (history.recorded()[place as usize], processes[place as usize]);
                 let operation = history.view(place as usize);
-                let event = of_client(history, operation, position, argument);
+                let event = of_client(history, operation, position, recorded);
                 let continues = (event.event_type == EventType::Invoke
                     && operation.process() != number)
                     .then_some(operation.operation().process);
-                Written { event: Event { process: Process::Client(number), ..event }, continues }
+                let is_last =
+                    event.event_type.is_completion() || operation.outcome() == Outcome::Open;
+                let mut fields =
+                    is_last.then(|| fields.remove(&(place as usize))).flatten().unwrap_or_default();
+                fields.retain(|name, _| !Event::FIELDS.contains(&name.as_str()));
+                Written {
+                    event: Event { process: Process::Client(number), ..event },
+                    continues,
+                    fields,
+                }
             }
         };
         Some((position, written))
@@ -83,14 +93,8 @@ fn processes(history: &History) -> Vec<u64> {
     assigned.collect()
 }
 
-/// Builds an event of a client. `argument` is the value of the invocation if the completion has
-/// another.
-fn of_client(
-    history: &History,
-    operation: View<'_>,
-    position: usize,
-    argument: Option<ValueId>,
-) -> Event {
+/// Builds an event of a client.
+fn of_client(history: &History, operation: View<'_>, position: usize, recorded: Recorded) -> Event {
     let begins = operation.invoked() == position;
     let event_type = match operation.outcome() {
         _ if begins => EventType::Invoke,
@@ -98,11 +102,21 @@ fn of_client(
         Outcome::Fail => EventType::Fail,
         Outcome::Info | Outcome::Open => EventType::Info,
     };
-    let value = match argument.filter(|_| begins) {
-        Some(argument) => history.values().json(argument),
-        None if begins && has_only_result(&operation) => Value::Null,
-        None => operation.value(),
+    let has_steps = |value| history.values().list(value).is_some();
+    let value = match recorded.response {
+        _ if begins => recorded.argument,
+        response
+            if operation.outcome() == Outcome::Ok
+                && response == ValueId::NIL
+                && !is_repeated(&operation) =>
+        {
+            response
+        }
+        // An operation of unknown outcome may have a part of its results.
+        response if operation.outcome() == Outcome::Info && has_steps(response) => response,
+        _ => operation.id(),
     };
+    let value = history.values().json(value);
     let key = operation.operation().key;
     let key = history.values().json(key);
     Event {
@@ -120,9 +134,12 @@ fn of_client(
     }
 }
 
-/// Whether the value of an operation is its result alone.
-fn has_only_result(operation: &View<'_>) -> bool {
-    operation.outcome() == Outcome::Ok && is_observer(operation.f())
+/// Whether a completion without a value repeats the argument, as other checkers expect. For any
+/// other operation, `null` may be a result.
+fn is_repeated(operation: &View<'_>) -> bool {
+    const CHANGES: [&str; 9] =
+        ["write", "put", "cas", "append", "add", "remove", "enqueue", "push", "txn"];
+    CHANGES.contains(&operation.f()) || super::super::is_observer(operation.f())
 }
 
 /// Whether a value is a micro-operation such as `["r", key, value]`.

@@ -10,10 +10,11 @@ use std::io::{self, Write};
 use std::str::FromStr;
 
 use serde::Serialize;
+use serde_json::{Map, Value};
 
 pub use self::compress::{Compression, Compressor};
 use self::events::{Written, events, has_continued};
-use super::{Event, History};
+use super::{Event, History, sessions};
 
 /// The forms in which a history can be written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -92,10 +93,11 @@ impl History {
     /// again gives the same operations.
     pub fn write(&self, format: Format, out: &mut dyn Write) -> Result<(), WriteError> {
         let form = edn::Form::of(self);
-        for (position, Written { event, continues }) in events(self) {
+        for (position, Written { event, continues, mut fields }) in events(self) {
+            fields.extend(continues.map(|process| (sessions::FIELD.into(), process.into())));
             let written = match format {
-                Format::Json => json(&event, continues, out).map_err(edn::EventError::Io),
-                Format::Edn => edn::event(&event, continues, form, out),
+                Format::Json => json(&event, fields, out).map_err(edn::EventError::Io),
+                Format::Edn => edn::event(&event, &fields, form, out),
                 Format::JepsenLog => logs::jepsen(&event, out),
                 Format::Porcupine => logs::porcupine(&event, out),
             };
@@ -110,16 +112,17 @@ impl History {
     }
 }
 
-fn json(event: &Event, continues: Option<u32>, out: &mut dyn Write) -> io::Result<()> {
+fn json(event: &Event, fields: Map<String, Value>, out: &mut dyn Write) -> io::Result<()> {
     #[derive(Serialize)]
-    struct Continuing<'a> {
+    struct Line<'a> {
         #[serde(flatten)]
         event: &'a Event,
-        continues: u32,
+        #[serde(flatten)]
+        fields: Map<String, Value>,
     }
-    match continues {
-        None => serde_json::to_writer(&mut *out, event)?,
-        Some(continues) => serde_json::to_writer(&mut *out, &Continuing { event, continues })?,
+    match fields.is_empty() {
+        true => serde_json::to_writer(&mut *out, event)?,
+        false => serde_json::to_writer(&mut *out, &Line { event, fields })?,
     }
     out.write_all(b"\n")
 }

@@ -1,0 +1,91 @@
+//! Decides what the objects of JSON or the rows of a table are: operations, calls and returns, or
+//! events as Jepsen has them.
+
+use serde_json::Value;
+
+use super::calls::Calls;
+use super::collector::Collector;
+use super::field_map::FieldMap;
+use super::operations::Operations;
+use super::partial_event::PartialEvent;
+use super::record::{Record, Records};
+use super::text::Place;
+
+/// Reads lines whose fields have names.
+#[derive(Debug)]
+pub(super) struct Entries<'a> {
+    map: &'a FieldMap,
+    records: Records<'a>,
+    operations: Operations,
+    calls: Option<Calls<'a>>,
+    is_first: bool,
+}
+
+impl<'a> Entries<'a> {
+    pub(super) fn new(map: &'a FieldMap) -> Self {
+        let (records, operations) = (Records::new(map), Operations::default());
+        Self { map, records, operations, calls: None, is_first: true }
+    }
+
+    /// Adds a line, which is an operation if it says when it began and ended.
+    pub(super) fn push(
+        &mut self,
+        entries: Vec<(String, Value)>,
+        place: Place,
+        events: &mut Collector<'_>,
+    ) -> Result<(), String> {
+        entries.iter().for_each(|(name, _)| events.see_field(name));
+        if self.calls.is_none()
+            && self.records.fields(entries.iter().map(|(name, _)| name)).are_an_operation()
+        {
+            let record = self.records.of(entries);
+            return self.push_operation(record, place, events);
+        }
+        if std::mem::take(&mut self.is_first) {
+            self.calls = Calls::of_first(&entries, self.map);
+        }
+        match &mut self.calls {
+            Some(calls) => calls.push(entries, place, events),
+            None => self.push_event(entries, place, events),
+        }
+    }
+
+    pub(super) fn push_operation(
+        &mut self,
+        record: Record,
+        place: Place,
+        events: &mut Collector<'_>,
+    ) -> Result<(), String> {
+        let record = self.records.flatten(record, events.layout());
+        self.operations.push(record, place, events)
+    }
+
+    fn push_event(
+        &self,
+        entries: Vec<(String, Value)>,
+        place: Place,
+        events: &mut Collector<'_>,
+    ) -> Result<(), String> {
+        let has_type = entries.iter().any(|(name, _)| self.map.in_event(name) == Some("type"));
+        let list = entries
+            .iter()
+            .find(|(_, value)| !has_type && value.get(0).is_some_and(Value::is_object));
+        if let Some((name, _)) = list {
+            return Err(format!(
+                "the field `{name}` holds a list of objects: write the list alone, `[{{…}}, {{…}}]`, \
+                 or one object a line"
+            ));
+        }
+        let mut event = PartialEvent::new(place);
+        entries
+            .into_iter()
+            .try_for_each(|(name, value)| event.set_named(self.map, &name, value))?;
+        events.push(event);
+        Ok(())
+    }
+
+    /// Checks at the end of a file what no single line shows.
+    pub(super) fn finish(&self) -> Result<(), String> {
+        self.operations.finish()
+    }
+}

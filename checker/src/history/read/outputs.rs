@@ -1,0 +1,147 @@
+//! Reads the outputs of one-line operations as the completions of built-in models.
+
+use std::sync::Arc;
+
+use super::super::rows::{Completion, Reading, Row, Rows};
+use super::super::{EventType, History, Malformed, Recorded, ValueId, Values, is_observer};
+use super::column::{Column, is_read};
+use super::wrapper::Wrappers;
+
+/// How a model reads outputs.
+#[derive(Clone, Copy)]
+pub(crate) struct Convention {
+    /// Converts the input and the output of an operation to its completion.
+    pub(crate) complete: fn(&mut Values, &str, Recorded) -> Completion,
+    /// Whether it gets inputs and outputs as they are, except for maps that only wrap a result.
+    pub(crate) is_literal: bool,
+}
+
+impl History {
+    /// Reads the outputs by the names of the operations alone, as long as no model is known, and
+    /// keeps the rows for one.
+    pub(super) fn read_outputs_by_name(&mut self, rows: Rows) -> Result<(), Malformed> {
+        let names: Vec<_> = rows.functions().map(str::to_lowercase).collect();
+        Column::of(&self.values, &rows, &names).check(self, &rows, &names)?;
+        self.read_outputs(
+            &rows,
+            &names,
+            &names,
+            Convention { complete: by_name, is_literal: false },
+        );
+        self.rows = Some(Arc::new(rows));
+        Ok(())
+    }
+
+    /// Reads the outputs as a model does. Each function gets one of `names`, and is read as the
+    /// model's operation in `meanings`.
+    pub(crate) fn read_outputs(
+        &mut self,
+        rows: &Rows,
+        names: &[String],
+        meanings: &[String],
+        convention: Convention,
+    ) {
+        let column = Column::of(&self.values, rows, meanings);
+        let mut reader = Reader { column, wrappers: Wrappers::default(), convention };
+        self.read_rows(rows, names, |values, _, row| {
+            reader.read(values, &meanings[row.function()], row)
+        });
+    }
+}
+
+struct Reader {
+    column: Column,
+    wrappers: Wrappers,
+    convention: Convention,
+}
+
+impl Reader {
+    fn read(&mut self, values: &mut Values, f: &str, row: &Row) -> Reading {
+        let is_placeholder =
+            is_read(f) && row.input.is_scalar() && !self.column.is_result_in_input(row);
+        let argument =
+            if is_placeholder && !self.convention.is_literal { ValueId::NIL } else { row.input };
+        let (output, is_whole) = self.unwrap(values, f, row);
+        let outcome = output.map_or(Some(EventType::Info), |output| {
+            self.column.outcome(values, row, output, is_read(f))
+        });
+        let response = output.filter(|_| outcome.is_none()).unwrap_or_default();
+        let completion = match outcome {
+            Some(EventType::Fail) => Completion::Fail,
+            Some(EventType::Info) => Completion::Info,
+            None if row.has_error() => Completion::Info,
+            _ => (self.convention.complete)(values, f, Recorded { argument, response }),
+        };
+        let completion = match completion {
+            // An outcome says more than `false`.
+            Completion::Info if row.has_outcome && output.is_some() => Completion::Ok(ValueId::NIL),
+            other => other,
+        };
+        let is_used = outcome.is_some() || (is_whole && completion != Completion::Ok(ValueId::NIL));
+        Reading { argument, completion, unused: if is_used { ValueId::NIL } else { row.output } }
+    }
+
+    /// Takes the result out of a map that wraps it, and says whether that was all. Returns nothing
+    /// if the map says that the outcome is unknown.
+    fn unwrap(&mut self, values: &Values, f: &str, row: &Row) -> (Option<ValueId>, bool) {
+        let Some(wrapper) = self.wrappers.parts(values, row.output) else {
+            return (Some(row.output), true);
+        };
+        let is_value = match wrapper.result {
+            Some((name, _)) => self.column.is_written(name) && (is_observer(f) || f == "echo"),
+            None => false,
+        };
+        let output = match wrapper.is_unknown {
+            _ if is_value => row.output,
+            true => return (None, true),
+            _ if wrapper.has_others && self.convention.is_literal => row.output,
+            _ if is_observer(f) && f != "acquire" => wrapper.of_read(row.output),
+            _ => wrapper.of_change(values, row.output),
+        };
+        (Some(output), output == row.output || !wrapper.has_others)
+    }
+}
+
+/// Reads an output by what the name of its operation usually means.
+fn by_name(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
+    let is_offset = values.as_integer(recorded.response).is_some();
+    match f {
+        "send" | "produce" if is_offset => {
+            Completion::Ok(values.push_list(&[recorded.response, recorded.argument]))
+        }
+        "lock" => of_object(values, "acquire", recorded),
+        "compare-and-set" | "compare_and_set" => of_object(values, "cas", recorded),
+        _ => of_set(values, f, recorded),
+    }
+}
+
+/// Reads an output of a set, whose changes say whether they changed it.
+pub(crate) fn of_set(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
+    match (f, recorded.response) {
+        ("add" | "remove" | "contains", ValueId::TRUE | ValueId::FALSE) => {
+            Completion::Ok(values.push_list(&[recorded.argument, recorded.response]))
+        }
+        _ => of_object(values, f, recorded),
+    }
+}
+
+/// Reads an output of any other object. That of a change only acknowledges it.
+pub(crate) fn of_object(
+    values: &mut Values,
+    f: &str,
+    Recorded { argument, response }: Recorded,
+) -> Completion {
+    let are_lists = values.list(argument).is_some() && values.list(response).is_some();
+    match (f, response) {
+        ("acquire", ValueId::FALSE) => Completion::Fail,
+        ("cas", ValueId::FALSE) => Completion::Mismatch,
+        _ if is_observer(f) || f == "echo" || are_lists || values.same(argument, response) => {
+            Completion::Ok(response)
+        }
+        (_, ValueId::FALSE) => Completion::Info,
+        _ if argument == ValueId::NIL && !super::wrapper::is_acknowledgement(values, response) => {
+            Completion::Ok(response)
+        }
+        _ => Completion::Ok(ValueId::NIL),
+    }
+}

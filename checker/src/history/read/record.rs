@@ -1,0 +1,178 @@
+//! The values of one line or object, by the roles of their fields.
+
+use std::collections::HashMap;
+use std::mem::{Discriminant, discriminant};
+use std::rc::Rc;
+
+use serde_json::{Map, Value};
+
+use super::super::rows::Layout;
+use super::super::{Event, EventType, Process};
+use super::edn::words;
+use super::field_map::FieldMap;
+use super::fields::{Fields, Role};
+use super::status;
+
+/// The values of a line, from which each is taken once.
+pub(super) struct Record {
+    pub(super) fields: Rc<Fields>,
+    pub(super) values: Vec<Value>,
+}
+
+impl Record {
+    pub(super) fn take(&mut self, role: Role) -> Value {
+        let value = self.fields.place(role).and_then(|place| self.values.get_mut(place));
+        value.map_or(Value::Null, Value::take)
+    }
+
+    pub(super) fn text(&mut self, role: Role) -> Option<String> {
+        Some(self.take(role)).filter(|value| !value.is_null() && value != "").map(words)
+    }
+
+    /// Takes what the line says about how its operation ended.
+    pub(super) fn outcome(&mut self) -> Result<Option<EventType>, String> {
+        match (self.take(Role::Unknown), self.take(Role::Outcome)) {
+            (Value::Bool(true), _) => Ok(Some(EventType::Info)),
+            (_, Value::Null) => Ok(None),
+            (_, outcome) => status::outcome(&outcome).map(Some),
+        }
+    }
+
+    /// Takes the fields of an invocation.
+    pub(super) fn invocation(&mut self, time: u64, process: u64) -> Result<Event, String> {
+        let f = match self.take(Role::Function) {
+            Value::String(name) => name,
+            Value::Null => return Err("it has no function: a field `op` says `read`, `write` …, or `--field op=NAME` names another".into()),
+            other => return Err(format!("its function is {other}: write its name, such as `read`")),
+        };
+        Ok(Event {
+            index: 0,
+            time,
+            process: Process::Client(process),
+            event_type: EventType::Invoke,
+            f,
+            key: Some(self.take(Role::Key)).filter(|key| !key.is_null()),
+            value: self.take(Role::Input),
+            node: self.text(Role::Node),
+            error: None,
+            fault: None,
+            stage: None,
+        })
+    }
+
+    /// Takes the fields without a role.
+    pub(super) fn others(mut self) -> Map<String, Value> {
+        let others = self.fields.others().map(|(place, name)| (name, self.values[place].take()));
+        others
+            .filter(|(_, value)| !value.is_null())
+            .map(|(name, value)| (name.into(), value))
+            .collect()
+    }
+
+    /// Notes which field has the output.
+    pub(super) fn describe(&self, layout: &mut Layout) {
+        if layout.output.is_none() && self.fields.has(Role::Output) {
+            layout.output = Some(self.fields.name(Role::Output).into());
+            layout.is_output_declared = self.fields.is_declared(Role::Output);
+        }
+    }
+}
+
+/// Converts objects to records. Most have the fields of an earlier one.
+#[derive(Debug)]
+pub(super) struct Records<'a> {
+    map: &'a FieldMap,
+    recent: Vec<Rc<Fields>>,
+}
+
+/// How many different lists of fields are remembered.
+const RECENT_MAX: usize = 32;
+
+impl<'a> Records<'a> {
+    pub(super) fn new(map: &'a FieldMap) -> Self {
+        Self { map, recent: Vec::new() }
+    }
+
+    /// Returns the roles of these fields.
+    pub(super) fn fields<'n>(
+        &mut self,
+        names: impl Iterator<Item = &'n String> + Clone,
+    ) -> Rc<Fields> {
+        if let Some(known) = self.recent.iter().find(|known| known.names().iter().eq(names.clone()))
+        {
+            return known.clone();
+        }
+        let fields = Rc::new(Fields::of(names.map(String::as_str), self.map));
+        self.recent.truncate(RECENT_MAX - 1);
+        self.recent.push(fields.clone());
+        fields
+    }
+
+    pub(super) fn of(&mut self, entries: Vec<(String, Value)>) -> Record {
+        let fields = self.fields(entries.iter().map(|(name, _)| name));
+        Record { fields, values: entries.into_iter().map(|(_, value)| value).collect() }
+    }
+
+    /// Takes apart an input that has the function, as Porcupine's has: with key and value.
+    pub(super) fn flatten(&mut self, mut record: Record, layout: &mut Layout) -> Record {
+        let Some(place) = record.fields.place(Role::Input) else { return record };
+        let Value::Object(input) = &record.values[place] else { return record };
+        let inner = self.fields(input.keys());
+        let Some(f) = inner.place(Role::Function).and_then(|place| input.values().nth(place))
+        else {
+            return record;
+        };
+        // Beside a function of the line, `type` or `action` is a part of the argument.
+        let outer = record.fields.place(Role::Function).map(|place| &record.values[place]);
+        let is_weak = |name: &str| matches!(name.to_lowercase().as_str(), "type" | "kind");
+        let yields =
+            is_weak(record.fields.name(Role::Function)) && !is_weak(inner.name(Role::Function));
+        if outer.is_some_and(|outer| outer != f && !yields) {
+            return record;
+        }
+        layout.is_nested = true;
+        for (_, name) in inner.others() {
+            if !layout.input_fields.contains(name) {
+                layout.input_fields.insert(name.into());
+            }
+        }
+        let Value::Object(input) = record.values[place].take() else { return record };
+        let mut entries: Vec<_> =
+            record.fields.names().iter().cloned().zip(record.values).collect();
+        entries.remove(place);
+        entries.extend(input);
+        self.of(entries)
+    }
+}
+
+/// Numbers the clients. Operations without a client each have their own.
+#[derive(Debug, Default)]
+pub(super) struct Clients {
+    kind: Option<Discriminant<Value>>,
+    names: HashMap<String, u64>,
+    without: u64,
+}
+
+impl Clients {
+    pub(super) fn number(&mut self, client: Value) -> Result<u64, String> {
+        let kind = discriminant(&client);
+        if *self.kind.get_or_insert(kind) != kind {
+            return Err(format!(
+                "its client is {client}, and those above are of another kind: give each operation a \
+                 number or a name"
+            ));
+        }
+        match client {
+            Value::Null => {
+                self.without += 1;
+                Ok(self.without - 1)
+            }
+            Value::String(name) => {
+                let next = self.names.len() as u64;
+                Ok(*self.names.entry(name).or_insert(next))
+            }
+            other => super::super::number::natural(&other)
+                .ok_or_else(|| format!("its client is {other}, not a number or a name")),
+        }
+    }
+}

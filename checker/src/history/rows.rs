@@ -1,0 +1,198 @@
+//! Operations as a file has them that records an input and an output for each.
+//!
+//! What an output means depends on the model: `false` refuses a lock, and is a result of
+//! `contains`. So the history keeps these rows, and each model reads them in its own way.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rustc_hash::FxHashMap;
+
+use super::names::Names;
+use super::{FORBIDDEN, History, NEVER, Operation, Outcome, Recorded, ValueId, Values};
+
+/// The field that keeps an output which is not the value of its completion.
+pub(crate) const OUTPUT: &str = "output";
+
+/// The operations of a file, before a model has read their outputs.
+#[derive(Debug)]
+pub(crate) struct Rows {
+    /// One for each operation of the history.
+    pub(crate) all: Vec<Row>,
+    pub(crate) layout: Layout,
+    functions: Names,
+    infos: Vec<(u32, u32)>,
+    /// How many of the history's fields are those of the file.
+    fields: usize,
+}
+
+/// An operation as it is written.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Row {
+    /// It is *ok* unless the file says otherwise.
+    pub(crate) operation: Operation,
+    pub(crate) input: ValueId,
+    pub(crate) output: ValueId,
+    /// Whether the file says how it ended. If not, its output may.
+    pub(crate) has_outcome: bool,
+}
+
+/// What the names of the fields say about their content.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Layout {
+    /// The name of the field with the outputs.
+    pub(crate) output: Option<String>,
+    /// Whether the user said that it holds results.
+    pub(crate) is_output_declared: bool,
+    /// Whether function, key and value are parts of the input, as in Porcupine.
+    pub(crate) is_nested: bool,
+    /// The other parts of such inputs.
+    pub(crate) input_fields: BTreeSet<String>,
+}
+
+/// How an operation ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Completion {
+    /// It took effect, and this is the value of its completion.
+    Ok(ValueId),
+    /// It had no effect.
+    Fail,
+    /// It had no effect, because the state of the object forbade it: the error `mismatch`.
+    Mismatch,
+    /// The output leaves open whether it had an effect.
+    Info,
+}
+
+/// What a row means.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Reading {
+    pub(crate) argument: ValueId,
+    /// It cannot make an operation *ok* of which the file says something else.
+    pub(crate) completion: Completion,
+    /// What of the output is not in the completion, or nil.
+    pub(crate) unused: ValueId,
+}
+
+impl Rows {
+    /// Lists the names of the functions as they are written, in the order of their numbers.
+    pub(crate) fn functions(&self) -> impl Iterator<Item = &str> {
+        self.functions.all()
+    }
+}
+
+impl Row {
+    /// Returns the index of its function among [`Rows::functions`].
+    pub(crate) fn function(&self) -> usize {
+        self.operation.function as usize - 1
+    }
+
+    /// Whether it has an error, and nothing says that it succeeded nevertheless.
+    pub(crate) fn has_error(&self) -> bool {
+        !self.has_outcome && self.operation.error != super::names::NONE
+    }
+}
+
+impl History {
+    /// Returns the rows, unless the file has two lines for each operation or a model has read them.
+    pub(crate) fn rows(&self) -> Option<Arc<Rows>> {
+        self.rows.clone()
+    }
+
+    /// Takes the operations as rows. `output` returns the output of an operation, by its index, and
+    /// whether the file says how it ended.
+    pub(crate) fn to_rows(
+        &self,
+        layout: Layout,
+        output: impl Fn(usize) -> (ValueId, bool),
+    ) -> Rows {
+        let row = |(place, operation): (usize, &Operation)| {
+            let (output, has_outcome) = output(place);
+            Row { operation: *operation, input: self.recorded[place].argument, output, has_outcome }
+        };
+        Rows {
+            all: self.operations.iter().enumerate().map(row).collect(),
+            layout,
+            functions: self.functions.clone(),
+            infos: self.infos.clone(),
+            fields: self.fields.len(),
+        }
+    }
+
+    /// Replaces the operations by what the rows mean. `names` has a name for each of their
+    /// functions.
+    pub(crate) fn read_rows(
+        &mut self,
+        rows: &Rows,
+        names: &[String],
+        mut read: impl FnMut(&mut Values, usize, &Row) -> Reading,
+    ) {
+        (self.rows, self.functions) = (None, Names::default());
+        let functions: Vec<_> = names.iter().map(|name| self.functions.id_or_other(name)).collect();
+        self.infos.clone_from(&rows.infos);
+        self.fields.truncate(rows.fields);
+        let mut processes = Processes::of(rows);
+        for (place, row) in rows.all.iter().enumerate() {
+            let reading = read(&mut self.values, place, row);
+            let (function, process) = (functions[row.function()], processes.get(row));
+            self.operations[place] = Operation { function, process, ..row.operation };
+            self.complete(place, reading);
+            if self.operations[place].completed != row.operation.completed {
+                self.infos.push((place as u32, row.operation.completed));
+                processes.retire(row);
+            }
+        }
+        self.infos.sort_unstable_by_key(|(_, event)| *event);
+    }
+
+    fn complete(&mut self, place: usize, Reading { argument, completion, unused }: Reading) {
+        let operation = &mut self.operations[place];
+        let response = match completion {
+            Completion::Ok(response) if operation.outcome != Outcome::Open => response,
+            _ => ValueId::NIL,
+        };
+        self.recorded[place] = Recorded { argument, response };
+        operation.value = argument;
+        match completion {
+            _ if operation.outcome != Outcome::Ok => {}
+            Completion::Ok(ValueId::NIL) => operation.value = self.values.without_reads(argument),
+            Completion::Ok(response) => operation.value = response,
+            Completion::Fail => operation.outcome = Outcome::Fail,
+            Completion::Mismatch => {
+                (operation.outcome, operation.error) =
+                    (Outcome::Fail, self.errors.id_or_other(FORBIDDEN));
+            }
+            Completion::Info => (operation.outcome, operation.completed) = (Outcome::Info, NEVER),
+        }
+        if unused != ValueId::NIL {
+            let field = [self.values.text(OUTPUT), unused];
+            self.fields.push((place as u32, self.values.push_map(&field)));
+        }
+    }
+}
+
+/// Gives a client a new process after an operation that turns out to have an unknown outcome.
+struct Processes {
+    replaced: FxHashMap<u32, Option<u32>>,
+    last: u32,
+}
+
+impl Processes {
+    fn of(rows: &Rows) -> Self {
+        let last = rows.all.iter().map(|row| row.operation.process).max().unwrap_or(0);
+        Self { replaced: FxHashMap::default(), last }
+    }
+
+    fn get(&mut self, row: &Row) -> u32 {
+        let Some(replaced) = self.replaced.get_mut(&row.operation.process) else {
+            return row.operation.process;
+        };
+        *replaced.get_or_insert_with(|| {
+            self.last = self.last.wrapping_add(1);
+            self.last
+        })
+    }
+
+    fn retire(&mut self, row: &Row) {
+        self.replaced.insert(row.operation.process, None);
+    }
+}

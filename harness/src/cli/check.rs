@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::input::located;
-use checker::judge::{JudgeOptions, Judged, Limits};
+use checker::judge::{JudgeOptions, Judged, Limits, Settings};
 use checker::models::Family;
 use checker::transactions::Drawing;
 use checker::verdict::{ExitCode, Judgement};
@@ -41,6 +41,9 @@ pub(super) struct CheckArguments {
     /// (docs/online.md)
     #[arg(long)]
     follow: bool,
+    /// Skip `notices`, the mutation testing of a valid history (docs/checks.md)
+    #[arg(long)]
+    no_notices: bool,
     #[command(flatten)]
     limits: LimitArguments,
     #[command(flatten)]
@@ -74,6 +77,11 @@ fn contradiction(arguments: &CheckArguments) -> Option<String> {
     if let Some(reason) = arguments.judging.contradiction(path) {
         return Some(reason);
     }
+    if arguments.follow && arguments.judging.fields.are_given() {
+        return Some(
+            "--follow reads Faultline's own JSON lines only, so it takes no --field".into(),
+        );
+    }
     if report.is_some() && !(path.is_dir() || located(path).is_file()) {
         return Some("--report reads the recording twice, so it needs a plain file".into());
     }
@@ -89,18 +97,20 @@ pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
     if let Some(reason) = contradiction(arguments) {
         return super::fail(ExitCode::Usage, &reason);
     }
-    let judge_options = match arguments.judging.judge_options() {
-        Ok(options) => JudgeOptions {
-            limits: arguments.limits.limits(),
-            input_limits: arguments.input_limits.limits(),
-            certify: arguments.certificate.is_some(),
-            measure_power: true,
-            ..options
-        },
+    let mut settings = match arguments.judging.settings() {
+        Ok(settings) => settings,
         Err(reason) => return super::fail_in_lines(ExitCode::Usage, &reason),
     };
+    settings.base = JudgeOptions {
+        limits: arguments.limits.limits(),
+        input_limits: arguments.input_limits.limits(),
+        certify: arguments.certificate.is_some(),
+        measure_power: !arguments.no_notices
+            && (arguments.output.has_details() || arguments.report.is_some()),
+        ..settings.base
+    };
     if arguments.follow {
-        match follow(&arguments.path, &judge_options) {
+        match follow(&arguments.path, &settings) {
             Ok(FollowOutcome::JudgeAll) => {}
             Ok(FollowOutcome::Violation(judgement)) => {
                 show(arguments, &judgement);
@@ -112,11 +122,12 @@ pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
             Err(error) => return super::fail(ExitCode::Usage, &error),
         }
     }
-    let judged = match objects::judge(&arguments.path, &judge_options) {
-        Ok(judged) => judged,
+    let analysis = match objects::analyze(&arguments.path, &settings) {
+        Ok(analysis) => analysis,
         // Input that cannot be read is malformed.
         Err(error) => return super::fail(ExitCode::Usage, &error),
     };
+    let judged = &analysis.judged;
     if judged.judgement.operations.is_empty() {
         let path = arguments.path.display();
         err!("faultline: there is no operation in {path}: nothing was proved");
@@ -125,20 +136,23 @@ pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
         arguments.output.announce(&format!("judged as {model} (guessed; --model chooses another)"));
     }
     show(arguments, &judged.judgement);
-    arguments.judging.advise(&judged);
+    arguments.judging.advise(&analysis);
     if judged.model.family() != Family::Transactions && arguments.drawings.is_some() {
         let model = judged.model;
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
-    write_beside(arguments, &judged).unwrap_or_else(|code| code)
+    write_beside(arguments, &settings, judged).unwrap_or_else(|code| code)
 }
 
 /// Writes the report, the drawings and the certificate if they were requested. Returns the exit
 /// code.
-fn write_beside(arguments: &CheckArguments, judged: &Judged) -> Result<ExitCode, ExitCode> {
+fn write_beside(
+    arguments: &CheckArguments,
+    settings: &Settings,
+    judged: &Judged,
+) -> Result<ExitCode, ExitCode> {
     if let Some(file) = &arguments.report {
-        let limits = arguments.input_limits.limits();
-        report::write_page(&arguments.path, &judged.judgement, &limits, file)
+        report::write_page(&arguments.path, &judged.judgement, &settings.read_options(), file)
             .map_err(|error| super::fail(ExitCode::RunFailed, &format!("{error:#}")))?;
     }
     if let Some(directory) = &arguments.drawings {

@@ -9,6 +9,7 @@ use checker::history::{Compression, Compressor, Format, History, Tuples, WriteEr
 use checker::verdict::ExitCode;
 use clap::{Args, ValueEnum};
 
+use super::field_arguments::FieldArguments;
 use super::input_limits::InputLimitArguments;
 use crate::console::err;
 use crate::{export, output_file};
@@ -33,6 +34,8 @@ pub(super) struct ConvertArguments {
     /// by default
     #[arg(long, value_name = "MEANING")]
     pairs: Option<Pairs>,
+    #[command(flatten)]
+    fields: FieldArguments,
     #[command(flatten)]
     input_limits: InputLimitArguments,
 }
@@ -78,12 +81,16 @@ pub(super) fn convert(arguments: &ConvertArguments) -> ExitCode {
         true => arguments.input.join("history.jsonl"),
         false => arguments.input.clone(),
     };
-    let tuples = match arguments.pairs {
+    let mut options = match arguments.fields.read_options(arguments.input_limits.limits()) {
+        Ok(options) => options,
+        Err(reason) => return super::fail(ExitCode::Usage, &reason),
+    };
+    options.tuples = match arguments.pairs {
         None => Tuples::Detect,
         Some(Pairs::Keys) => Tuples::Keys,
         Some(Pairs::Values) => Tuples::Values,
     };
-    let history = match History::read_within(&input, tuples, &arguments.input_limits.limits()) {
+    let history = match History::read_as(&input, &options) {
         Ok(history) => history,
         Err(error) => return super::fail(ExitCode::Usage, &error),
     };

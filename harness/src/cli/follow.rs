@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use checker::history::{Event, EventType, Process};
 use checker::input::located;
-use checker::judge::{JudgeOptions, JudgePlan};
+use checker::judge::{self, JudgePlan, Settings};
 use checker::online::Judge;
 use checker::verdict::{CheckReport, Judgement, OutcomeCounts, Verdict};
 use indicatif::{ProgressBar, ProgressDrawTarget};
@@ -34,7 +34,7 @@ pub(super) enum FollowOutcome {
 
 /// Follows the history at `path`, which may be a run directory, until its end, its first violation,
 /// or Ctrl-C.
-pub(super) fn follow(path: &Path, options: &JudgeOptions) -> anyhow::Result<FollowOutcome> {
+pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOutcome> {
     let history = if path.is_dir() { &path.join("history.jsonl") } else { path };
     if located(history).extension().is_some_and(|name| name == "gz") {
         return Ok(FollowOutcome::JudgeAll); // Only a recording that has ended is packed.
@@ -43,8 +43,14 @@ pub(super) fn follow(path: &Path, options: &JudgeOptions) -> anyhow::Result<Foll
     runtime.block_on(async {
         let mut follower = Follower::open(path, options)?;
         loop {
-            if let Some(ending) = follower.catch_up()? {
-                return Ok(ending);
+            match follower.catch_up()? {
+                Some(FollowOutcome::Violation(_)) if is_refuted(path, options) => {
+                    follower.print("the events alone do not show what this history means; it is checked at its end");
+                    follower.is_checking = false;
+                    continue;
+                }
+                Some(ending) => return Ok(ending),
+                None => {}
             }
             follower.progress();
             tokio::select! {
@@ -58,7 +64,21 @@ pub(super) fn follow(path: &Path, options: &JudgeOptions) -> anyhow::Result<Foll
     })
 }
 
+/// Whether the check of a whole history file contradicts a violation that its events showed. Only
+/// that check reads other fields, such as `owner`, and guesses the model from all the evidence.
+fn is_refuted(path: &Path, settings: &Settings) -> bool {
+    let mut settings = settings.clone();
+    (settings.base.measure_power, settings.base.certify) = (false, false);
+    !path.is_dir()
+        && match judge::analyze(path, &settings) {
+            Ok(analysis) => analysis.judged.judgement.checks[0].verdict == Verdict::Valid,
+            Err(error) => matches!(error, judge::Error::Operation { .. }),
+        }
+}
+
 struct Follower {
+    /// Whether events are checked as they come.
+    is_checking: bool,
     lines: Lines,
     judge: Judge,
     /// The keys for which the user was told that they are not followed.
@@ -72,7 +92,7 @@ struct Follower {
 }
 
 impl Follower {
-    fn open(path: &Path, options: &JudgeOptions) -> anyhow::Result<Self> {
+    fn open(path: &Path, options: &Settings) -> anyhow::Result<Self> {
         let (judge, history) = match path.is_dir() {
             true => {
                 let plan = JudgePlan::read(path)?;
@@ -80,9 +100,10 @@ impl Follower {
                 let judge = Judge::of_run(&plan, &path.join("trace"), &options);
                 (judge.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
             }
-            false => (Judge::new(options.model.as_slice(), options), path.to_path_buf()),
+            false => (Judge::with_settings(options.model.as_slice(), options), path.to_path_buf()),
         };
         Ok(Self {
+            is_checking: true,
             lines: Lines::open(history, options.input_limits.line_bytes)?,
             judge,
             reported: BTreeSet::new(),
@@ -99,7 +120,7 @@ impl Follower {
             let is_end = event.f == "phase" && event.value["phase"] == "end";
             self.time = event.time;
             self.count(&event);
-            let taken = self.judge.push(&event);
+            let taken = if self.is_checking { self.judge.push(&event) } else { Ok(None) };
             if let Some(report) = taken.map_err(|wrong| self.lines.error(&wrong.reason))? {
                 return Ok(Some(self.convict(report)));
             }
@@ -108,7 +129,8 @@ impl Follower {
                 return Ok(Some(FollowOutcome::JudgeAll));
             }
         }
-        Ok(self.judge.look()?.map(|report| self.convict(report)))
+        let report = if self.is_checking { self.judge.look()? } else { None };
+        Ok(report.map(|report| self.convict(report)))
     }
 
     fn count(&mut self, event: &Event) {

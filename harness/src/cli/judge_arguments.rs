@@ -4,13 +4,14 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use checker::judge::{JudgeOptions, Judged};
+use checker::judge::{Analysis, JudgeOptions, Settings};
 use checker::models::{Family, Model};
-use checker::properties::Options;
+use checker::properties::CheckOptions;
 use checker::transactions::Consistency;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, Command};
 
+use super::field_arguments::FieldArguments;
 use crate::console::err;
 use crate::objects::ObjectFile;
 
@@ -25,20 +26,24 @@ pub(super) struct JudgeArguments {
     #[arg(long, value_name = "MODEL", default_value = "strict-serializable")]
     pub(super) consistency: Consistency,
     /// Options of the check (docs/checks.md): '{"negative_balances":true}'
-    #[arg(long, value_name = "JSON", default_value = "{}", value_parser = options)]
-    options: Options,
+    #[arg(long, value_name = "JSON", default_value = "{}")]
+    options: CheckOptions,
     /// Value with which every key, or only KEY, began (docs/recordings.md); repeatable
     /// [default: empty]
     #[arg(long, value_name = "[KEY=]VALUE")]
     initial: Vec<String>,
+    #[command(flatten)]
+    pub(super) fields: FieldArguments,
 }
 
 impl JudgeArguments {
-    /// Returns the options of the judge, without limits.
-    pub(super) fn judge_options(&self) -> Result<JudgeOptions, String> {
-        let mut options = self.options.clone();
+    /// Returns the settings of the check, without limits.
+    pub(super) fn settings(&self) -> Result<Settings, String> {
+        let mut settings = Settings::default();
+        (settings.options, settings.fields) = (self.options.clone(), self.fields.map()?);
         for text in &self.initial {
-            options.initial.add(text).map_err(|reason| format!("--initial {text}: {reason}"))?;
+            let added = settings.options.initial.add(text);
+            added.map_err(|reason| format!("--initial {text}: {reason}"))?;
         }
         let (model, object) = match &self.model {
             None => (None, None),
@@ -49,12 +54,17 @@ impl JudgeArguments {
             }
         };
         let consistency = self.consistency;
-        Ok(JudgeOptions { model, object, consistency, options, ..JudgeOptions::default() })
+        settings.base = JudgeOptions { model, object, consistency, ..JudgeOptions::default() };
+        Ok(settings)
     }
 
     /// Whether they say anything that a recorded run says itself.
     pub(super) fn are_given(&self) -> bool {
-        self.model.is_some() || self.options != Options::default() || !self.initial.is_empty()
+        self.model.is_some()
+            || !self.options.is_default()
+            || self.options.names().contains("compacted")
+            || !self.initial.is_empty()
+            || self.fields.are_given()
     }
 
     /// Returns why these arguments cannot go with a recording.
@@ -70,7 +80,10 @@ impl JudgeArguments {
     }
 
     /// Says which of these arguments had no effect, or are missing.
-    pub(super) fn advise(&self, judged: &Judged) {
+    pub(super) fn advise(&self, Analysis { judged, warnings, .. }: &Analysis) {
+        for warning in warnings {
+            err!("faultline: warning: {warning}");
+        }
         if !judged.initial.is_empty() {
             err!(
                 "faultline: objects held something that nothing had written before. If they did not \
@@ -116,20 +129,5 @@ impl TypedValueParser for ChoiceParser {
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
         Some(Box::new(Model::all().map(|model| PossibleValue::new(model.name()))))
-    }
-}
-
-fn options(text: &str) -> Result<Options, String> {
-    serde_json::from_str(text).map_err(|error| error.to_string())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn unknown_options_are_refused() {
-        assert!(options(r#"{"linearizable":true}"#).unwrap().linearizable);
-        assert!(options(r#"{"linearisable":true}"#).unwrap_err().contains("unknown field"));
     }
 }

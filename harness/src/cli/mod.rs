@@ -16,6 +16,7 @@ mod diff;
 mod doctor;
 mod explain;
 mod failure;
+mod field_arguments;
 mod first_process;
 mod follow;
 mod groups;

@@ -23,6 +23,11 @@ impl OutputArguments {
         !self.quiet && !self.json
     }
 
+    /// Whether it shows each check, and not only the verdict.
+    pub(super) fn has_details(self) -> bool {
+        !self.quiet
+    }
+
     /// Says what begins.
     pub(super) fn announce(self, what: &str) {
         if self.is_verbose() {

@@ -97,15 +97,16 @@ fn judgement(arguments: &ReportArguments) -> Result<Judgement, String> {
     if out.iter().chain(junit).any(|file| output_file::is_same(file, path)) {
         return Err(format!("{} is the recording: the report would replace it", path.display()));
     }
-    let options = JudgeOptions {
+    let mut settings = judging.settings()?;
+    settings.base = JudgeOptions {
         limits: arguments.limits.limits(),
         input_limits: arguments.input_limits.limits(),
         measure_power: true,
-        ..judging.judge_options()?
+        ..settings.base
     };
-    let judged = objects::judge(path, &options).map_err(|error| sanitize::line(&error))?;
-    judging.advise(&judged);
-    Ok(judged.judgement)
+    let analysis = objects::analyze(path, &settings).map_err(|error| sanitize::line(&error))?;
+    judging.advise(&analysis);
+    Ok(analysis.judged.judgement)
 }
 
 /// Writes what was asked for. Returns the path of the page.
@@ -119,7 +120,8 @@ fn write(arguments: &ReportArguments, judgement: &Judgement) -> anyhow::Result<P
         return Ok(path.join("report.html"));
     }
     let file = out.clone().unwrap_or_else(|| beside(path));
-    report::write_page(path, judgement, &arguments.input_limits.limits(), &file)?;
+    let options = arguments.judging.fields.read_options(arguments.input_limits.limits());
+    report::write_page(path, judgement, &options.map_err(anyhow::Error::msg)?, &file)?;
     Ok(file)
 }
 

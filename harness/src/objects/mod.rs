@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use checker::judge::{JudgeOptions, Judged};
+use checker::judge::{Analysis, JudgeOptions, Judged, Settings};
 use checker::specification::{Call, DescribedObject, ObjectConsistency, Specification};
 use serde_json::Value;
 
@@ -162,9 +162,15 @@ impl ObjectFile {
 /// Judges a run directory or a history file. A run may have a copy of the file that describes its
 /// objects.
 pub(crate) fn judge(path: &Path, options: &JudgeOptions) -> anyhow::Result<Judged> {
-    let judged = checker::judge::judge(path, &with_object(path, options)?);
+    analyze(path, &options.clone().into()).map(|analysis| analysis.judged)
+}
+
+/// Like [`judge`], with all settings, and with warnings.
+pub(crate) fn analyze(path: &Path, settings: &Settings) -> anyhow::Result<Analysis> {
+    let mut settings = settings.clone();
+    settings.base = with_object(path, &settings.base)?;
     // The message has its cause in it.
-    judged.map_err(|error| anyhow::anyhow!("{error}"))
+    checker::judge::analyze(path, &settings).map_err(|error| anyhow::anyhow!("{error}"))
 }
 
 /// Returns the options with the objects of a run directory, if it has a file that describes them.

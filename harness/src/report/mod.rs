@@ -18,7 +18,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::history::History;
+use checker::history::{History, ReadOptions};
 use checker::input::{InputLimits, located};
 use checker::power;
 use checker::properties::{
@@ -43,7 +43,7 @@ use crate::{output_file, sanitize};
 /// Writes `report.html` and `summary.md` into a run directory.
 pub(crate) fn write(directory: &Path, info: &RunInfo, judgement: &Judgement) -> anyhow::Result<()> {
     let (info, judgement) = (&sanitize::texts(info), &sanitize::texts(judgement));
-    let page = html::page(directory, Some(info), "", judgement, &InputLimits::default())?;
+    let page = html::page(directory, Some(info), "", judgement, &ReadOptions::default())?;
     for (name, text) in [("report.html", page), ("summary.md", markdown::summary(info, judgement))]
     {
         let path = directory.join(name);
@@ -100,7 +100,7 @@ fn recorded(directory: &Path, judgement: &Judgement) -> anyhow::Result<RunRecord
 pub(crate) fn write_page(
     recording: &Path,
     judgement: &Judgement,
-    limits: &InputLimits,
+    options: &ReadOptions,
     file: &Path,
 ) -> anyhow::Result<()> {
     let info = if recording.is_dir() { Some(RunInfo::read(recording)?) } else { None };
@@ -108,7 +108,7 @@ pub(crate) fn write_page(
     // The page may be anywhere, so its links begin at the root.
     let links = format!("{}/", std::fs::canonicalize(located(recording))?.display());
     let judgement = &sanitize::texts(judgement);
-    let page = html::page(recording, info.as_ref(), &links, judgement, limits)?;
+    let page = html::page(recording, info.as_ref(), &links, judgement, options)?;
     output_file::write(file, |out| out.write_all(page.as_bytes()))
         .with_context(|| format!("cannot write {}", file.display()))
 }
@@ -129,7 +129,7 @@ pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<Str
     match read_judgement(&run.path)?.filter(|_| !run.is_running()) {
         Some(judgement) => {
             let (info, judgement) = (sanitize::texts(&run.info), sanitize::texts(&judgement));
-            html::page(&run.path, Some(&info), "", &judgement, limits)
+            html::page(&run.path, Some(&info), "", &judgement, &(*limits).into())
         }
         None => html::unfinished_page(run, limits),
     }
@@ -409,7 +409,7 @@ mod tests {
         std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
         let reports = |judgement: &Judgement| {
             let limits = InputLimits::default();
-            let page = html::page(dir.path(), Some(&info), "", judgement, &limits).unwrap();
+            let page = html::page(dir.path(), Some(&info), "", judgement, &limits.into()).unwrap();
             let shown = terminal(Some(&info), None, judgement, &screen);
             [page, shown, markdown::summary(&info, judgement)]
         };

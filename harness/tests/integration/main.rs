@@ -21,6 +21,7 @@ mod processes;
 mod protocols;
 mod recordings;
 mod regressions;
+mod reported;
 mod running_clusters;
 mod runs;
 mod schedule;

@@ -28,7 +28,7 @@ pub(crate) fn page(
     limits: &InputLimits,
 ) -> anyhow::Result<String> {
     let [first, second] = runs.map(|(run, judgement)| -> anyhow::Result<_> {
-        let recording = Recording::read(&run.path, limits)?;
+        let recording = Recording::read(&run.path, &(*limits).into())?;
         Ok(Side { name: run.name(), judgement, recording })
     });
     let sides = [first?, second?];

@@ -26,7 +26,7 @@ use std::path::Path;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use checker::input::InputLimits;
+use checker::history::ReadOptions;
 use checker::verdict::{Judgement, Verdict};
 use sha2::{Digest, Sha256};
 
@@ -74,9 +74,9 @@ pub(super) fn page(
     info: Option<&RunInfo>,
     links: &str,
     judgement: &Judgement,
-    limits: &InputLimits,
+    options: &ReadOptions,
 ) -> anyhow::Result<String> {
-    let recording = Recording::read(path, limits)?;
+    let recording = Recording::read(path, options)?;
     let quotes =
         info.map_or_else(Quotes::default, |info| Quotes::of(path, info, &recording, links));
     let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();

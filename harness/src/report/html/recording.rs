@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use anyhow::Context;
-use checker::history::{History, NEVER, Outcome, Tuples};
-use checker::input::InputLimits;
+use checker::history::{History, NEVER, Outcome, ReadOptions};
 use checker::properties::durable_copies::CopiesOverTime;
 use checker::trace::{self, Trace};
 
@@ -47,14 +46,14 @@ impl Point {
 }
 
 impl Recording {
-    pub(super) fn read(path: &Path, limits: &InputLimits) -> anyhow::Result<Self> {
+    pub(super) fn read(path: &Path, options: &ReadOptions) -> anyhow::Result<Self> {
         if !path.is_dir() {
-            return Ok(Self::of(History::read_within(path, Tuples::Detect, limits)?, Vec::new()));
+            return Ok(Self::of(History::read_as(path, options)?, Vec::new()));
         }
-        let history = History::read_within(&path.join("history.jsonl"), Tuples::Detect, limits)?;
+        let history = History::read_as(&path.join("history.jsonl"), options)?;
         let folder = path.join("trace");
         let traces = match folder.is_dir() {
-            true => trace::read_dir_with(&folder, limits).context("reading the traces")?,
+            true => trace::read_dir_with(&folder, &options.limits).context("reading the traces")?,
             false => Vec::new(),
         };
         let messages = super::messages::read(&path.join("messages.jsonl"));

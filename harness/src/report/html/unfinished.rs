@@ -15,7 +15,7 @@ const SCRIPT: &str = include_str!("script/live.js");
 /// Builds the page from what is recorded so far. Nothing is judged, because that would slow the run
 /// down.
 pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
-    let recording = Recording::read(&run.path, limits)?;
+    let recording = Recording::read(&run.path, &(*limits).into())?;
     let history = &recording.history;
     let judgement = sanitize::texts(&Judgement {
         verdict: Verdict::Unknown,

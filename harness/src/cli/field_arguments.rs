@@ -1,0 +1,35 @@
+//! The names that a history file has for its fields.
+
+use checker::history::{FieldMap, ReadOptions};
+use checker::input::InputLimits;
+use clap::Args;
+
+/// Says which field has which meaning.
+#[derive(Clone, Debug, Args)]
+pub(super) struct FieldArguments {
+    /// Name of a field in the history file, such as op=verb or start_ms=t0 (docs/recordings.md);
+    /// repeatable
+    #[arg(long = "field", value_name = "MEANING=NAME")]
+    fields: Vec<String>,
+}
+
+impl FieldArguments {
+    pub(super) fn are_given(&self) -> bool {
+        !self.fields.is_empty()
+    }
+
+    pub(super) fn map(&self) -> Result<FieldMap, String> {
+        let mut map = FieldMap::default();
+        for text in &self.fields {
+            map.add(text).map_err(|reason| format!("--field {text}: {reason}"))?;
+        }
+        Ok(map)
+    }
+
+    /// Returns how to read a history within these limits.
+    pub(super) fn read_options(&self, limits: InputLimits) -> Result<ReadOptions, String> {
+        let mut options = ReadOptions::from(limits);
+        options.fields = self.map()?;
+        Ok(options)
+    }
+}

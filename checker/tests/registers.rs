@@ -235,6 +235,9 @@ fn correct_read_after_a_stale_one_is_not_accused() {
         let judgement = judge(&history(text), &Limits::default());
         let summary = &judgement.checks[0].violations[0].summary;
         assert_eq!(summary, "key k: stale read at 0.007 s: process 7 on n1 got ok for read -> 4");
+        let listed = judgement.checks[0].violations[0].operations.iter();
+        let listed: Vec<_> = listed.map(|report| report.operation.as_str()).collect();
+        assert_eq!(listed, ["write 4", "read -> 4", "write 10", "read -> 4"]);
     }
 }
 

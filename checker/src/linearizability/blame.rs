@@ -18,6 +18,8 @@ use crate::text::describe;
 
 /// The most operations that all tests of one object together may look at.
 const WORK_MAX: usize = 2_000_000;
+/// Fewer tests would rarely reach the operation at fault.
+const TESTS_MIN: usize = 8;
 /// So many operations before the end of a core are near it.
 const NEAR_MAX: usize = 100;
 
@@ -34,7 +36,8 @@ pub(super) struct Blame<'a> {
 
 impl<'a> Blame<'a> {
     pub(super) fn new(history: &'a History, object: &'a Object<'a>, test: Test<'a>) -> Self {
-        Self { history, object, test, tests_left: (WORK_MAX / object.len()).into() }
+        let tests = Some(WORK_MAX / object.len()).filter(|tests| *tests >= TESTS_MIN);
+        Self { history, object, test, tests_left: tests.unwrap_or(0).into() }
     }
 
     /// Accuses another operation of the core if the history shows that it is at fault, and names

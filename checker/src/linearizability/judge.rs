@@ -4,6 +4,7 @@ use super::argument::{Contradiction, IMPOSSIBLE};
 use super::blame::Blame;
 use super::budget::{Budget, Exhausted};
 use super::decision::{Decision, Refutation};
+use super::minimal::is_proof;
 use super::objects::Object;
 use super::register::RegisterJudge;
 use super::search::ObjectJudge;
@@ -113,11 +114,15 @@ impl<'a> Judge<'a> {
             Judge::new(history, model).test(object, &budget)
         };
         let blame = Blame::new(history, object, &test);
-        // Any other argument about a register proves that its culprit contradicts what was known.
-        if found.argument.kind == IMPOSSIBLE || matches!(self.algorithm, Algorithm::Object(_)) {
+        let is_register = matches!(self.algorithm, Algorithm::Register(_));
+        // Any other argument about a register shows that its culprit contradicts what was known.
+        if !is_register || found.argument.kind == IMPOSSIBLE {
             blame.assign(&mut found);
         }
-        blame.complete_list(&mut found);
+        // It may do so with other writes than those of the core, which would only distract.
+        if !is_register || !is_proof(history, Model::CasRegister, object, found.argument.listed()) {
+            blame.complete_list(&mut found);
+        }
         Refutation { core: found.core, violation: found.argument.violation(history, model) }
     }
 }

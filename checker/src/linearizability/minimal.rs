@@ -60,6 +60,11 @@ pub(super) fn minimal(
     Minimal { core, culprit: at_end.unwrap_or(culprit) }
 }
 
+/// Whether some operations prove a violation, whatever the others did.
+pub(super) fn is_proof(history: &History, model: Model, object: &Object<'_>, part: Vec<u32>) -> bool {
+    Parts::of(history, model, object).proves(part).is_some()
+}
+
 /// Candidates for cores of one object, and how many more may be tried.
 struct Parts<'a> {
     cores: RefCell<Cores<'a>>,

@@ -61,7 +61,12 @@ pub(super) fn minimal(
 }
 
 /// Whether some operations prove a violation, whatever the others did.
-pub(super) fn is_proof(history: &History, model: Model, object: &Object<'_>, part: Vec<u32>) -> bool {
+pub(super) fn is_proof(
+    history: &History,
+    model: Model,
+    object: &Object<'_>,
+    part: Vec<u32>,
+) -> bool {
     Parts::of(history, model, object).proves(part).is_some()
 }
 

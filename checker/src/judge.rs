@@ -4,9 +4,9 @@ mod bare;
 mod error;
 mod evaluate;
 mod options;
-mod plan;
+pub(crate) mod plan;
 mod run;
-mod settings;
+pub(crate) mod settings;
 
 use std::path::Path;
 

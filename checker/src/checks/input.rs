@@ -4,7 +4,8 @@ use std::path::PathBuf;
 
 use super::Task;
 use crate::history::History;
-use crate::judge::{JudgePlan, Settings};
+use crate::judge::plan::JudgePlan;
+use crate::judge::settings::Settings;
 use crate::linearizability::Limits;
 use crate::models::Model;
 use crate::power::Spent;

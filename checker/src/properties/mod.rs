@@ -44,6 +44,7 @@ pub(crate) mod adapters;
 
 mod answers;
 mod backtracking;
+mod by_model;
 mod check_options;
 mod conditions;
 mod elements;
@@ -57,23 +58,9 @@ mod versions;
 mod writes;
 
 pub use self::answers::is_answer;
+pub use self::by_model::check;
 pub use self::check_options::CheckOptions;
 pub use self::conditions::Premise;
 pub use self::options::Options;
 pub(crate) use self::writes::Writes;
-use crate::checks;
-use crate::history::History;
-use crate::judge::Settings;
-use crate::models::{Family, Model};
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict};
-
-/// Judges a history by one property. The verdict is unknown for a model that is not a property.
-pub fn check(history: &History, property: Model, options: &Options) -> CheckReport {
-    if property.family() != Family::Property {
-        let detail = "this model is not a property of a history";
-        return CheckReport::new(property.name(), Verdict::Unknown, detail);
-    }
-    let settings = Settings { options: options.clone().into(), ..Settings::default() };
-    checks::check_model(history, property, &settings)
-}

@@ -1,16 +1,21 @@
 //! Delivery: a broker delivers every message whose publication it acknowledged, and delivers it
-//! again until a consumer has acknowledged it.
+//! again until a consumer has acknowledged it. Messages are not expected in any order.
 //!
-//! A consumer may die with a message, or its `receive` may have an unknown outcome. The broker then
-//! keeps the message from others for a while. So a message is missing only if its queue was found
-//! empty, was found empty again after that while, and the message never came. What happens before
-//! the last fault has ended proves nothing, because brokers may begin to wait anew after an
-//! election.
-//!
-//! Messages are not expected in any order.
+//! `layout` and `traffic` take batches apart. `replies` and `cumulative` find the deliveries that
+//! each ack is about. `copies` finds the messages that came too often, and `missing` those that no
+//! consumer settled, although `drain` shows that the broker no longer has them.
 
-mod queue;
+mod copies;
+mod cumulative;
+mod drain;
+mod flow;
+mod layout;
+mod missing;
+mod replies;
+mod sharing;
 pub(crate) mod syntax;
+mod traffic;
+mod unsettled;
 mod words;
 
 use std::collections::BTreeMap;
@@ -18,13 +23,16 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use self::queue::{Missing, Queue};
+use self::copies::{ByMessage, Copies};
+use self::drain::Drain;
+use self::layout::Reading;
+use self::replies::{Fate, Replies};
+use self::traffic::Traffic;
+use self::words::at_queue;
 use super::counted;
-use super::findings::{Findings, at_key};
-use crate::history::{Exchanges, History};
-use crate::linearizability::Objects;
-use crate::text::seconds;
-use crate::verdict::CheckReport;
+use super::findings::Findings;
+use crate::history::History;
+use crate::verdict::{CheckReport, Verdict};
 
 /// Name of the check.
 pub const NAME: &str = "delivery";
@@ -49,58 +57,84 @@ impl Guarantee {
     }
 }
 
-/// Judges every queue of a history. `redelivers_within` is how soon the broker delivers a message
+/// Checks every queue of a history. `redelivers_within` is how soon the broker delivers a message
 /// again that nobody acknowledges, in nanoseconds.
 pub fn check(
     history: &History,
     guarantee: Guarantee,
     redelivers_within: Option<u64>,
 ) -> CheckReport {
-    report(history, guarantee, redelivers_within, true)
+    Rules { guarantee, redelivers_within, is_complete: true }.check(history)
 }
 
-/// Judges a history that is still being recorded. A missing message may still be delivered.
+/// Checks a history that is still being recorded. A missing message may still be delivered.
 pub(super) fn check_so_far(history: &History, guarantee: Guarantee) -> CheckReport {
-    report(history, guarantee, None, false)
+    Rules { guarantee, redelivers_within: None, is_complete: false }.check(history)
 }
 
-/// Messages are missing only at the `end` of the history.
-fn report(
+/// Rejects a history whose verdict depends on what its lists mean.
+fn validate_layout(
     history: &History,
     guarantee: Guarantee,
     redelivers_within: Option<u64>,
-    end: bool,
-) -> CheckReport {
-    let objects = Objects::of(history);
-    let (ends, healed) = (history.ends(), last_fault(history));
-    let exchanges = Exchanges::of(history);
-    let mut totals = Totals::default();
-    for number in 0..objects.len() {
-        let queue = Queue::of((history, &exchanges), &objects.get(number), &ends, healed);
-        if queue.is_nameless {
-            let doubt = "a `publish` does not say what it published";
-            totals.doubts.push(at_key(&queue.key) + doubt);
-            continue;
-        }
-        totals.count(&queue, guarantee);
-        if end {
-            totals.count_missing(&queue, guarantee, redelivers_within);
-        }
+) -> Result<(), String> {
+    let rules = Rules { guarantee, redelivers_within, is_complete: true };
+    match layout::readings(history).as_slice() {
+        [_] => Ok(()),
+        readings => rules.check_all(readings).map(drop),
     }
-    if totals.delivered == 0 {
-        totals.doubts.insert(0, "no message was delivered".into());
-    } else if totals.acknowledged == 0 {
-        totals.doubts.insert(0, "no message was certainly published".into());
-    }
-    totals.report(guarantee, objects.len())
 }
 
-/// Returns the time of the last event of a fault. In recordings of other tools, every event of the
-/// nemesis may be one.
-fn last_fault(history: &History) -> u64 {
-    let is_run = history.phase("drive").is_some();
-    let faults = history.nemesis().iter().filter(|event| !is_run || event.fault.is_some());
-    faults.map(|event| event.time).max().unwrap_or(0)
+/// What a broker is checked for.
+#[derive(Clone, Copy)]
+struct Rules {
+    guarantee: Guarantee,
+    redelivers_within: Option<u64>,
+    /// Messages are missing only at the end of a history.
+    is_complete: bool,
+}
+
+impl Rules {
+    fn check(self, history: &History) -> CheckReport {
+        let report = self.check_all(&layout::readings(history));
+        report.unwrap_or_else(|why| CheckReport::new(NAME, Verdict::Unknown, why))
+    }
+
+    /// Returns the report of the best reading, if all have its verdict.
+    fn check_all(self, readings: &[Reading<'_>]) -> Result<CheckReport, String> {
+        let (best, others) = (&readings[0], &readings[1..]);
+        let report = self.check_traffic(&best.traffic);
+        match others.iter().find(|it| self.check_traffic(&it.traffic).verdict != report.verdict) {
+            None => Ok(report),
+            Some(other) => Err(layout::ambiguity(best.traffic.history, best.layout, other.layout)),
+        }
+    }
+
+    fn check_traffic(self, traffic: &Traffic<'_>) -> CheckReport {
+        let (messages, mut replies) = (ByMessage::of(traffic), Replies::of(traffic));
+        cumulative::apply(traffic, &mut replies);
+        let mut totals = Totals { strays: replies.strays.len(), ..Totals::default() };
+        for (queue, _) in (0..).zip(&traffic.queues).filter(|(_, queue)| queue.is_nameless) {
+            let doubt = "a `publish` does not say what it published";
+            totals.doubts.push(at_queue(traffic, queue) + doubt);
+        }
+        messages.iter().for_each(|copies| totals.count(&copies, &replies.fates, self));
+        if self.is_complete && self.guarantee != Guarantee::AtMostOnce {
+            let drain = Drain::of(traffic, self.redelivers_within);
+            let doubts =
+                missing::check((traffic, &messages), &replies, &drain, &mut totals.findings);
+            totals.doubts.extend(doubts);
+            if self.guarantee == Guarantee::ExactlyOnce && totals.doubts.is_empty() {
+                totals.doubts.extend(sharing::doubts(&messages, &replies));
+            }
+        }
+        if totals.delivered == 0 {
+            totals.doubts.insert(0, "no message was delivered".into());
+        } else if totals.acknowledged == 0 {
+            totals.doubts.insert(0, "no message was certainly published".into());
+        }
+        totals.report(self.guarantee, traffic.queues.len())
+    }
 }
 
 /// What all queues of a history show.
@@ -116,67 +150,43 @@ struct Totals {
     after_ack: usize,
     /// How many acknowledged messages are missing. At-most-once delivery permits that.
     missing: usize,
+    /// How many acks fit no delivery.
+    strays: usize,
 }
 
 impl Totals {
-    /// Counts what a queue delivered, and what it should not have delivered.
-    fn count(&mut self, queue: &Queue<'_>, guarantee: Guarantee) {
-        for (number, message) in queue.messages.iter().enumerate() {
-            self.attempted += message.attempts as usize;
-            self.acknowledged += message.acknowledged as usize;
-            self.delivered += message.delivered as usize;
-            self.redelivered += message.delivered.saturating_sub(1) as usize;
-            if queue.is_unexpected(message) {
-                self.findings.add("unexpected", || queue.unexpected(number));
-                continue;
-            }
-            // Which of several equal messages came again is not known.
-            let again = message.again.filter(|_| message.attempts == 1);
-            self.after_ack += usize::from(again.is_some());
-            match guarantee {
-                Guarantee::AtMostOnce if message.delivered > message.attempts => {
-                    self.findings.add("delivered twice", || queue.twice(number));
-                }
-                Guarantee::ExactlyOnce if again.is_some() => {
-                    self.findings.add("delivered after its ack", || queue.after_ack(number));
-                }
-                _ => {}
-            }
+    /// Counts the deliveries of a message, and those that should not have been made.
+    fn count(&mut self, copies: &Copies<'_>, fates: &[Fate], rules: Rules) {
+        let message = copies.message;
+        self.attempted += message.attempts as usize;
+        self.acknowledged += message.acknowledged as usize;
+        self.delivered += message.delivered as usize;
+        self.redelivered += message.delivered.saturating_sub(message.attempts.max(1)) as usize;
+        if rules.is_complete && rules.guarantee == Guarantee::AtMostOnce {
+            self.missing += message.acknowledged.saturating_sub(message.delivered) as usize;
+        }
+        match copies.is_unexpected() {
+            true => self.findings.add("unexpected", || copies.unexpected()),
+            false => self.count_repeats(copies, fates, rules.guarantee),
         }
     }
 
-    /// Counts the messages that a queue should have delivered, or delivered again.
-    fn count_missing(
-        &mut self,
-        queue: &Queue<'_>,
-        guarantee: Guarantee,
-        redelivers_within: Option<u64>,
-    ) {
-        let mut unproved = Unproved::default();
-        for (number, message) in queue.messages.iter().enumerate() {
-            let Some(missing) = queue.missing(message, redelivers_within) else { continue };
-            if guarantee == Guarantee::AtMostOnce {
-                self.missing += usize::from(message.delivered == 0);
-                continue;
+    fn count_repeats(&mut self, copies: &Copies<'_>, fates: &[Fate], guarantee: Guarantee) {
+        let again = copies.after_ack(fates, |fate| fate.confirmed);
+        self.after_ack += usize::from(again.is_some());
+        match (guarantee, again, copies.first_surplus()) {
+            (Guarantee::AtMostOnce, _, Some(surplus)) => {
+                self.findings.add("delivered twice", || copies.twice(surplus));
             }
-            match missing {
-                Missing::Certainly(looks) if message.delivered == 0 => {
-                    self.findings.add("lost", || queue.lost(number, &looks));
-                }
-                Missing::Certainly(looks) => {
-                    let violation = || queue.not_redelivered(number, &looks);
-                    self.findings.add("not delivered again", violation);
-                }
-                Missing::NotDrained => unproved.not_drained += 1,
-                Missing::NoLimit => unproved.no_limit += 1,
-                Missing::Watched(time) => {
-                    unproved.watched += 1;
-                    unproved.longest = unproved.longest.max(time);
-                }
+            (Guarantee::ExactlyOnce, Some((ack, delivery)), _) => {
+                self.findings.add("delivered after its ack", || copies.again(ack, delivery));
             }
+            (Guarantee::ExactlyOnce, None, _) => {
+                let presumed = copies.after_ack(fates, |fate| fate.presumed);
+                self.doubts.extend(presumed.map(|(ack, _)| copies.maybe_again(ack)));
+            }
+            _ => {}
         }
-        let doubts = unproved.doubts(redelivers_within).into_iter();
-        self.doubts.extend(doubts.map(|doubt| at_key(&queue.key) + &doubt));
     }
 
     fn report(self, guarantee: Guarantee, queues: usize) -> CheckReport {
@@ -197,6 +207,9 @@ impl Totals {
             let messages = counted(self.missing, "message");
             scope += &format!("; {messages} never came, which at-most-once delivery allows");
         }
+        if self.strays > 0 {
+            scope += &format!("; no delivery fits {}", counted(self.strays, "ack"));
+        }
         let figures = [
             ("attempted", self.attempted),
             ("acknowledged", self.acknowledged),
@@ -209,42 +222,5 @@ impl Totals {
         ];
         let figures = figures.map(|(name, count)| (name.to_string(), json!(count)));
         self.findings.report(NAME, scope, &self.doubts, BTreeMap::from(figures))
-    }
-}
-
-/// Messages of a queue that are missing and may still come.
-#[derive(Default)]
-struct Unproved {
-    not_drained: usize,
-    no_limit: usize,
-    watched: usize,
-    /// The longest time for which the queue was watched, in nanoseconds.
-    longest: u64,
-}
-
-impl Unproved {
-    fn doubts(&self, redelivers_within: Option<u64>) -> Vec<String> {
-        let missing = |count| format!("{} missing", counted(count, "acknowledged message"));
-        let held = |count| format!("{}, which consumers may hold", missing(count));
-        let mut doubts = Vec::new();
-        if self.not_drained > 0 {
-            let missing = missing(self.not_drained);
-            doubts.push(format!("{missing}, and the queue was not found empty after that"));
-        }
-        if self.no_limit > 0 {
-            let held = held(self.no_limit);
-            doubts.push(format!(
-                "{held}; say by `redelivers_within` how soon the broker delivers them again"
-            ));
-        }
-        if self.watched > 0 {
-            let (held, longest) = (held(self.watched), seconds(self.longest));
-            let limit = seconds(redelivers_within.unwrap_or_default());
-            doubts.push(format!(
-                "{held}; the empty queue was watched for {longest}, and the broker has {limit} to \
-                 deliver them again"
-            ));
-        }
-        doubts
     }
 }

@@ -1,9 +1,11 @@
 //! A message broker: what was published comes, and comes again until a consumer acknowledges it.
 
+use checker::judge::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::delivery::Guarantee;
 use checker::properties::{self, Options};
 use checker::verdict::{CheckReport, Verdict};
+use serde_json::{Value, json};
 
 use super::support::{
     check_invalid, check_unknown, check_valid, done, figure, history, is_invalid,
@@ -131,9 +133,10 @@ fn ids_that_each_connection_counts_belong_to_their_process() {
     let culprits = ["1 publish 7 ok", "2 receive -> [1,7] ok", "4 receive -> empty ok"];
     let words = "message 7 was not delivered again";
     is_invalid(&judge(Guarantee::AtLeastOnce, &one), words, &culprits);
-    // A stranger may mean either.
+    // A process that only acknowledges may mean either, and not both.
     let either = one.replace("3 invoke ack", "5 invoke ack").replace("3 ok ack", "5 ok ack");
-    assert_eq!(judge(Guarantee::AtLeastOnce, &either).verdict, Verdict::Valid);
+    assert_eq!(judge(Guarantee::AtLeastOnce, &either).verdict, Verdict::Invalid);
+    assert_eq!(judge(Guarantee::AtLeastOnce, &(either + &ack(5, "1"))).verdict, Verdict::Valid);
 }
 
 #[test]
@@ -175,4 +178,108 @@ fn broker_that_confirmed_nothing_is_not_judged() {
     check_unknown(Model::Delivery, &text, "no message was certainly published");
     let nameless = publish(1, "null") + &receive(2, "[1,7]") + &receive(2, "null");
     check_unknown(Model::Delivery, &nameless, "no message was delivered");
+}
+
+/// Checks operations that follow one another, and then a queue that stays empty. Each is
+/// `process f value [key]`, and a `+` after `f` adds fields: `ack+multiple`, `nack+requeue=false`.
+fn drained(guarantee: &str, text: &str) -> Result<CheckReport, String> {
+    let ended = ["", " x", " y"].map(|key| format!(";9 receive null{key}")).concat();
+    let mut lines = String::new();
+    for (number, operation) in (text.to_string() + &ended).split(';').enumerate() {
+        let words: Vec<_> = operation.split_whitespace().collect();
+        let (mut names, value) = (words[1].split('+'), words[2].parse::<Value>().unwrap());
+        let time = number as u64 * MS + if words[0] == "9" { 1000 * MS } else { 0 };
+        let mut line = json!({"process": words[0].parse::<u64>().unwrap(), "f": names.next(), "key": words.get(3)});
+        for field in names {
+            let (name, value) = field.split_once('=').unwrap_or((field, "true"));
+            line[name] = value.parse().unwrap();
+        }
+        let argument = if line["f"] == "receive" { Value::Null } else { value.clone() };
+        for (step, (event, value)) in (0..).zip([("invoke", argument), ("ok", value)]) {
+            (line["type"], line["value"], line["time"]) =
+                (event.into(), value, (time + step).into());
+            lines += &format!("{line}\n");
+        }
+    }
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), lines).unwrap();
+    let mut settings = Settings::default();
+    settings.base.model = Some(Model::Delivery);
+    let options = json!({"delivery": guarantee, "redelivers_within": 100 * MS});
+    settings.options = options.to_string().parse().unwrap();
+    let analysis = analyze(file.path(), &settings).map_err(|error| error.to_string())?;
+    Ok(analysis.judged.judgement.checks[0].clone())
+}
+
+/// Expects `valid`, or these words in the first violation, in the doubt or in the error.
+#[track_caller]
+fn expect(guarantee: &str, text: &str, words: &str) {
+    let found = match drained(guarantee, text) {
+        Ok(report) if report.verdict == Verdict::Valid => "valid".into(),
+        Ok(report) => report.violations.first().map_or(report.detail, |it| it.summary.clone()),
+        Err(error) => error,
+    };
+    assert!(found.contains(words), "{text}: {found}");
+}
+
+#[test]
+fn lists_mean_what_the_rest_of_the_history_shows() {
+    let check = |text: &str, words| expect("at-least-once", text, words);
+    check("1 publish 1; 1 publish 2; 2 receive [1,2]; 2 ack 1; 2 ack 2", "valid");
+    check("1 publish [7,8]; 2 receive [[1,7],[2,8]]; 2 ack [1,2]; 2 receive []", "valid");
+    check("1 publish [7,8,9]; 2 receive [7,8,9]; 2 ack 7; 2 ack 9", "8 was not delivered again");
+    check("1 publish [7,8]; 2 receive [1,[7,8]]; 2 ack 1", "valid");
+    check("1 publish 7; 1 publish 8; 2 receive [1,[7,8]]; 2 ack 1", "valid");
+    let open = "1 publish 1; 1 publish 2; 2 receive [1,2]; 2 ack [1,2]";
+    check(open, "line 5: the value [1,2] of this receive may be a batch or [tag, message]");
+    check(&open.replace("receive", "receive+batch").replace("ack", "ack+batch"), "valid");
+    check(&open.replace("receive", "receive+batch=false"), "message 1 is lost");
+    check(r#"1 publish 7; 2 receive {"body":7}"#, "line 3: this receive returned a map");
+}
+
+#[test]
+fn cumulative_reply_covers_what_its_consumer_holds() {
+    let check = |text: &str, words| {
+        let got = "1 publish 7; 1 publish 8; 1 publish 9; 2 receive [1,7]; 2 receive [2,8];";
+        expect("exactly-once", &(got.to_string() + text), words);
+    };
+    for last in ["3", "0", "null"] {
+        check(&format!("2 receive [3,9]; 2 ack+multiple {last}"), "valid");
+    }
+    check("2 receive [3,9]; 2 ack+multiple 2", "9 was not delivered again");
+    check("3 receive [3,9]; 3 ack+multiple 3", "7 was not delivered again");
+    check("2 receive [3,9]; 2 nack 2; 2 ack+multiple 3", "8 was not delivered again");
+    check("2 nack+multiple 2; 2 receive [3,9]; 2 ack+multiple 3", "7 was not delivered again");
+    check("2 receive [3,9]; 2 nack+multiple+requeue=false 3", "valid");
+    check("2 ack+multiple 2; 3 receive [1,7]", "7 was delivered again after its ack");
+    check("2 receive [3,9]; 4 ack+multiple 3", "acks do not say which deliveries they cover");
+    check("2 ack+multiple=2 2", "`multiple` is 2; write true or false");
+    let queues = "1 publish 7 x; 1 publish 8 y; 2 receive [1,7] x; 2 receive [2,8] y;";
+    expect("exactly-once", &(queues.to_string() + "2 ack+multiple 2 y"), "valid");
+}
+
+#[test]
+fn each_of_equal_messages_must_come() {
+    let (first, again) = ("1 publish 7; 2 receive [1,7]; 2 ack 1;", "2 receive [2,7]; 2 ack 2");
+    expect("exactly-once", &format!("{first} 1 publish 7; {again}"), "valid");
+    expect("at-least-once", &format!("{first} 1 publish 7"), "message 7 is lost");
+    // It came twice before it was published again.
+    let early = format!("{first} {again}; 1 publish 7");
+    expect("at-least-once", &early, "message 7 is lost");
+    expect("at-most-once", &early, "delivered 2 times");
+    expect("exactly-once", &early, "delivered again after its ack");
+}
+
+#[test]
+fn ack_that_fits_no_delivery_settles_at_most_one() {
+    let check = |text: &str, words| {
+        let got = "1 publish 7; 1 publish 8; 2 receive [1,7]; 3 receive [2,8];";
+        expect("at-least-once", &(got.to_string() + text), words);
+    };
+    check("2 ack null; 3 ack null", "valid");
+    check("3 ack null", "7 was not delivered again");
+    check("4 ack null", "was not delivered again");
+    check("3 ack 2; 2 ack 5", "7 was not delivered again");
+    check("3 ack 2; 4 ack null", "the ack in line 11 fits no delivery");
+    expect("at-least-once", r#"1 publish 7; 2 receive 7; 2 ack "receipt""#, "valid");
 }

@@ -1,7 +1,8 @@
 //! Eventually consistent counters: in the end, every node returns one sum that the additions allow.
 //!
 //! After Maelstrom's `pn-counter`. Every acknowledged addition counts, and those of unknown outcome
-//! may count. Reads before the end may lack anything.
+//! may count. Reads before the end may lack anything. Reads with the field `final` are checked as
+//! Maelstrom checks them: each of them, and each by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +10,7 @@ use serde_json::json;
 
 use super::counted;
 use super::findings::{Findings, at_key, violation};
-use super::last_reads::{LastRead, MAY_LEARN, QuietTime, WAITED, reader_name};
+use super::last_reads::{LastRead, MAY_LEARN, QuietTime, reader_name};
 use super::options::Options;
 use crate::history::{History, Outcome, ValueId, View};
 use crate::linearizability::{Object, Objects};
@@ -19,7 +20,7 @@ use crate::verdict::{CheckReport, Violation};
 /// Name of the check.
 pub const NAME: &str = "eventual-counter";
 /// With more ranges, everything between the lowest and the highest sum is allowed.
-const RANGES_MAX: usize = 64;
+const RANGES_MAX: usize = 1024;
 /// A violation lists so many additions of unknown outcome.
 const LISTED_ADDS_MAX: usize = 8;
 
@@ -69,6 +70,10 @@ struct Counter<'a> {
     /// The last read of each node, with its value.
     reads: Vec<(View<'a>, i128)>,
     doubt: Option<String>,
+    /// Whether the last reads must be equal.
+    must_agree: bool,
+    /// Why they prove a loss.
+    why_late: &'static str,
 }
 
 impl<'a> Counter<'a> {
@@ -84,6 +89,8 @@ impl<'a> Counter<'a> {
             has_odd_add: false,
             sums: PossibleSums::default(),
             reads: Vec::new(),
+            must_agree: last.marked.is_none(),
+            why_late: last.why_late(),
             doubt: last.doubt,
         };
         let add = history.function("add");
@@ -94,7 +101,10 @@ impl<'a> Counter<'a> {
         }
         let amounts = counter.uncertain.iter().map(|(_, amount)| *amount);
         counter.sums = PossibleSums::new(counter.certain, amounts);
-        counter.take_reads(&last.reads);
+        match &last.marked {
+            None => counter.take_reads(&last.reads),
+            Some(marked) => counter.take_marked_reads(object, marked),
+        }
         if counter.adds == 0 {
             counter.doubt.get_or_insert_with(|| "nothing was added".into());
         }
@@ -115,6 +125,26 @@ impl<'a> Counter<'a> {
         if late.len() < self.reads.len() && !self.reads.iter().all(is_sound) {
             self.reads = late;
             self.doubt = Some(MAY_LEARN.into());
+        }
+    }
+
+    /// Takes the reads with the field `final`. One is not final if an addition went on after it.
+    fn take_marked_reads(&mut self, object: &Object<'_>, marked: &[u32]) {
+        let add = self.history.function("add");
+        let adds = object.iter().map(|(_, it)| it).filter(|it| Some(it.function) == add);
+        let last_add = adds.fold(0, |last, add| match add.outcome {
+            Outcome::Ok => last.max(add.completed),
+            Outcome::Info | Outcome::Open => last.max(add.invoked),
+            Outcome::Fail => last,
+        });
+        for read in marked.iter().map(|place| self.history.view(*place as usize)) {
+            if read.invoked() < last_add as usize {
+                let line = read.line();
+                self.doubt =
+                    Some(format!("the final read in line {line} began before the last add"));
+            } else if let Some(value) = self.number(read) {
+                self.reads.push((read, value));
+            }
         }
     }
 
@@ -154,7 +184,7 @@ impl<'a> Counter<'a> {
             findings.add("wrong sum", || self.wrong(*read, *value));
         }
         let values: BTreeSet<_> = allowed.iter().map(|(_, value)| value).collect();
-        if wrong.is_empty() && values.len() > 1 {
+        if self.must_agree && wrong.is_empty() && values.len() > 1 {
             findings.add("nodes disagree", || self.disagreement(&allowed));
         }
     }
@@ -170,7 +200,7 @@ impl<'a> Counter<'a> {
                 self.certain
             ),
         ];
-        steps.push(WAITED.into());
+        steps.push(self.why_late.into());
         if !self.uncertain.is_empty() {
             steps.push(format!("{} more may have taken effect.", self.uncertain.len()));
         }
@@ -192,7 +222,7 @@ impl<'a> Counter<'a> {
             self.sums
         );
         let shown = self.some_uncertain().into_iter().chain([first]).collect();
-        violation(*last, &summary, vec![step, WAITED.into()], shown)
+        violation(*last, &summary, vec![step, self.why_late.into()], shown)
     }
 
     fn some_uncertain(&self) -> Vec<View<'a>> {
@@ -208,9 +238,9 @@ impl PossibleSums {
     /// Returns the sums of a certain one and any of these amounts.
     pub fn new(certain: i128, amounts: impl Iterator<Item = i128>) -> Self {
         let mut ranges = vec![(certain, certain)];
-        // With too many ranges, the result would depend on the order.
-        let mut amounts: Vec<_> = amounts.collect();
-        amounts.sort_unstable();
+        // Small amounts close the gaps first, which keeps the ranges few.
+        let mut amounts: Vec<_> = amounts.filter(|amount| *amount != 0).collect();
+        amounts.sort_unstable_by_key(|amount| (amount.abs(), *amount));
         for amount in amounts {
             let with = ranges.iter().map(|(low, high)| (low + amount, high + amount));
             let mut all: Vec<_> = ranges.iter().copied().chain(with).collect();

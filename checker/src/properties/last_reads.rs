@@ -1,25 +1,30 @@
 //! The last read of every node. Eventually consistent objects are judged by them: each node must
 //! know everything in the end, however late it learned it.
 //!
-//! In a run, these are the reads after the heal. In any other recording, they began after the last
-//! change had ended. Where no nodes are recorded, each process counts as one.
+//! In a run, these are the reads after the heal. Other histories mark them with the field `final`,
+//! or else they began after the last change had ended. Where no nodes are recorded, each process
+//! counts as one.
 //!
 //! Nobody knows how long a node takes to learn of a change. So a read that lacks something is late
 //! enough to prove a loss only if nothing had changed for a while: neither the object, nor what any
-//! node answered. Time in which the host was slow does not count.
+//! node answered. Time in which the host was slow does not count. The field `final` says that the
+//! test has waited for long enough.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::host::Host;
-use crate::history::{History, NEVER, Operation, Outcome, ValueId, View};
+use crate::history::{Field, History, NEVER, Operation, Outcome, ValueId, View};
 use crate::linearizability::Object;
 
 /// How long nothing may have changed before a read that proves a loss, in nanoseconds.
 const LEARNING_MAX: u64 = 5_000_000_000;
 
 /// Explains why a late read proves a loss, and what to do if it does not.
-pub(super) const WAITED: &str = "Nothing had changed for 5 s before. Nodes that may take longer \
+const WAITED: &str = "Nothing had changed for 5 s before. Nodes that may take longer \
                                  must be read later; in a run, by a longer `recovers_within`.";
+
+/// The same for a read with the field `final`.
+const MARKED: &str = "The history marks it as final, so the node had its time to learn.";
 
 /// Says why an early read proves no loss.
 pub(super) const MAY_LEARN: &str = "a node was behind in its last read, and may have learned the \
@@ -33,6 +38,11 @@ pub(super) struct QuietTime {
     /// When the last change had ended.
     begin: u64,
     host: Host,
+    /// How long after that the reads begin whose changes show that nodes still learn. A run reads
+    /// again and again, and there all count.
+    settling: u64,
+    /// The field `final`, if any read has it.
+    marks: Option<Field>,
 }
 
 /// The last reads of an object.
@@ -42,6 +52,15 @@ pub(super) struct LastReads {
     pub(super) reads: Vec<LastRead>,
     /// Why they prove nothing, if they do not.
     pub(super) doubt: Option<String>,
+    /// All reads that succeeded with the field `final`, if the last reads were found by it.
+    pub(super) marked: Option<Vec<u32>>,
+}
+
+impl LastReads {
+    /// Explains why these reads prove a loss.
+    pub(super) fn why_late(&self) -> &'static str {
+        if self.marked.is_some() { MARKED } else { WAITED }
+    }
 }
 
 /// The last read of a node.
@@ -58,10 +77,10 @@ impl QuietTime {
         if let Some(phase) = history.phase("final-reads") {
             let first = before_final_reads(history).len();
             let since = operations.get(first).map_or(NEVER, |operation| operation.invoked);
-            return Self { since, begin: phase.time, host };
+            return Self { since, begin: phase.time, settling: 0, host, marks: None };
         }
         if history.phase("drive").is_some() {
-            return Self { since: NEVER, begin: 0, host };
+            return Self { since: NEVER, begin: 0, settling: 0, host, marks: None };
         }
         let read = history.function("read");
         let changes = operations.iter().zip(history.ends());
@@ -72,19 +91,56 @@ impl QuietTime {
         Self {
             since: last.unwrap_or(0),
             begin: last.map_or(0, |end| history.time(end as usize)),
+            settling: LEARNING_MAX,
             host,
+            marks: marks(history),
         }
+    }
+
+    /// Like [`Self::of`], for a history that marks its final reads.
+    pub(super) fn of_marked(history: &History) -> Option<Self> {
+        marks(history).map(|_| Self::of(history, None)).filter(|quiet| quiet.marks.is_some())
     }
 
     /// Finds the last reads of an object.
     pub(super) fn last_reads(&self, history: &History, object: &Object<'_>) -> LastReads {
+        self.marked_reads(history, object).unwrap_or_else(|| self.quiet_reads(history, object))
+    }
+
+    /// Finds the last read of each node that has a final one. Returns nothing if none has.
+    pub(super) fn marked_reads(&self, history: &History, object: &Object<'_>) -> Option<LastReads> {
+        let (marks, read) = (self.marks.as_ref()?, history.function("read"));
+        let (mut readers, mut last, mut marked) = (BTreeSet::new(), BTreeMap::new(), Vec::new());
+        for (place, operation) in object.iter().filter(|(_, it)| Some(it.function) == read) {
+            let (reader, is_marked) =
+                (reader(history.view(place as usize)), marks.is_set(place as usize));
+            readers.extend(is_marked.then_some(reader));
+            if operation.outcome == Outcome::Ok && readers.contains(&reader) {
+                last.insert(reader, place);
+                marked.extend(is_marked.then_some(place));
+            }
+        }
+        let mut reads: Vec<_> =
+            last.values().map(|&place| LastRead { place, is_late: true }).collect();
+        reads.sort_unstable_by_key(|read| read.place);
+        let failed = readers.iter().filter(|reader| !last.contains_key(reader)).find_map(|it| it.0);
+        let doubt = match failed {
+            Some(node) => Some(format!("the last read of {node} failed")),
+            None => reads.is_empty().then(|| "no final read succeeded".into()),
+        };
+        (!readers.is_empty()).then_some(LastReads { reads, doubt, marked: Some(marked) })
+    }
+
+    /// Finds the last read of each node after the last change.
+    fn quiet_reads(&self, history: &History, object: &Object<'_>) -> LastReads {
         let read = history.function("read");
         let (mut last, mut answers, mut changed) = (BTreeMap::new(), BTreeMap::new(), self.begin);
         for (place, operation) in object.iter() {
             if Some(operation.function) == read && operation.invoked >= self.since {
                 let reader = reader(history.view(place as usize));
                 last.insert(reader, place);
-                if operation.outcome != Outcome::Ok {
+                let waited = history.time(operation.invoked as usize).saturating_sub(self.begin);
+                if operation.outcome != Outcome::Ok || waited < self.settling {
                     continue;
                 }
                 let answer = content(history, operation.value);
@@ -130,6 +186,10 @@ pub(super) fn before_final_reads(history: &History) -> &[Operation] {
         phase.is_none_or(|phase| history.time(operation.invoked as usize) < phase.time)
     };
     &operations[..operations.partition_point(is_before)]
+}
+
+fn marks(history: &History) -> Option<Field> {
+    Some(history.field("final")).filter(|marks| !marks.is_absent())
 }
 
 /// The value of a read. Sets have no order.

@@ -3,7 +3,7 @@
 use super::{Element, NEVER, NONE, Set};
 use crate::history::View;
 use crate::properties::findings::violation;
-use crate::properties::last_reads::{WAITED, reader_name};
+use crate::properties::last_reads::reader_name;
 use crate::text::{describe_interval, describe_process, seconds};
 use crate::verdict::Violation;
 
@@ -11,10 +11,9 @@ impl<'a> Set<'a> {
     pub(super) fn lost(&self, number: usize, element: &Element) -> Violation {
         let words = self.numbers.words(number);
         let (mut steps, mut shown) = self.describe_known(&words, element);
-        let lacking = match element.missing {
-            NONE => element.last_absent,
-            missing => missing,
-        };
+        let is_everywhere = element.last_seen == NONE || element.last_seen < element.last_absent;
+        let is_on_one_node = self.eventual || !is_everywhere;
+        let lacking = if is_on_one_node { element.missing } else { element.last_absent };
         let lacking = self.read_view(lacking).expect("a lost element is lacked");
         match self.read_view(element.last_seen) {
             Some(last) => steps.push(format!(
@@ -25,12 +24,15 @@ impl<'a> Set<'a> {
             None => steps.push("No read ever returned it.".into()),
         }
         shown.extend(self.read_view(element.last_seen));
-        let (place, why) = match self.eventual {
+        let (place, why) = match is_on_one_node {
             true => {
                 let node = reader_name(lacking);
-                (format!(" on {node}"), format!("It was the last read of {node}. {WAITED}"))
+                (
+                    format!(" on {node}"),
+                    format!("It was the last read of {node}. {}", self.why_late),
+                )
             }
-            false => (String::new(), "No read that ended later has it.".into()),
+            false => (String::new(), "No read that began later has it.".into()),
         };
         steps.push(format!(
             "The read by {}, {}, began after that and lacks it. {why}",
@@ -47,7 +49,7 @@ impl<'a> Set<'a> {
         let (mut steps, mut shown) = self.describe_known(&words, element);
         let lacking = self.read_view(element.last_absent).expect("a stale element is lacked");
         steps.push(format!(
-            "The read by {}, {}, began after that and lacks it. A read that ended later has it.",
+            "The read by {}, {}, began after that and lacks it. A read that may have come later has it.",
             describe_process(lacking),
             describe_interval(lacking)
         ));

@@ -5,18 +5,16 @@
 //! it. An element is *known* once its add was acknowledged, or once a read that returned it has
 //! completed. It is
 //!
-//! * *lost* if a read that began after it was known lacks it, and no read that ended after that one
-//!   began has it;
+//! * *lost* if a read that began after it was known lacks it, and no read that began later has it;
 //! * *stale* if a read that began after it was known lacks it, and a later one has it: wrong only
 //!   where reads are linearizable;
 //! * *never read* if it was acknowledged, but no read began after that.
 //!
 //! Where reads are eventually consistent, every node must return everything in the end. So an
-//! element is lost if the last read of any node lacks it, and otherwise at most stale.
+//! element is lost if the last read of any node lacks it, and otherwise at most stale. Reads with
+//! the field `final` must return everything under any options.
 //!
-//! Jepsen calls an element lost if the read with the latest invocation lacks it, even if a
-//! concurrent read has it. Here such an element is stale. Jepsen's filter for duplicates never
-//! matches; here a duplicate is a violation.
+//! Jepsen's filter for duplicates never matches; here a duplicate is a violation.
 //!
 //! Cost: the sweep goes backwards over the reads, with the list of elements that all of them had so
 //! far. A read costs its own size, and each element leaves the list once. So the total is linear in
@@ -48,29 +46,38 @@ pub fn check(history: &History, linearizable: bool) -> CheckReport {
 
 /// Judges every set of a history as the options say.
 pub(super) fn check_with(history: &History, options: &Options) -> CheckReport {
-    let quiet = options.eventual.then(|| QuietTime::of(history, options.slow_host));
-    let totals = judge(history, quiet.as_ref(), options.linearizable, true);
+    let quiet = match options.eventual {
+        true => Some(QuietTime::of(history, options.slow_host)),
+        false => QuietTime::of_marked(history),
+    };
+    let reads = Reads { quiet, eventual: options.eventual, linearizable: options.linearizable };
+    let totals = judge(history, &reads, true);
     totals.report(&options.stable_latency_max)
 }
 
 /// Judges a history that is still being recorded. A missing element counts as lost only if reads
 /// must be linearizable, since a later read may have it again.
 pub(super) fn check_so_far(history: &History, linearizable: bool) -> CheckReport {
-    judge(history, None, linearizable, linearizable).report(&BTreeMap::new())
+    let reads = Reads { quiet: None, eventual: false, linearizable };
+    judge(history, &reads, linearizable).report(&BTreeMap::new())
 }
 
-/// Lost elements are violations if their loss is `certain`. With a `quiet` time, reads are
-/// eventually consistent.
-fn judge(
-    history: &History,
-    quiet: Option<&QuietTime>,
+/// What reads must return.
+struct Reads {
+    /// Finds the last reads, which must have everything.
+    quiet: Option<QuietTime>,
+    /// Whether a read may be old until the end.
+    eventual: bool,
+    /// Whether no read may be old.
     linearizable: bool,
-    certain: bool,
-) -> Totals {
+}
+
+/// Lost elements are violations if their loss is `certain`.
+fn judge(history: &History, reads: &Reads, certain: bool) -> Totals {
     let objects = Objects::of(history);
-    let mut totals = Totals::new(objects.len(), quiet.is_some());
+    let mut totals = Totals::new(objects.len(), reads.eventual);
     for number in 0..objects.len() {
-        Set::read(history, &objects.get(number), quiet).judge(linearizable, certain, &mut totals);
+        Set::read(history, &objects.get(number), reads).judge(certain, &mut totals);
     }
     if objects.len() == 0 {
         totals.doubts.push("no set was used".into());
@@ -91,12 +98,13 @@ struct Element {
     add: u32,
     /// The read that returned it and ended first.
     first_seen: u32,
-    /// The read that returned it and ended last.
+    /// The read that returned it and began last.
     last_seen: u32,
     /// The read that lacks it and began last.
     last_absent: u32,
-    /// Where reads are eventually consistent: the last read of a node that must have it and lacks
-    /// it.
+    /// The event at which the last read ended that returned it.
+    seen_until: u32,
+    /// The last read of a node that must have it and lacks it.
     missing: u32,
     /// The last read of the sweep that returned it.
     mark: u32,
@@ -109,6 +117,7 @@ const UNKNOWN: Element = Element {
     first_seen: NONE,
     last_seen: NONE,
     last_absent: NONE,
+    seen_until: 0,
     missing: NONE,
     mark: NONE,
 };
@@ -129,12 +138,15 @@ struct Set<'a> {
     attempts: usize,
     /// Whether a read may be old until the end.
     eventual: bool,
+    linearizable: bool,
     /// Why the last reads prove nothing.
     doubt: Option<String>,
+    /// Why they prove a loss.
+    why_late: &'static str,
 }
 
 impl<'a> Set<'a> {
-    fn read(history: &'a History, object: &Object<'a>, quiet: Option<&QuietTime>) -> Self {
+    fn read(history: &'a History, object: &Object<'a>, reads: &Reads) -> Self {
         let key = object.iter().next().and_then(|(place, _)| history.view(place as usize).key());
         let mut set = Self {
             history,
@@ -145,8 +157,10 @@ impl<'a> Set<'a> {
             duplicates: Vec::new(),
             odd_read: None,
             attempts: 0,
-            eventual: quiet.is_some(),
+            eventual: reads.eventual,
+            linearizable: reads.linearizable,
             doubt: None,
+            why_late: "",
         };
         let (add, read) = (history.function("add"), history.function("read"));
         for (place, operation) in object.iter() {
@@ -157,12 +171,19 @@ impl<'a> Set<'a> {
             }
         }
         set.sweep_reads();
-        if let Some(quiet) = quiet {
-            let last = quiet.last_reads(history, object);
-            set.doubt = last.doubt;
-            last.reads.iter().for_each(|read| set.find_missing(read));
-        }
+        set.take_last_reads(object, reads);
         set
+    }
+
+    fn take_last_reads(&mut self, object: &Object<'a>, reads: &Reads) {
+        let last = reads.quiet.as_ref().and_then(|quiet| match reads.eventual {
+            true => Some(quiet.last_reads(self.history, object)),
+            false => quiet.marked_reads(self.history, object),
+        });
+        let Some(last) = last else { return };
+        self.why_late = last.why_late();
+        self.doubt = last.doubt.filter(|_| reads.eventual);
+        last.reads.iter().for_each(|read| self.find_missing(read));
     }
 
     fn element(&mut self, id: ValueId) -> usize {
@@ -175,7 +196,12 @@ impl<'a> Set<'a> {
 
     fn take_add(&mut self, place: u32, operation: &Operation) {
         self.attempts += 1;
-        let number = self.element(operation.value);
+        // The completion may say whether the element was new: `[7, true]`.
+        let value = match self.history.recorded()[place as usize].argument {
+            ValueId::NIL => operation.value,
+            argument => argument,
+        };
+        let number = self.element(value);
         let element = &mut self.elements[number];
         if element.add == NONE {
             element.add = place;
@@ -255,9 +281,10 @@ impl<'a> Set<'a> {
             if element.first_seen == NONE || operation.completed < ends(element.first_seen) {
                 element.first_seen = number;
             }
-            if element.last_seen == NONE || operation.completed > ends(element.last_seen) {
+            if element.last_seen == NONE {
                 element.last_seen = number;
             }
+            element.seen_until = element.seen_until.max(operation.completed);
         }
     }
 }
@@ -301,9 +328,12 @@ impl<'a> Set<'a> {
         }
         let known = self.known(element);
         let absent = self.read_at(element.last_absent).map(|read| read.invoked);
+        // A linearizable read that overlaps the one that lacks it may have come later.
+        let seen =
+            if self.linearizable { element.seen_until } else { last.map_or(0, |it| it.invoked) };
         let is_lost = |absent: u32| match self.eventual {
             true => element.missing != NONE,
-            false => last.is_none_or(|last| last.completed < absent),
+            false => seen < absent || (element.missing != NONE && !self.linearizable),
         };
         match (absent.filter(|absent| *absent > known), last) {
             (Some(absent), _) if is_lost(absent) => Fate::Lost,
@@ -315,7 +345,7 @@ impl<'a> Set<'a> {
     }
 
     /// Adds the findings on this set.
-    fn judge(&self, linearizable: bool, certain: bool, totals: &mut Totals) {
+    fn judge(&self, certain: bool, totals: &mut Totals) {
         totals.attempts += self.attempts;
         totals.reads += self.reads.len();
         let mut judged = 0;
@@ -332,7 +362,7 @@ impl<'a> Set<'a> {
                 }
                 Fate::Stale => {
                     totals.note_stale(self, number, element);
-                    if linearizable {
+                    if self.linearizable {
                         totals.findings.add("stale", || self.stale(number, element));
                     }
                 }

@@ -2,17 +2,18 @@
 //! the options allow it.
 //!
 //! After Jepsen's `bank` (`jepsen.tests.bank`). Reads from a consistent snapshot satisfy it; a
-//! wrong total means that a read saw half of a transfer. The accounts are those of the first read,
-//! and so is the total unless the options give one.
+//! wrong total means that a read saw half of a transfer. The accounts are those of the first read
+//! and those that transfers name. The total is that of the first read unless the options give one.
 
 use std::collections::BTreeMap;
 
+use rustc_hash::FxHashSet;
 use serde_json::{Value, json};
 
 use super::counted;
 use super::elements::Elements;
 use super::findings::{Findings, violation};
-use crate::history::{History, Outcome, Shape, ValueId, View};
+use crate::history::{History, Outcome, Shape, ValueId, Values, View};
 use crate::linearizability::{Object, Objects};
 use crate::text;
 use crate::text::{describe_interval, describe_process};
@@ -78,9 +79,8 @@ impl<'a> Banks<'a> {
         let reads = object.iter().filter(|(_, operation)| {
             Some(operation.function) == read && operation.outcome == Outcome::Ok
         });
-        let mut accounts = Elements::new(history.values(), 64);
+        let mut accounts = Accounts::of(history, object);
         let mut reference: Option<Reference<'a>> = None;
-        let mut known = 0;
         for (place, operation) in reads {
             let view = history.view(place as usize);
             let Some(balances) = balances(history, operation.value) else {
@@ -90,10 +90,10 @@ impl<'a> Banks<'a> {
                 continue;
             };
             self.reads += 1;
-            let sum = self.read(view, balances, &mut accounts, known);
+            let sum = self.read(view, balances, &mut accounts);
             let Some(sum) = sum else { continue };
             let reference = reference.get_or_insert_with(|| {
-                known = accounts.len();
+                accounts.known = accounts.read.len();
                 let read = total.is_none().then_some(view);
                 Reference { total: total.unwrap_or(sum), read }
             });
@@ -102,23 +102,20 @@ impl<'a> Banks<'a> {
                 self.findings.add(WRONG_TOTAL, || wrong_total(view, sum, reference));
             }
         }
-        self.accounts += known;
+        self.accounts += accounts.known;
         self.totals.extend(reference.map(|reference| reference.total.to_string()));
     }
 
-    /// Judges the balances of a read and returns their sum, unless one is missing. Once any
-    /// accounts are known, those from number `known` on are unexpected.
+    /// Judges the balances of a read and returns their sum, unless one is missing.
     fn read(
         &mut self,
         view: View<'a>,
         balances: Balances<'a>,
-        accounts: &mut Elements<'a>,
-        known: usize,
+        accounts: &mut Accounts<'a>,
     ) -> Option<i128> {
         let (mut sum, mut whole) = (0, true);
         for (name, balance) in balances {
-            let is_new = name.is_some_and(|name| accounts.number(name) >= known) && known > 0;
-            if is_new {
+            if name.is_some_and(|name| accounts.is_unexpected(name)) {
                 let name = self.account(name);
                 self.note(UNEXPECTED, 0);
                 let what = || wrong(view, &format!("{name}, which the first read does not have"));
@@ -128,6 +125,11 @@ impl<'a> Banks<'a> {
                 Some(amount) => {
                     sum += amount;
                     self.judge_balance(view, name, amount);
+                }
+                None if is_other_number(self.history.values().shape(balance)) => {
+                    whole = false;
+                    let line = view.line();
+                    self.doubts.push(format!("a balance in line {line} is not a whole number"));
                 }
                 None => {
                     whole = false;
@@ -187,6 +189,45 @@ impl<'a> Banks<'a> {
             ("errors".to_string(), errors),
         ]);
         self.findings.report(NAME, scope, &self.doubts, figures)
+    }
+}
+
+/// The accounts that reads may have.
+struct Accounts<'a> {
+    values: &'a Values,
+    /// Those that reads had so far.
+    read: Elements<'a>,
+    /// How many of them the first read had.
+    known: usize,
+    /// Those that transfers name. A system may create them with the first transfer. The keys of a
+    /// JSON object are strings, so accounts are compared as text.
+    transferred: FxHashSet<String>,
+}
+
+impl<'a> Accounts<'a> {
+    fn of(history: &'a History, object: &Object<'_>) -> Self {
+        let (values, transfer) = (history.values(), history.function("transfer"));
+        let transfers = object.iter().filter(|(_, it)| Some(it.function) == transfer);
+        let fields = transfers.filter_map(|(_, it)| balances(history, it.value)).flatten();
+        let is_account = |name: ValueId| matches!(values.as_text(name), Some("from" | "to"));
+        let named: FxHashSet<_> =
+            fields.filter_map(|(name, value)| is_account(name?).then_some(value)).collect();
+        let transferred = named.into_iter().map(|account| values.words(account)).collect();
+        Self { values, read: Elements::new(values, 64), known: 0, transferred }
+    }
+
+    fn is_unexpected(&mut self, name: ValueId) -> bool {
+        let is_new = self.read.number(name) >= self.known && self.known > 0;
+        is_new && !self.transferred.contains(&self.values.words(name))
+    }
+}
+
+/// Whether a balance is a number that the check cannot add up exactly, such as 2.5 or "5".
+fn is_other_number(balance: Shape<'_>) -> bool {
+    match balance {
+        Shape::Number(_) => true,
+        Shape::Text(text) => text.parse::<f64>().is_ok_and(f64::is_finite),
+        _ => false,
     }
 }
 

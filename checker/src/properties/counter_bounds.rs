@@ -110,6 +110,7 @@ impl Counter {
     fn sweep(&mut self, history: &History, object: &Object<'_>) {
         let add = history.function("add");
         let (mut certain, mut possible) = (Sums::default(), Sums::default());
+        let mut is_sum_known = true;
         let mut begun: HashMap<u32, Sums, FxBuildHasher> = HashMap::default();
         for (event, place) in steps(object, add) {
             let operation = &history.operations()[place as usize];
@@ -119,6 +120,7 @@ impl Counter {
                 self.doubt.get_or_insert_with(|| {
                     format!("the value in line {line} is not a whole number")
                 });
+                is_sum_known &= !is_add;
                 continue;
             };
             match (is_add, event == operation.invoked) {
@@ -130,6 +132,7 @@ impl Counter {
                 (false, true) => {
                     begun.insert(place, certain);
                 }
+                (false, false) if !is_sum_known => self.reads += 1,
                 (false, false) => {
                     let before = begun.remove(&place).unwrap_or_default();
                     self.reads += 1;

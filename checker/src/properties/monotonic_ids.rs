@@ -9,7 +9,7 @@ use super::counted;
 use super::findings::{Findings, violation};
 use super::growing::{COMPARABLE, Received, not_grown, precedes, ranked};
 use crate::history::{History, Operation, Outcome, ValueId};
-use crate::linearizability::Objects;
+use crate::linearizability::{Object, Objects};
 use crate::text::{describe_interval, describe_process, describe_value};
 use crate::verdict::{CheckReport, Violation};
 
@@ -27,6 +27,7 @@ pub fn check(history: &History) -> CheckReport {
         let is_received = |(_, operation): &(u32, &Operation)| is_received(operation, generate);
         let received: Vec<_> = object.iter().filter(is_received).collect();
         acknowledged += received.len();
+        doubts.extend(without_identifier(history, &object, generate));
         let Some(received) = ranked(history.values(), &received) else {
             doubts.push(format!("the identifiers cannot be compared: {COMPARABLE}"));
             continue;
@@ -51,6 +52,18 @@ fn is_received(operation: &Operation, generate: Option<u8>) -> bool {
     Some(operation.function) == generate
         && operation.outcome == Outcome::Ok
         && operation.value != ValueId::NIL
+}
+
+fn without_identifier(
+    history: &History,
+    object: &Object<'_>,
+    generate: Option<u8>,
+) -> Option<String> {
+    let (place, _) = object.iter().find(|(_, it)| {
+        Some(it.function) == generate && it.outcome == Outcome::Ok && it.value == ValueId::NIL
+    })?;
+    let line = history.view(place as usize).line();
+    Some(format!("the operation in line {line} succeeded without an identifier"))
 }
 
 /// Whether real time orders any two of the identifiers.

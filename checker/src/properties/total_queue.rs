@@ -95,6 +95,9 @@ struct Queue<'a> {
     /// Whether the outcome of a drain is unknown.
     unknown_drain: bool,
     dequeued: usize,
+    /// The event from which null may be an element. A dequeue that returns it then may have taken
+    /// it, or found the queue empty.
+    null_since: u32,
 }
 
 impl<'a> Queue<'a> {
@@ -109,12 +112,15 @@ impl<'a> Queue<'a> {
             unknown_dequeues: 0,
             unknown_drain: false,
             dequeued: 0,
+            null_since: NEVER,
         };
         let [enqueue, dequeue, drain] =
             ["enqueue", "dequeue", "drain"].map(|f| history.function(f));
+        for (place, operation) in object.iter().filter(|(_, it)| Some(it.function) == enqueue) {
+            queue.enqueue(place, operation);
+        }
         for (place, operation) in object.iter() {
             match Some(operation.function) {
-                function if function == enqueue => queue.enqueue(place, operation),
                 function if function == dequeue => queue.dequeue(place, operation),
                 function if function == drain => queue.drain(place, operation),
                 _ => {}
@@ -132,6 +138,9 @@ impl<'a> Queue<'a> {
     }
 
     fn enqueue(&mut self, place: u32, operation: &Operation) {
+        if operation.value == ValueId::NIL && operation.outcome != Outcome::Fail {
+            self.null_since = self.null_since.min(operation.invoked);
+        }
         let element = self.element(operation.value);
         if element.put == NONE {
             element.put = place;
@@ -150,8 +159,9 @@ impl<'a> Queue<'a> {
     }
 
     fn dequeue(&mut self, place: u32, operation: &Operation) {
+        let is_empty = operation.value == ValueId::NIL && operation.completed < self.null_since;
         match operation.outcome {
-            Outcome::Ok if operation.value == ValueId::NIL => self.found_empty = Some(place),
+            Outcome::Ok if is_empty => self.found_empty = Some(place),
             Outcome::Ok => self.take(place, operation.value),
             Outcome::Fail => {}
             Outcome::Info | Outcome::Open => self.unknown_dequeues += 1,

@@ -10,4 +10,5 @@ mod certificates {
     mod random_registers;
     mod support;
     mod transactions;
+    mod user_defined;
 }

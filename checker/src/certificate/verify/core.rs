@@ -7,8 +7,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use super::described::DescribedCalls;
 use super::omitted::OmittedChange;
-use super::relaxed::RelaxedCore;
+use super::relaxed::{RelaxedCore, with_repeats};
 use super::search::{CoreOperation, Window, stuck_at};
 use super::sequential;
 use super::specification::{Action, State};
@@ -57,11 +58,11 @@ impl Verifier<'_> {
         places: &[u32],
         core: &[u32],
     ) -> Result<u32, Refusal> {
-        let mut items = Vec::with_capacity(core.len());
-        for place in core {
-            self.name(key, *place)?;
-            items.extend(self.item(*place)?);
+        core.iter().try_for_each(|place| self.name(key, *place))?;
+        if let Some(end) = self.end_despite_repeats(places, core)? {
+            return Ok(end);
         }
+        let items = self.items(core)?;
         match self.model {
             Model::Counter | Model::Lock | Model::Mutex => self.check_relaxed_core(places, &items),
             _ => self.check_closed_core(places, &items),
@@ -87,6 +88,25 @@ impl Verifier<'_> {
         match sequential::has_order(self.initial(), items, &self.budget).map_err(too_large)? {
             true => refuse(POSSIBLE.into()),
             false => Ok(()),
+        }
+    }
+
+    /// Returns the end of a core that is impossible even if its optional operations take effect any
+    /// number of times. The core of a user-defined object has all its changes, and this search need
+    /// not track which of them were used.
+    fn end_despite_repeats(&mut self, places: &[u32], core: &[u32]) -> Result<Option<u32>, Refusal> {
+        if self.described.is_none() {
+            return Ok(None);
+        }
+        let (certain, windows) = with_repeats(self.items(core)?);
+        if windows.is_empty() {
+            return Ok(None);
+        }
+        let end = stuck_at(vec![self.initial()], &certain, &windows, &self.budget.for_attempt());
+        let had_trouble = self.described.as_mut().is_some_and(DescribedCalls::take_trouble);
+        match end {
+            Ok(Some(end)) if !had_trouble && self.omitted(places, end)?.is_empty() => Ok(Some(end)),
+            _ => Ok(None),
         }
     }
 
@@ -146,6 +166,10 @@ impl Verifier<'_> {
         windows: &[Window],
     ) -> Result<Option<u32>, Refusal> {
         stuck_at(initial, items, windows, &self.budget).map_err(too_large)
+    }
+
+    fn items(&mut self, core: &[u32]) -> Result<Vec<CoreOperation>, Refusal> {
+        core.iter().filter_map(|place| self.item(*place).transpose()).collect()
     }
 
     /// Reads an operation of the core. Returns nothing if it has no consequence.

@@ -125,16 +125,26 @@ impl<'a> DescribedCalls<'a> {
     /// Begins the proof about the object with these operations. An order may use only states that
     /// are possible, and a core must be impossible in all that may be.
     pub(super) fn begin(&mut self, places: &[u32], is_order: bool) {
-        let Context { object, budget, .. } = &*self.context;
-        let is_needed = |f: &str| object.specification.is_open_ended(f);
+        let is_needed = |f: &str| self.context.object.specification.is_open_ended(f);
         let approximation = match self.exchanges.guesses(places.iter().copied(), is_needed) {
             None => Approximation::Exact,
             Some(guesses) if is_order => Approximation::Under(guesses),
             Some(_) => Approximation::Over,
         };
-        let (object, budget) = (object.clone(), *budget);
-        self.context =
-            Arc::new(Context { object, approximation, budget, trouble: OnceLock::new() });
+        self.restart(approximation);
+    }
+
+    /// Forgets the trouble of an attempt, and returns whether there was any.
+    pub(super) fn take_trouble(&mut self) -> bool {
+        let had_trouble = self.trouble().is_some();
+        self.restart(self.context.approximation.clone());
+        had_trouble
+    }
+
+    fn restart(&mut self, approximation: Approximation) {
+        let (object, budget) = (self.context.object.clone(), self.context.budget);
+        let trouble = OnceLock::new();
+        self.context = Arc::new(Context { object, approximation, budget, trouble });
     }
 
     pub(super) fn initial(&self) -> Vec<Value> {

@@ -47,6 +47,12 @@ impl Budget {
         Self { deadline: None, steps, ..self }
     }
 
+    /// Returns the same budget with a sixteenth of the memory, for an attempt that may be useless.
+    pub(super) fn for_attempt(self) -> Self {
+        let limits = VerifyLimits { memory_bytes: self.limits.memory_bytes / 16, ..self.limits };
+        Self { limits, ..self }
+    }
+
     /// Fails if a search that has taken `steps` and holds `bytes` reached a limit.
     pub(super) fn check(&self, steps: u64, bytes: usize) -> Result<(), TooLarge> {
         if steps > self.steps {

@@ -11,6 +11,8 @@
 //!   token. Operations that completed before the core began left the lock held or free. If there
 //!   are as many acquires as releases, it was free.
 
+use std::collections::HashSet;
+
 use super::omitted::OmittedChange;
 use super::search::{CoreOperation, Window};
 use super::specification::{Action, State};
@@ -41,6 +43,19 @@ impl RelaxedCore {
             _ => None,
         }
     }
+}
+
+/// Returns the certain operations of a core, and windows in which the optional ones may take effect
+/// any number of times.
+pub(super) fn with_repeats(core: Vec<CoreOperation>) -> (Vec<CoreOperation>, Vec<Window>) {
+    let (mut optional, certain): (Vec<_>, _) =
+        core.into_iter().partition(|item| item.completed == NEVER);
+    optional.sort_unstable_by_key(|item| item.invoked);
+    #[expect(clippy::mutable_key_type, reason = "their hash leaves out what can change")]
+    let mut seen = HashSet::new();
+    optional.retain(|item| seen.insert(item.action.clone()));
+    let window = |item: CoreOperation| Window { action: item.action, from: item.invoked, until: NEVER };
+    (certain, optional.into_iter().map(window).collect())
 }
 
 fn counter(core: &[CoreOperation], omitted: &[&CoreOperation]) -> Option<RelaxedCore> {

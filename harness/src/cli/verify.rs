@@ -3,14 +3,16 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
-use checker::certificate::{Accepted, Certificate, Fingerprint, Refusal};
+use checker::certificate::{Accepted, Certificate, Fingerprint, Refusal, VerifyLimits};
 use checker::history::{History, Tuples};
 use checker::judge::fits;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 
-use super::input_limits::InputLimitArguments;
+use super::check::duration;
+use super::input_limits::{InputLimitArguments, bytes};
 use crate::console::out;
 use crate::objects::ObjectFile;
 
@@ -22,12 +24,27 @@ pub(super) struct VerifyArguments {
     certificate: PathBuf,
     /// History that the certificate is about, or its run directory
     history: PathBuf,
+    /// How long the verification may take [default: 10s, and 1ms for each operation]
+    #[arg(long, value_parser = duration)]
+    time_limit: Option<Duration>,
+    /// How much memory the search of a core may use [default: 256m]
+    #[arg(long, value_parser = bytes)]
+    memory_limit: Option<u64>,
     #[command(flatten)]
     input_limits: InputLimitArguments,
 }
 
+impl VerifyArguments {
+    fn limits(&self, history: &History) -> VerifyLimits {
+        let mut limits = VerifyLimits::of(history);
+        limits.time = self.time_limit.unwrap_or(limits.time);
+        limits.memory_bytes = self.memory_limit.unwrap_or(limits.memory_bytes);
+        limits
+    }
+}
+
 const EXIT_CODES: &str = "Exit codes: 0 the certificate proves its verdict (valid or invalid), 1 it does not, 2 a malformed certificate or \
-unreadable file, 3 the verifier reached its search limit, or the \
+unreadable file, 3 the verifier reached a limit, or the \
 certificate claims valid of a history that lacks its end";
 
 fn counted(count: usize, noun: &str) -> String {
@@ -66,11 +83,7 @@ pub(super) fn verify(arguments: &VerifyArguments) -> ExitCode {
             Err(wrong) => return super::fail(ExitCode::Usage, &wrong),
         },
     };
-    let verified = match &object {
-        Some(object) => certificate.verify_described(&history, &file, object),
-        None => certificate.verify(&history, &file),
-    };
-    match verified {
+    match certificate.verify_within(&history, &file, object.as_ref(), arguments.limits(&history)) {
         Ok(accepted) => {
             tell(&certificate, &accepted, history.operations().len());
             ExitCode::Valid
@@ -79,7 +92,12 @@ pub(super) fn verify(arguments: &VerifyArguments) -> ExitCode {
             super::fail(ExitCode::Violation, &format!("not proved: {refusal}"))
         }
         Err(refusal @ Refusal::Undecided(_)) => {
-            super::fail(ExitCode::Undecided, &format!("undecided: {refusal}"))
+            let remedy = match refusal.to_string() {
+                reason if reason.contains("the time limit") => "; raise --time-limit",
+                reason if reason.contains("the memory limit") => "; raise --memory-limit",
+                _ => "",
+            };
+            super::fail(ExitCode::Undecided, &format!("undecided: {refusal}{remedy}"))
         }
     }
 }

@@ -93,3 +93,15 @@ fn recording_is_judged_by_a_file_and_the_verdict_has_a_proof() {
     place.file("history.jsonl", &OVERDRAWN.replace("withdraw", "steal"));
     check(&place, &judge, 2, &["line 3: the file describes no operation `steal`"]);
 }
+
+#[test]
+fn verification_ends_at_its_limits() {
+    let place = Place::new();
+    place.file("history.jsonl", OVERDRAWN);
+    let account = workloads().join("objects/account.yaml");
+    let model = account.to_str().unwrap();
+    check(&place, &["check", "history.jsonl", "--model", model, "--certificate", "proof"], 1, &[]);
+    for (flag, limit) in [("--memory-limit", "1"), ("--time-limit", "0s")] {
+        check(&place, &["verify", "proof", "history.jsonl", flag, limit], 3, &["undecided", flag]);
+    }
+}

@@ -3,7 +3,11 @@
 //! Both are compiled when the file is read, so a mistake in one is an error of the file. They see
 //! nothing but their [`Scope`], and a limit ends those that would never end.
 
+mod data;
+mod depth;
+mod equality;
 mod language;
+mod tokens;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::fmt;
@@ -17,6 +21,8 @@ use serde::de::{Error as _, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
+use self::data::{DATA_ENVIRONMENT, FUNCTIONS};
+pub(crate) use self::data::{key_of, plain, to_item, to_json};
 use self::language::{ENVIRONMENT, invalid, text_of};
 use crate::yaml::{schema, suggest};
 
@@ -171,6 +177,7 @@ impl Template {
         if !["{{", "{%", "{#"].iter().any(|mark| source.contains(mark)) {
             return Ok(Self { source: source.into(), compiled: None });
         }
+        depth::check_template(source).map_err(|reason| about("template", source, &reason))?;
         let mut environment = ENVIRONMENT.clone();
         environment
             .add_template_owned(ONLY, source.to_string())
@@ -178,7 +185,7 @@ impl Template {
         let template = environment.get_template(ONLY).expect("it was just added");
         check_names(source, template.undeclared_variables(false), &NAMES)?;
         for code in CODE.find_iter(source) {
-            check_filters(source, code.as_str())?;
+            check_filters(&ENVIRONMENT, source, code.as_str())?;
         }
         Ok(Self { source: source.into(), compiled: Some(Arc::new(environment)) })
     }
@@ -274,12 +281,40 @@ impl Expression {
 
     /// Compiles an expression that can use these names.
     pub(crate) fn parse_with(source: &str, names: &[&str]) -> Result<Self, String> {
-        let compiled = ENVIRONMENT
+        Self::compile(&ENVIRONMENT, source, names)
+    }
+
+    /// Compiles an expression over the state of an object, which treats values as JSON.
+    pub(crate) fn parse_of_data(source: &str, names: &[&str]) -> Result<Self, String> {
+        let as_written = Self::compile(&DATA_ENVIRONMENT, source, &[names, &FUNCTIONS].concat())?;
+        let compiled = DATA_ENVIRONMENT.compile_expression_owned(equality::rewritten(source));
+        let compiled = compiled.map_err(|error| as_written.describe(&error))?;
+        Ok(Self { compiled: Arc::new(compiled), ..as_written })
+    }
+
+    fn compile(
+        environment: &'static Environment<'static>,
+        source: &str,
+        names: &[&str],
+    ) -> Result<Self, String> {
+        depth::check_expression(source).map_err(|reason| about("expression", source, &reason))?;
+        let compiled = environment
             .compile_expression_owned(source.to_string())
             .map_err(|error| describe("expression", source, &error, None))?;
         check_names(source, compiled.undeclared_variables(false), names)?;
-        check_filters(source, source)?;
+        check_filters(environment, source, source)?;
         Ok(Self { source: source.into(), compiled: Arc::new(compiled) })
+    }
+
+    /// Returns the part of a name that the expression is, as a JSON pointer: `/balance` for
+    /// `state.balance`. Returns nothing if the expression computes anything.
+    pub(crate) fn pointer_into(&self, name: &str) -> Option<String> {
+        let texts = tokens::tokens(&self.source).map(|token| token.text);
+        match texts.filter(|text| !matches!(*text, "(" | ")")).collect::<Vec<_>>()[..] {
+            [whole] if whole == name => Some(String::new()),
+            [whole, ".", field] if whole == name => Some(format!("/{field}")),
+            _ => None,
+        }
     }
 
     /// The text as written.
@@ -441,10 +476,10 @@ fn check_names(source: &str, used: HashSet<String>, names: &[&str]) -> Result<()
 }
 
 /// Checks that all filters exist. (The template engine itself would complain when it uses one.)
-fn check_filters(source: &str, code: &str) -> Result<(), String> {
+fn check_filters(environment: &Environment<'_>, source: &str, code: &str) -> Result<(), String> {
     let code = TEXTS.replace_all(code, "''");
     let exists =
-        |name: &str| ENVIRONMENT.render_str("{{ key is filter }}", context! { key => name });
+        |name: &str| environment.render_str("{{ key is filter }}", context! { key => name });
     for used in FILTERS.captures_iter(&code) {
         if exists(&used[1]).is_ok_and(|exists| exists == "false") {
             return Err(format!("there is no filter `{}` for `{source}`", &used[1]));
@@ -472,102 +507,17 @@ fn describe(what: &str, source: &str, error: &Error, missing: Option<String>) ->
         Some(line) if source.trim_end().contains('\n') => format!(", line {line}"),
         _ => String::new(),
     };
-    // Long texts (whole configuration files) are named by their beginning.
-    format!("the {what} `{}`{line}: {reason}", crate::sanitize::shortened(source.trim_end(), 100))
+    format!("the {what} `{}`{line}: {reason}", beginning(source))
+}
+
+fn about(what: &str, source: &str, reason: &str) -> String {
+    format!("the {what} `{}`: {reason}", beginning(source))
+}
+
+/// Long texts (whole configuration files) are named by their beginning.
+fn beginning(source: &str) -> String {
+    crate::sanitize::shortened(source.trim_end(), 100)
 }
 
 #[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    fn scope() -> Scope {
-        let nodes = json!([{ "name": "n1", "number": 1 }, { "name": "n2", "number": 2 }]);
-        Scope::default().with("nodes", nodes).with("value", 5).with("key", "k1")
-    }
-
-    fn evaluate(source: &str, scope: &Scope) -> Result<Value, String> {
-        Expression::parse(source)?.evaluate(scope)
-    }
-
-    #[test]
-    fn template_fills_in_values_as_json_writes_them() {
-        let render = |text: &str| Template::parse(text).unwrap().render(&scope()).unwrap();
-        assert_eq!(render("plain"), "plain");
-        assert_eq!(render("get {{ key }}\n"), "get k1\n");
-        assert_eq!(render("/{{ key }}?v={{ value }}"), "/k1?v=5");
-        assert_eq!(render("{{ true }} {{ [none, 'a'] }}"), r#"true [null,"a"]"#);
-        let peers = "{% for n in nodes %}{{ n.name }}=http://x{% if not loop.last %},{% endif %}{% endfor %}";
-        assert_eq!(render(peers), "n1=http://x,n2=http://x");
-        assert_eq!(render("{{ '<a&b/c>' }}"), "<a&b/c>");
-    }
-
-    #[test]
-    fn mistakes_are_reported_when_the_file_is_read() {
-        let wrong = |yaml: &str| serde_yaml::from_str::<Template>(yaml).unwrap_err().to_string();
-        assert!(wrong("'{{ key'").contains("the template `{{ key`: "), "{}", wrong("'{{ key'"));
-        let misspelt = "there is no name `nod` for `{{ nod.name }}`; did you mean `node`?";
-        assert_eq!(wrong("'{{ nod.name }}'"), misspelt);
-        let filter = "there is no filter `bsae64` for `{{ key | bsae64 }}`";
-        assert_eq!(wrong("'{{ key | bsae64 }}'"), filter);
-        assert!(Expression::parse("body.a|itn").unwrap_err().contains("no filter `itn`"));
-        assert!(Template::parse("a|b {{ 'a|b' ~ key|base64 }} c|d").is_ok());
-        assert!(Expression::parse("status ==").unwrap_err().contains("the expression `status ==`"));
-        assert!(Expression::parse("staus == 200").unwrap_err().contains("did you mean `status`"));
-    }
-
-    #[test]
-    fn missing_fields_are_errors_unless_they_are_tested_for() {
-        let scope = scope().with("body", json!({ "kvs": [{ "value": "NQ==" }] }));
-        let value = "body.kvs[0].value | unbase64 | int if body.kvs else none";
-        assert_eq!(evaluate(value, &scope), Ok(json!(5)));
-        assert_eq!(evaluate(value, &scope.clone().with("body", json!({}))), Ok(Value::Null));
-        let missing = evaluate("body.vaule", &scope).unwrap_err();
-        assert!(missing.ends_with("`body` has no field `vaule`; known are kvs"), "{missing}");
-        assert!(evaluate("status", &scope).is_err(), "no answer has come yet");
-        assert!(!Expression::parse("body.a.b == 1").unwrap().holds(&scope));
-    }
-
-    #[test]
-    fn filters_never_change_a_value_silently() {
-        let scope = scope();
-        assert_eq!(evaluate("'a b' | base64 | unbase64", &scope), Ok(json!("a b")));
-        assert_eq!(evaluate("value | base64", &scope), Ok(json!("NQ==")));
-        assert_eq!(evaluate("' -7\n' | int", &scope), Ok(json!(-7)));
-        assert_eq!(evaluate("'0x1a0' | hex", &scope), Ok(json!(416)));
-        assert_eq!(evaluate("'[1, {\"a\": null}]' | json", &scope), Ok(json!([1, { "a": null }])));
-        for wrong in ["'5x' | int", "5.5 | int", "none | int", "true | int", "'!' | unbase64"] {
-            assert!(evaluate(wrong, &scope).is_err(), "{wrong}");
-        }
-        assert_eq!(evaluate("'a&b c' | urlencode", &scope), Ok(json!("a%26b%20c")));
-    }
-
-    #[test]
-    fn none_is_never_written_into_a_text() {
-        let scope = scope().with("old", Value::Null);
-        let render = |text: &str| Template::parse(text).unwrap().render(&scope);
-        for wrong in ["{{ old }}", "{{ old | base64 }}", "x{{ none }}"] {
-            assert!(render(wrong).unwrap_err().contains("can be none here"), "{wrong}");
-        }
-        assert_eq!(render("{{ old if old is not none else '*' }}").unwrap(), "*");
-        let json = JsonTemplate::parse(json!({ "old": "{{ old }}" })).unwrap();
-        assert_eq!(json.render(&scope), Ok(json!({ "old": null })));
-    }
-
-    #[test]
-    fn endless_template_runs_out_of_fuel() {
-        let endless =
-            "{% for a in range(9999) %}{% for b in range(9999) %}x{% endfor %}{% endfor %}";
-        let error = Template::parse(endless).unwrap().render(&scope()).unwrap_err();
-        assert!(error.ends_with("it takes too long"), "{error}");
-    }
-
-    #[test]
-    fn text_that_is_one_expression_keeps_its_type() {
-        let yaml = "{ value: '{{ value }}', text: '{{ value | string }}', both: '{{ key }}{{ value }}', n: [1, true], '{{ key }}': {} }";
-        let template: JsonTemplate = serde_yaml::from_str(yaml).unwrap();
-        let expected = json!({ "value": 5, "text": "5", "both": "k15", "n": [1, true], "k1": {} });
-        assert_eq!(template.render(&scope()), Ok(expected));
-    }
-}
+mod tests;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use checker::specification::ObjectConsistency;
 use schemars::JsonSchema;
-use serde::Deserialize;
-use serde_json::Value;
+use serde::{Deserialize, Deserializer};
+use serde_json::{Map, Value};
 
 use super::argument::Argument;
 use super::names::lasting;
@@ -57,24 +57,66 @@ impl From<Consistency> for ObjectConsistency {
 #[serde(deny_unknown_fields)]
 struct OperationForm {
     /// The arguments that clients draw: `1..100`, a list to choose from, `unique`, `client`,
-    /// `seen`, or a mapping of these. Without it, there is none.
+    /// `seen`, or a mapping of these. Without it, they draw none. A history that is only checked
+    /// brings its own.
     argument: Option<Value>,
     /// Whether the state allows the operation. If not, it must be refused.
     when: Option<Value>,
     /// What it returns, or a list of all that it may return. Without it, anything.
+    #[serde(default, deserialize_with = "present")]
     result: Option<Value>,
     /// Whether `result` is right, where no list can have all that are.
     accept: Option<Value>,
     /// The state afterwards: the fields that change, or all of it. It may depend on `result`.
     /// Without it, nothing changes.
+    #[serde(default, deserialize_with = "present")]
     state: Option<Value>,
+    /// In place of `state`: a list of all states that may follow, each written like `state`.
+    states: Option<Vec<Value>>,
+}
+
+impl OperationForm {
+    /// Returns all that may become of the state.
+    fn changes(&self) -> impl Iterator<Item = &Value> {
+        self.state.iter().chain(self.states.iter().flatten())
+    }
+}
+
+/// Reads a key for which null is a value like any other.
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
+    Value::deserialize(deserializer).map(Some)
 }
 
 /// The names that are known before an operation returns, and after it.
 const BEFORE: [&str; 2] = ["state", "argument"];
 const AFTER: [&str; 3] = ["state", "argument", "result"];
 
+/// What users may look for in an expression, by the names that they may try, and what to do
+/// instead.
+const UNSUPPORTED: [(&[&str], &str); 3] = [
+    (
+        &["time", "now", "clock", "timestamp", "start", "end", "start_ms", "end_ms"],
+        "the time of a request is not supported in expressions: record it in the argument or the \
+         result, or use the model `lease` for what expires",
+    ),
+    (
+        &["process", "client"],
+        "the client of a request is not supported in expressions: record it in the argument",
+    ),
+    (
+        &["key"],
+        "the key of a request is not supported in expressions, because each key is an object of its \
+         own: for one object with several keys, record the key in the argument",
+    ),
+];
+
 impl ObjectForm {
+    /// Returns the fields that a next state changes, unless it replaces the whole state.
+    fn changed_fields<'a>(&self, change: &'a Value) -> Option<&'a Map<String, Value>> {
+        let has_fields = self.state.as_object().is_some_and(|fields| !fields.is_empty());
+        change.as_object().filter(|_| has_fields)
+    }
+
     /// Compiles all operations, or returns everything that is wrong.
     pub(super) fn rules(
         &self,
@@ -128,22 +170,55 @@ impl Compiler<'_> {
         let when = one("when", &form.when, &BEFORE);
         let accept = one("accept", &form.accept, &AFTER);
         let results = match &form.result {
-            Some(Value::Array(results)) => results.as_slice(),
+            Some(Value::Array(results)) if !results.is_empty() => results.as_slice(),
             one => one.as_slice(),
         };
         let result = |value| self.expression(&at("result"), value, &BEFORE);
-        let results = results.iter().filter_map(result).collect();
-        let change = form.state.as_ref().and_then(|value| self.change(&at("state"), value));
-        let remembers_result = change.as_ref().is_some_and(|change| change.uses("result"));
-        Rules { argument, when, results, accept, change, remembers_result }
+        let results: Vec<_> = results.iter().filter_map(result).collect();
+        let reveals = match &results[..] {
+            [only] => only.pointer_into("state"),
+            _ => None,
+        };
+        let changes = self.changes(name, form);
+        let remembers_result = changes.iter().any(|change| change.uses("result"));
+        Rules { argument, when, results, accept, changes, remembers_result, reveals }
+    }
+
+    /// Compiles all that may become of the state.
+    fn changes(&mut self, name: &str, form: &OperationForm) -> Vec<Change> {
+        let path = ["operations", name, if form.states.is_some() { "states" } else { "state" }];
+        let problem = match (&form.state, &form.states) {
+            (Some(_), Some(_)) => Some("an operation has `state` or `states`, not both"),
+            (None, Some(states)) if states.is_empty() => Some("`states` needs at least one state"),
+            (Some(next), None) if self.may_mean_several(next) => Some(
+                "several next states are not supported as a list in `state`: write `states: [a, \
+                 b]`. For one state that is a list, write it in quotes: `state: \"[a, b]\"`",
+            ),
+            _ => None,
+        };
+        if let Some(problem) = problem {
+            self.report(&path, problem.into());
+        }
+        form.changes().filter_map(|value| self.change(&path, value)).collect()
+    }
+
+    /// Whether a next state, or one of its fields, looks like a list of alternatives.
+    fn may_mean_several(&self, next: &Value) -> bool {
+        let initial = &self.form.state;
+        match self.form.changed_fields(next) {
+            None => lists_alternatives(next, initial, "state"),
+            Some(fields) => fields.iter().any(|(name, next)| {
+                lists_alternatives(next, &initial[name], &format!("state.{name}"))
+            }),
+        }
     }
 
     /// Compiles what becomes of the state.
     fn change(&mut self, path: &[&str], value: &Value) -> Option<Change> {
-        let (Some(known), Some(fields)) = (self.form.state.as_object(), value.as_object()) else {
+        let Some(fields) = self.form.changed_fields(value) else {
             return self.expression(path, value, &AFTER).map(Change::Whole);
         };
-        let known: Vec<_> = known.keys().map(String::as_str).collect();
+        let known: Vec<_> = self.form.state.as_object()?.keys().map(String::as_str).collect();
         let mut changes = Vec::new();
         for (name, value) in fields {
             let path = [path, &[name.as_str()]].concat();
@@ -158,7 +233,9 @@ impl Compiler<'_> {
     }
 
     fn expression(&mut self, path: &[&str], value: &Value, names: &[&str]) -> Option<Expression> {
-        let compiled = Expression::parse_with(&source(value), names);
+        let source = source(value);
+        let compiled = Expression::parse_of_data(&source, names)
+            .map_err(|message| unsupported(&source, names).unwrap_or(message));
         let compiled =
             compiled.and_then(|expression| match self.misspelt_field(path[1], &expression) {
                 None => Ok(expression),
@@ -180,8 +257,8 @@ impl Compiler<'_> {
             }
         }
         let fields = self.form.state.as_object()?;
-        let replaces = |form: &OperationForm| form.state.as_ref().is_some_and(|s| !s.is_object());
-        if self.form.operations.values().any(replaces) {
+        let replaces = |change| self.form.changed_fields(change).is_none();
+        if self.form.operations.values().flat_map(OperationForm::changes).any(replaces) {
             return None;
         }
         let known: Vec<_> = fields.keys().map(String::as_str).collect();
@@ -189,6 +266,25 @@ impl Compiler<'_> {
         let unknown = used.find(|field| !fields.contains_key(field))?;
         Some(format!("the state has no field `{unknown}`{}", suggest(&unknown, &known)))
     }
+}
+
+/// Whether a list may be meant as alternatives, as in `result`: it stands where the state is no
+/// list, or one item is "unchanged" or the initial null. `own` is the expression of that place.
+fn lists_alternatives(next: &Value, initial: &Value, own: &str) -> bool {
+    let Some(items) = next.as_array().filter(|items| items.len() > 1) else { return false };
+    let is_old = |item: &Value| item == own || initial.is_null() && source(item) == "none";
+    !(initial.is_array() || initial.is_null()) || items.iter().any(is_old)
+}
+
+/// Says what is not supported, if that is why an expression does not compile.
+fn unsupported(source: &str, names: &[&str]) -> Option<String> {
+    let tried = UNSUPPORTED.iter().flat_map(|(tried, _)| *tried);
+    let all: Vec<_> = names.iter().chain(tried).copied().collect();
+    let expression = Expression::parse_of_data(source, &all).ok()?;
+    UNSUPPORTED.iter().find_map(|(tried, message)| {
+        let name = tried.iter().find(|name| expression.uses(name))?;
+        Some(format!("there is no name `{name}`; {message}"))
+    })
 }
 
 /// Whether a value has the text `none`, which means null in expressions but not in YAML.

@@ -5,7 +5,9 @@
 //! expressions are compiled when the file is read, and a limit ends those that do too much.
 
 mod argument;
+mod bindings;
 mod form;
+mod guesses;
 mod names;
 mod rules;
 
@@ -19,16 +21,20 @@ use serde_json::Value;
 
 pub(crate) use self::argument::Drawing;
 pub(crate) use self::form::ObjectForm;
+use self::guesses::guesses;
 pub(crate) use self::names::{LastingName, lasting};
 use self::rules::Rules;
 use crate::plan::stream;
 use crate::sanitize::shortened;
+use crate::template::plain;
 use crate::yaml::{self, Diagnostic, Diagnostics, Segment, in_line};
 
 /// The copy in the directory of a run.
 pub(crate) const COPY: &str = "object.yaml";
 /// The largest state, in bytes.
 const STATE_BYTES_MAX: usize = 256 * 1024;
+/// The most lists and mappings around a value of a state. All that reads a state is recursive.
+const STATE_DEPTH_MAX: usize = 256;
 /// How many operations are tried when a file is read.
 const TRIED: usize = 200;
 
@@ -50,9 +56,23 @@ impl ObjectFile {
         Self::parse(path, &yaml::read(path, "file of the object")?)
     }
 
+    /// Loads a file from which clients draw their operations.
+    pub(crate) fn load_for_clients(path: &Path) -> Result<Self, Diagnostics> {
+        Self::parse_and_try(path, &yaml::read(path, "file of the object")?, |_| true)
+    }
+
     /// Parses the text of a file. `path` is used in messages, and names the object if the text does
     /// not.
     pub(crate) fn parse(path: &Path, text: &str) -> Result<Self, Diagnostics> {
+        Self::parse_and_try(path, text, |rules| !rules.lacks_argument())
+    }
+
+    /// Parses a file, and tries some of its operations.
+    fn parse_and_try(
+        path: &Path,
+        text: &str,
+        is_tried: fn(&Rules) -> bool,
+    ) -> Result<Self, Diagnostics> {
         let (form, map): (ObjectForm, _) = yaml::parse(path, text)?;
         let stem = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         let has_name = !form.name.is_empty();
@@ -63,9 +83,9 @@ impl ObjectFile {
             true => (name, text.to_string()),
             false => named(name, text),
         };
-        let (state, consistency) = (form.state.clone(), form.consistency.into());
+        let (state, consistency) = (plain(form.state.clone()), form.consistency.into());
         let file = Self { name: lasting(&name), text, state, consistency, operations };
-        match file.mistake() {
+        match file.mistake(is_tried) {
             None => Ok(file),
             Some((operation, message)) => {
                 let at = [Segment::Key("operations".into()), Segment::Key(operation.into())];
@@ -76,10 +96,10 @@ impl ObjectFile {
     }
 
     /// Carries out random operations, and returns the first that the file says nothing sensible of.
-    fn mistake(&self) -> Option<(&'static str, String)> {
+    fn mistake(&self, is_tried: fn(&Rules) -> bool) -> Option<(&'static str, String)> {
         let mut random = stream(0, "objects");
         let (mut state, mut number) = (self.state.clone(), 0);
-        let names: Vec<_> = self.operations.keys().copied().collect();
+        let names: Vec<_> = self.operations().filter(|f| is_tried(&self.operations[f])).collect();
         for place in 0..TRIED.max(names.len()) {
             // Each once, and then any.
             let f = names.get(place).or_else(|| random.pick(&names))?;
@@ -89,7 +109,7 @@ impl ObjectFile {
             };
             let argument = self.draw(f, &mut Drawing::new(&mut random, &mut unique, 0));
             let call = Call { f, argument: &argument, result: None, is_refused: false };
-            match self.carry_out(&state, &call) {
+            match self.try_out(&state, &call) {
                 Err(message) => return Some((f, message)),
                 Ok(next) => state = next.into_iter().next().unwrap_or(state),
             }
@@ -97,17 +117,35 @@ impl ObjectFile {
         None
     }
 
-    /// Returns the states in which an operation may leave the object.
-    fn carry_out(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
+    /// Returns states that may follow an operation that was drawn.
+    fn try_out(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
+        let next = self.carry_out(call, |rules| rules.step(state, call)).map_err(|message| {
+            match self.operations[call.f].lacks_argument() {
+                true => format!("{message}; say by `argument` what clients draw"),
+                false => message,
+            }
+        })?;
+        // Without a result, the next state would have unknown parts.
+        Ok(if self.is_open_ended(call.f) { Vec::new() } else { next })
+    }
+
+    /// Returns the states that the rules of an operation lead to, if they are within the limits.
+    fn carry_out(
+        &self,
+        call: &Call<'_>,
+        step: impl FnOnce(&Rules) -> Result<Vec<Value>, String>,
+    ) -> Result<Vec<Value>, String> {
         let name = self.name;
         let rules = self.operations.get(call.f);
         let rules = rules.ok_or_else(|| format!("{name} has no operation `{}`", call.f))?;
-        let next = rules.step(state, call);
-        let next = next.map_err(|reason| format!("`{}` of {name}: {reason}", call.f))?;
-        match next.iter().all(|state| bytes(state) <= STATE_BYTES_MAX) {
-            true => Ok(next),
-            false => Err(format!("the state of {name} has more than {STATE_BYTES_MAX} bytes")),
+        let next = step(rules).map_err(|reason| format!("`{}` of {name}: {reason}", call.f))?;
+        if next.iter().any(|state| bytes(state) > STATE_BYTES_MAX) {
+            return Err(format!("the state of {name} has more than {STATE_BYTES_MAX} bytes"));
         }
+        if next.iter().any(|state| depth(state) > STATE_DEPTH_MAX) {
+            return Err(format!("the state of {name} has more than {STATE_DEPTH_MAX} levels"));
+        }
+        Ok(next)
     }
 
     /// Returns the names of all operations.
@@ -120,11 +158,11 @@ impl ObjectFile {
     /// true.
     pub(crate) fn readers(&self) -> impl Iterator<Item = (&'static str, bool)> {
         let shows = |rules: &Rules| rules.argument.is_none() && rules.judges_result();
-        let reads = |rules: &Rules| rules.change.is_none();
+        let reads = |rules: &Rules| rules.changes.is_empty();
         let has_reader = self.operations.values().any(|rules| shows(rules) && reads(rules));
         let is_chosen = move |rules: &Rules| shows(rules) && (reads(rules) || !has_reader);
         let chosen = self.operations.iter().filter(move |(_, rules)| is_chosen(rules));
-        chosen.map(|(name, rules)| (*name, rules.change.is_some()))
+        chosen.map(|(name, rules)| (*name, !rules.changes.is_empty()))
     }
 
     /// Whether the result of an operation is judged or becomes a part of the state, so that it must
@@ -208,18 +246,27 @@ impl Specification for ObjectFile {
     }
 
     fn try_step(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
-        let is_unknown = call.result.is_none() && !call.is_refused;
-        if is_unknown && self.operations.get(call.f).is_some_and(Rules::leads_anywhere) {
-            return Err(format!(
-                "nobody knows what a `{}` of {} returned, which became a part of the state",
-                call.f, self.name
-            ));
+        if call.result.is_none() && !call.is_refused && self.is_open_ended(call.f) {
+            return Err(format!("the next state depends on the unknown result of `{}`", call.f));
         }
-        self.carry_out(state, call)
+        self.carry_out(call, |rules| rules.step(state, call))
+    }
+
+    fn is_open_ended(&self, f: &str) -> bool {
+        self.operations.get(f).is_some_and(Rules::is_open_ended)
+    }
+
+    fn guess_step(&self, state: &Value, call: &Call<'_>, of_history: &[Value]) -> Vec<Value> {
+        let step = |rules: &Rules| Ok(rules.guess_step(state, call, &guesses(state, of_history)));
+        self.carry_out(call, step).unwrap_or_default()
+    }
+
+    fn widened_step(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
+        self.carry_out(call, |rules| rules.widened_step(state, call))
     }
 
     fn is_reader(&self, f: &str) -> bool {
-        self.operations.get(f).is_some_and(|rules| rules.change.is_none())
+        self.operations.get(f).is_some_and(|rules| rules.changes.is_empty())
     }
 
     fn name(&self) -> &str {
@@ -254,5 +301,15 @@ fn bytes(value: &Value) -> usize {
     size_of::<Value>() + held
 }
 
+fn depth(value: &Value) -> usize {
+    match value {
+        Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
+        Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),
+        _ => 0,
+    }
+}
+
+#[cfg(test)]
+mod oracle;
 #[cfg(test)]
 mod tests;

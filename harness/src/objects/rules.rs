@@ -1,23 +1,16 @@
 //! What an operation does, by its expressions.
 
-use std::io;
-
 use checker::specification::Call;
-use minijinja::context;
-use minijinja::value::{Serde, Value as Item};
-use serde_json::{Number, Value};
+use serde_json::{Map, Value};
 
-use super::STATE_BYTES_MAX;
 use super::argument::Argument;
-use crate::template::Expression;
-
-/// The longest JSON of a value, in bytes. That of a text can be six times as long as the text.
-const JSON_BYTES_MAX: usize = 8 * STATE_BYTES_MAX;
+use super::bindings::{Bindings, UNKNOWN, covers};
+use crate::template::{Expression, plain};
 
 /// An operation.
 #[derive(Clone, Debug)]
 pub(super) struct Rules {
-    /// None if there is no argument.
+    /// What clients draw. None if they draw nothing.
     pub(super) argument: Option<Argument>,
     /// Whether the state allows it.
     pub(super) when: Option<Expression>,
@@ -25,10 +18,12 @@ pub(super) struct Rules {
     pub(super) results: Vec<Expression>,
     /// Whether a result is right.
     pub(super) accept: Option<Expression>,
-    /// None if it only reads.
-    pub(super) change: Option<Change>,
+    /// All that may become of the state. None if it only reads.
+    pub(super) changes: Vec<Change>,
     /// Whether the state afterwards depends on the result.
     pub(super) remembers_result: bool,
+    /// The part of the state that it returns as it is, as a JSON pointer.
+    pub(super) reveals: Option<String>,
 }
 
 /// What becomes of the state.
@@ -42,20 +37,25 @@ pub(super) enum Change {
 
 impl Change {
     pub(super) fn uses(&self, name: &str) -> bool {
-        self.expressions().iter().any(|expression| expression.uses(name))
-    }
-
-    /// Whether it says what follows from an unknown result.
-    fn knows_unknown_result(&self) -> bool {
-        let asks =
-            |source: &str| ["result is none", "result is not none"].map(|ask| source.contains(ask));
-        self.expressions().iter().any(|expression| asks(expression.source()).contains(&true))
-    }
-
-    fn expressions(&self) -> Vec<&Expression> {
         match self {
-            Self::Fields(fields) => fields.iter().map(|(_, expression)| expression).collect(),
-            Self::Whole(expression) => vec![expression],
+            Self::Fields(fields) => fields.iter().any(|(_, expression)| expression.uses(name)),
+            Self::Whole(expression) => expression.uses(name),
+        }
+    }
+
+    fn apply(&self, state: &Value, bindings: &Bindings) -> Result<Value, String> {
+        let value = |expression| Ok(bindings.value(expression)?.unwrap_or_else(|| UNKNOWN.into()));
+        match (self, state.clone()) {
+            (Self::Whole(expression), _) => value(expression),
+            (Self::Fields(fields), Value::Object(mut state)) => {
+                for (name, expression) in fields {
+                    state.insert(name.clone(), value(expression)?);
+                }
+                Ok(state.into())
+            }
+            (Self::Fields(_), state) if state == UNKNOWN => Ok(state),
+            (Self::Fields(_), Value::Null) => self.apply(&Map::new().into(), bindings),
+            (Self::Fields(_), _) => Err("it changes fields, but the state is no mapping".into()),
         }
     }
 }
@@ -65,10 +65,9 @@ impl Rules {
         !self.results.is_empty() || self.accept.is_some()
     }
 
-    /// Whether the operation can lead to any state if its result is unknown.
-    pub(super) fn leads_anywhere(&self) -> bool {
-        let is_known = self.change.as_ref().is_some_and(Change::knows_unknown_result);
-        self.remembers_result && self.results.is_empty() && !is_known
+    /// Whether the next state depends on a result that the file does not list.
+    pub(super) fn is_open_ended(&self) -> bool {
+        self.remembers_result && self.results.is_empty()
     }
 
     /// Whether the operation can go wrong at all.
@@ -78,121 +77,107 @@ impl Rules {
 
     /// Whether the operation leads to one state, whatever it returns.
     pub(super) fn is_deterministic(&self) -> bool {
-        self.results.len() < 2 || !self.remembers_result
+        self.changes.len() < 2 && (self.results.len() < 2 || !self.remembers_result)
+    }
+
+    /// Whether its expressions use an argument that only a history can supply.
+    pub(super) fn lacks_argument(&self) -> bool {
+        let mut expressions = self.when.iter().chain(&self.results).chain(&self.accept);
+        let is_used = expressions.any(|expression| expression.uses("argument"))
+            || self.changes.iter().any(|change| change.uses("argument"));
+        is_used && self.argument.is_none()
     }
 
     /// Returns the states in which the operation may leave the object.
     pub(super) fn step(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
-        let names = names(state, call.argument);
-        if !self.is_allowed(&names)? {
-            return Ok(Vec::new());
+        self.step_with(state, call, &Bindings::exact(state, call.argument))
+    }
+
+    /// Like [`Self::step`], for a state with unknown parts. A result may reveal one.
+    pub(super) fn widened_step(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
+        let mut state = state.clone();
+        let revealed = self.reveals.as_ref().and_then(|pointer| state.pointer_mut(pointer));
+        if let (Some(part), Some(seen)) = (revealed, call.result.cloned().map(plain)) {
+            if !covers(part, &seen) {
+                return Ok(Vec::new());
+            }
+            *part = seen;
         }
-        if call.is_refused {
-            return Ok(vec![state.clone()]);
+        self.step_with(&state, call, &Bindings::widened(&state, call.argument))
+    }
+
+    /// Returns the states that these results lead to. Skips results that the expressions fail on.
+    pub(super) fn guess_step(&self, state: &Value, call: &Call<'_>, guesses: &[Value]) -> Vec<Value> {
+        let bindings = Bindings::exact(state, call.argument);
+        if holds(&self.when, &bindings) != Ok(Some(true)) {
+            return Vec::new();
         }
-        let mut results = self.results(&names)?;
-        if let Some(seen) = call.result {
-            let seen = plain(seen.clone());
-            let is_right = results.is_empty() || results.contains(&seen);
-            results = if is_right { vec![seen] } else { return Ok(Vec::new()) };
+        let after = |guess| self.after(state, &bindings.with_result(Some(guess))).ok();
+        guesses.iter().filter_map(after).flatten().collect()
+    }
+
+    /// Says what the operation needs that this state does not have.
+    pub(super) fn objection(&self, state: &Value, call: &Call<'_>) -> Option<String> {
+        let bindings = Bindings::widened(state, call.argument);
+        if let Some(when) = self.when.as_ref().filter(|when| bindings.holds(when) == Ok(Some(false))) {
+            return Some(format!("It is allowed only when `{}`.", when.source()));
         }
-        if self.accept.is_none() && !self.remembers_result {
-            return Ok(vec![self.after(state, &names)?]);
+        let word = |result| Some(bindings.value(result).ok()??.to_string());
+        let words: Vec<_> = self.results.iter().map(word).collect::<Option<_>>()?;
+        (!words.is_empty()).then(|| format!("So it returns {}.", words.join(" or ")))
+    }
+
+    /// Whatever is unknown counts in favour of the history.
+    fn step_with(
+        &self,
+        state: &Value,
+        call: &Call<'_>,
+        bindings: &Bindings,
+    ) -> Result<Vec<Value>, String> {
+        match (holds(&self.when, bindings)?, call.is_refused) {
+            (Some(true), true) => return Ok(vec![state.clone()]),
+            (Some(false), _) | (None, true) => return Ok(Vec::new()),
+            (Some(true) | None, false) => {}
         }
-        if results.is_empty() {
-            results.push(Value::Null); // The file says what follows, or it is being tried.
+        let results = self.possible_results(call, bindings)?;
+        if !results.is_empty() && self.accept.is_none() && !self.remembers_result {
+            return self.after(state, bindings);
         }
         let mut next = Vec::new();
         for result in results {
-            let names = context! { result => Item::from(Serde(&result)), ..names.clone() };
-            let accept = self.accept.as_ref().filter(|_| call.result.is_some());
-            if accept.map_or(Ok(true), |accept| is_true(accept, &names))? {
-                next.push(self.after(state, &names)?);
-            }
+            next.extend(self.after(state, &bindings.with_result(result.as_ref()))?);
         }
         next.dedup();
         Ok(next)
     }
 
-    fn is_allowed(&self, names: &Item) -> Result<bool, String> {
-        self.when.as_ref().map_or(Ok(true), |when| is_true(when, names))
-    }
-
-    fn results(&self, names: &Item) -> Result<Vec<Value>, String> {
-        self.results.iter().map(|result| value(result, names)).collect()
-    }
-
-    fn after(&self, state: &Value, names: &Item) -> Result<Value, String> {
-        Ok(match &self.change {
-            None => state.clone(),
-            Some(Change::Whole(expression)) => value(expression, names)?,
-            Some(Change::Fields(fields)) => {
-                let mut state = state.clone();
-                for (name, expression) in fields {
-                    state[name] = value(expression, names)?;
-                }
-                state
-            }
-        })
-    }
-
-    /// Says what the operation needs that this state does not have.
-    pub(super) fn objection(&self, state: &Value, call: &Call<'_>) -> Option<String> {
-        let names = names(state, call.argument);
-        let when = self.when.as_ref().filter(|when| is_true(when, &names) == Ok(false));
-        if let Some(when) = when {
-            return Some(format!("It is allowed only when `{}`.", when.source()));
+    /// Returns the results that both the file and the history allow; none stands for any.
+    fn possible_results(
+        &self,
+        call: &Call<'_>,
+        bindings: &Bindings,
+    ) -> Result<Vec<Option<Value>>, String> {
+        let listed = self.results.iter().map(|result| bindings.value(result));
+        let mut listed = listed.collect::<Result<Vec<_>, _>>()?;
+        if listed.is_empty() {
+            listed.push(None);
         }
-        let results = self.results(&names).ok().filter(|results| !results.is_empty())?;
-        let words: Vec<_> = results.iter().map(Value::to_string).collect();
-        Some(format!("So it returns {}.", words.join(" or ")))
-    }
-}
-
-fn names(state: &Value, argument: &Value) -> Item {
-    context! { state => Item::from(Serde(state)), argument => Item::from(Serde(argument)) }
-}
-
-fn is_true(expression: &Expression, names: &Item) -> Result<bool, String> {
-    Ok(expression.value(names)?.is_true())
-}
-
-fn value(expression: &Expression, names: &Item) -> Result<Value, String> {
-    let value = expression.value(names)?;
-    // `[[0] * 9999] * 9999` takes no work before somebody reads it.
-    let measured = serde_json::to_writer(Room(JSON_BYTES_MAX), &value);
-    let value = measured.and_then(|()| serde_json::to_value(&value));
-    value.map(plain).map_err(|error| format!("`{}`: {error}", expression.source()))
-}
-
-/// Has room for so many bytes, and keeps none.
-struct Room(usize);
-
-impl io::Write for Room {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let left = self.0.checked_sub(bytes.len());
-        self.0 = left.ok_or_else(|| io::Error::other("its value is too large"))?;
-        Ok(bytes.len())
+        let Some(seen) = call.result.cloned().map(plain) else { return Ok(listed) };
+        let is_listed = listed.iter().any(|result| result.as_ref().is_none_or(|own| *own == seen));
+        Ok(if is_listed { vec![Some(seen)] } else { Vec::new() })
     }
 
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-/// Replaces numbers such as `2.0`, which a division returns, by whole ones. They are equal.
-fn plain(value: Value) -> Value {
-    match value {
-        Value::Number(number) => Value::Number(whole(&number).unwrap_or(number)),
-        Value::Array(items) => items.into_iter().map(plain).collect(),
-        Value::Object(fields) => {
-            fields.into_iter().map(|(name, value)| (name, plain(value))).collect()
+    /// Returns the states after the result in `bindings`; none if it is not accepted.
+    fn after(&self, state: &Value, bindings: &Bindings) -> Result<Vec<Value>, String> {
+        match holds(&self.accept, bindings)? {
+            Some(false) => Ok(Vec::new()),
+            _ if self.changes.is_empty() => Ok(vec![state.clone()]),
+            _ => self.changes.iter().map(|change| change.apply(state, bindings)).collect(),
         }
-        other => other,
     }
 }
 
-fn whole(number: &Number) -> Option<Number> {
-    let float = number.as_f64().filter(|_| number.is_f64())?;
-    (float.fract() == 0.0 && float.abs() < (1_u64 << 53) as f64).then(|| Number::from(float as i64))
+/// Whether a condition holds or is absent; none if that is unknown.
+fn holds(condition: &Option<Expression>, bindings: &Bindings) -> Result<Option<bool>, String> {
+    condition.as_ref().map_or(Ok(Some(true)), |condition| bindings.holds(condition))
 }

@@ -74,6 +74,10 @@ fn mistakes_are_told_with_their_place() {
             "{ argument: { hour: 9..12 }, when: argument.huor not in state }",
             "a.yaml:3:41: the argument has no field `huor`; did you mean `hour`?",
         ),
+        ("{ when: time > state.n }", "a.yaml:3:14: there is no name `time`; the time of a request is not supported"),
+        ("{ state: [argument, state] }", "a.yaml:3:15: several next states are not supported as a list"),
+        ("{ state: { n: [1, 2] } }", "a.yaml:3:15: several next states are not supported as a list"),
+        ("{ state: 1, states: [2] }", "a.yaml:3:26: an operation has `state` or `states`, not both"),
         ("{ when: result }", "a.yaml:3:14: there is no name `result` for `result`"),
     ] {
         let found = operation(rules);
@@ -92,6 +96,7 @@ fn no_expression_takes_long_or_much_memory() {
         "'x' * 100000000",
         "state + 'xxxxxxxxxxxxxxxx' * 1000",
         "[[0] * 100000000] * 100000000",
+        "[[[state]]]",
     ] {
         let text =
             format!("state: ''\noperations: {{ grow: {{ when: true, state: \"{change}\" }} }}");
@@ -316,41 +321,65 @@ fn cases() -> u64 {
 #[test]
 fn described_objects_have_the_verdicts_of_the_built_in_ones() {
     for (model, text) in BUILT_IN {
-        let (object, mut valid) = (object(text), 0);
+        let (object, mut valid, mut unknown) = (object(text), 0, 0);
         for seed in 0..cases() {
             let history = recorded(&object, &mut stream(seed, model.name()));
             let [own, expected] = [check_object(&history, &object), check(&history, model)];
             let operations = || history.views().map(|view| format!("{view:?}")).collect::<Vec<_>>();
-            assert_eq!(
-                own.verdict,
-                expected.verdict,
-                "{model}, seed {seed}: {own:?} {:#?}",
-                operations()
-            );
+            // The file does not say which tokens an `acquire` without a result may have got.
+            let is_excused = model == Model::Lock && own.detail.contains("no recorded result");
+            unknown += u64::from(is_excused);
+            let agrees = is_excused || own.verdict == expected.verdict;
+            assert!(agrees, "{model}, seed {seed}: {own:?} {:#?}", operations());
             valid += u64::from(own.verdict == Verdict::Valid);
         }
+        assert!(unknown * 50 < cases(), "{model}: {unknown}");
         // If either kind is rare, agreement proves little.
         assert!(valid * 20 > cases() && (cases() - valid) * 20 > cases(), "{model}: {valid}");
     }
 }
 
 /// Judges a history of tokens, of which the first result was lost.
-fn judged_tokens(last: u64) -> Verdict {
+fn judged_tokens(seen: &[i64]) -> Verdict {
     let text = "state: 0\noperations:\n  next: { accept: result > state, state: result }\n  \
                 current: { result: state }\n";
     let object = Arc::new(ObjectFile::parse(Path::new("token.yaml"), text).unwrap());
     let mut recorder = Recorder::new();
     let lost = recorder.invoke(0, "next", Value::Null);
     recorder.info(lost);
-    let current = recorder.invoke(1, "current", Value::Null);
-    recorder.ok(current, last.into());
+    for token in seen {
+        let current = recorder.invoke(1, "current", Value::Null);
+        recorder.ok(current, json!(token));
+    }
     check_object(&recorder.history(), &*object).verdict
 }
 
 #[test]
 fn unknown_result_that_becomes_the_state_convicts_nobody() {
-    assert_eq!(judged_tokens(7), Verdict::Unknown, "the token may be 7");
-    assert_eq!(judged_tokens(0), Verdict::Valid, "perhaps nobody got one");
+    assert_eq!(judged_tokens(&[7]), Verdict::Valid, "the token may be 7");
+    assert_eq!(judged_tokens(&[0]), Verdict::Valid, "perhaps nobody got one");
+    assert_eq!(judged_tokens(&[7, 8]), Verdict::Invalid, "no token explains both");
+    assert_eq!(judged_tokens(&[-1]), Verdict::Unknown, "not every token can be tried");
+}
+
+#[test]
+fn only_clients_need_to_know_what_to_draw() {
+    let text = "state: 0\noperations: { add: { state: state + argument }, read: { result: state } }";
+    let operations = [("add", json!(5.0), "null"), ("read", json!(null), "5")];
+    assert_eq!(judge_one_by_one(text, &operations).verdict, Verdict::Valid);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), text).unwrap();
+    let error = ObjectFile::load_for_clients(file.path()).unwrap_err().to_string();
+    assert!(error.contains("say by `argument` what clients draw"), "{error}");
+}
+
+#[test]
+fn null_and_the_empty_list_are_results_like_any_other() {
+    for result in ["null", "[]"] {
+        let text = format!("state: 0\noperations: {{ f: {{ result: {result} }} }}");
+        let verdict = |seen| judge_one_by_one(&text, &[("f", json!(null), seen)]).verdict;
+        assert_eq!([verdict(result), verdict("5")], [Verdict::Valid, Verdict::Invalid]);
+    }
 }
 
 #[test]

@@ -118,7 +118,7 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
         // The file in a recording is the one that the run had.
         let copy = path.with_file_name(objects::COPY);
         let file = if *is_recorded { copy } else { folder.join(file) };
-        let object = ObjectFile::load(&file)?;
+        let object = ObjectFile::load_for_clients(&file)?;
         workload.workload.kind = ObjectKind::Described(object.name);
         workload.workload.described = Some(Arc::new(object));
     }

@@ -1,0 +1,162 @@
+//! Makes `==`, `!=` and `in` compare as JSON does: `true` is not 1, and `false` is not 0.
+//!
+//! The template engine follows Python there, and its operators cannot be replaced. So `a == b` is
+//! rewritten to a test, `(a) is _equal(b)`, before it is compiled.
+
+use std::ops::Range;
+
+use minijinja::value::{Value as Item, ValueKind};
+use minijinja::{Environment, Error, ErrorKind, State};
+
+use super::language::invalid;
+use super::tokens::{Token, tokens};
+
+/// So many comparisons cost one unit of fuel.
+const ITEMS_PER_FUEL: usize = 8;
+
+/// Adds the tests that [`rewritten`] uses, and replaces those for `select` and `reject`.
+pub(super) fn add_tests(environment: &mut Environment<'static>) {
+    environment.add_test("_equal", |state: &State<'_, '_>, a: &Item, b: &Item| {
+        is_equal(state, defined(a)?, defined(b)?)
+    });
+    environment.add_test("_member", |state: &State<'_, '_>, item: &Item, all: &Item| {
+        is_member(state, defined(item)?, defined(all)?)
+    });
+    for name in ["eq", "equalto", "=="] {
+        environment.add_test(name, is_equal);
+    }
+    for name in ["ne", "!="] {
+        environment.add_test(name, |state: &State<'_, '_>, a: &Item, b: &Item| {
+            is_equal(state, a, b).map(|is_equal| !is_equal)
+        });
+    }
+    environment.add_test("in", |state: &State<'_, '_>, item: &Item, all: &Item| match is_list(all) {
+        true => is_member(state, item, all),
+        false => minijinja::tests::is_in(state, item, all),
+    });
+}
+
+/// Returns a well-formed expression with tests in place of the operators.
+pub(super) fn rewritten(source: &str) -> String {
+    let mut edits = edits(source);
+    edits.sort_by_key(|(range, _)| (range.start, range.end));
+    let (mut text, mut done) = (String::new(), 0);
+    for (range, replacement) in edits {
+        text.extend([&source[done..range.start], replacement]);
+        done = range.end;
+    }
+    text + &source[done..]
+}
+
+/// A part of the source, and what replaces it.
+type Edit = (Range<usize>, &'static str);
+
+/// The source since the last token that binds less tightly than a comparison.
+struct Comparison {
+    start: usize,
+    /// Its operators, each with its replacement if it has one.
+    operators: Vec<Option<Edit>>,
+}
+
+impl Comparison {
+    fn at(start: usize) -> Self {
+        Self { start, operators: Vec::new() }
+    }
+
+    /// Returns the edits of a comparison that ends here. A chain such as `a < b < c` has none.
+    fn end(self, end: usize) -> Vec<Edit> {
+        match &self.operators[..] {
+            [Some(test)] => vec![(self.start..self.start, "("), test.clone(), (end..end, ")")],
+            _ => Vec::new(),
+        }
+    }
+}
+
+fn edits(source: &str) -> Vec<Edit> {
+    let (mut edits, mut outer, mut current) = (Vec::new(), Vec::new(), Comparison::at(0));
+    let mut tokens = without_names(source).peekable();
+    while let Some(token) = tokens.next() {
+        let Range { start, end } = token.range();
+        let mut replace = |end, test| current.operators.push(Some((start..end, test)));
+        match token.text {
+            "==" => replace(end, ") is _equal("),
+            "!=" => replace(end, ") is not _equal("),
+            "in" => replace(end, ") is _member("),
+            "not" if let Some(next) = tokens.next_if(|next| next.text == "in") => {
+                replace(next.range().end, ") is not _member(");
+            }
+            "<" | "<=" | ">" | ">=" => current.operators.push(None),
+            "and" | "or" | "not" | "if" | "else" | "," | ":" | "=" => {
+                edits.extend(std::mem::replace(&mut current, Comparison::at(end)).end(start));
+            }
+            _ if token.opens() => outer.push(std::mem::replace(&mut current, Comparison::at(end))),
+            _ if let Some(outer) = outer.pop_if(|_| token.closes()) => {
+                edits.extend(std::mem::replace(&mut current, outer).end(start));
+            }
+            _ => {}
+        }
+    }
+    edits.extend(current.end(source.len()));
+    edits
+}
+
+/// Returns the tokens without the names of fields, filters and tests, which may look like
+/// operators: `state.in`, `a is not in(b)`.
+fn without_names(source: &str) -> impl Iterator<Item = Token<'_>> {
+    let mut before = "";
+    tokens(source).filter(move |token| {
+        let is_name = matches!(before, "." | "|" | "is");
+        if (before, token.text) != ("is", "not") {
+            before = if is_name { "" } else { token.text };
+        }
+        !is_name
+    })
+}
+
+/// Whether two values are equal as JSON.
+fn is_equal(state: &State<'_, '_>, a: &Item, b: &Item) -> Result<bool, Error> {
+    if is_list(a) && is_list(b) {
+        let mut others = b.try_iter()?;
+        let differs = |item: Item| match others.next() {
+            Some(other) => is_equal(state, &item, &other).map(|is_equal| !is_equal),
+            None => Ok(true),
+        };
+        return Ok(!any(state, a, differs)? && others.next().is_none());
+    }
+    if (a.kind(), b.kind()) == (ValueKind::Map, ValueKind::Map) {
+        let differs = |key: Item| Ok(!is_equal(state, &a.get_item(&key)?, &b.get_item(&key)?)?);
+        return Ok(a.len() == b.len() && !any(state, a, differs)?);
+    }
+    Ok(a.kind() == b.kind() && a == b)
+}
+
+fn is_member(state: &State<'_, '_>, item: &Item, all: &Item) -> Result<bool, Error> {
+    match all.kind() {
+        _ if is_list(all) => any(state, all, |other| is_equal(state, item, &other)),
+        ValueKind::Map | ValueKind::String => minijinja::tests::is_in(state, item, all),
+        kind => Err(invalid(format!("`in` needs a list, a mapping or a string, not {kind}"))),
+    }
+}
+
+/// Whether a condition holds for any item. That costs fuel, because a list may be lazy and huge.
+fn any(
+    state: &State<'_, '_>,
+    items: &Item,
+    mut holds: impl FnMut(Item) -> Result<bool, Error>,
+) -> Result<bool, Error> {
+    for (index, item) in items.try_iter()?.checked().enumerate() {
+        state.consume_fuel(u64::from(index.is_multiple_of(ITEMS_PER_FUEL)))?;
+        if holds(item?)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn is_list(item: &Item) -> bool {
+    matches!(item.kind(), ValueKind::Seq | ValueKind::Iterable)
+}
+
+fn defined(item: &Item) -> Result<&Item, Error> {
+    if item.is_undefined() { Err(ErrorKind::UndefinedError.into()) } else { Ok(item) }
+}

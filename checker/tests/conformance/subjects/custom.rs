@@ -117,7 +117,7 @@ impl Specification for Object {
 
     /// `[n]` stands for any token from `n` on.
     fn widened_step(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
-        let least = state.get(0).unwrap_or(state);
+        let least = state.get(0).filter(|_| *self == Self::Tokens).unwrap_or(state);
         Ok(match (call.f, call.result) {
             ("next", None) => vec![json!([least.as_i64().unwrap() + 1])],
             ("last", Some(seen)) if state.is_array() && seen.as_i64() >= least.as_i64() => {

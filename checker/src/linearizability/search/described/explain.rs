@@ -2,7 +2,7 @@
 
 use super::super::explain::possible_states;
 use super::bridge::{Ending, Kind};
-use crate::history::{self, Exchange, Exchanges, History, ValueId};
+use crate::history::{self, Exchange, Exchanges, History, Outcome, ValueId};
 use crate::specification::Specification;
 use crate::text::{
     describe_interval, describe_process, describe_value, name, object_name, operation_report,
@@ -21,6 +21,8 @@ pub(super) struct Evidence<'a, S: Specification + ?Sized> {
     /// The place of the operation that no order explains, and what it is.
     pub(super) culprit: u32,
     pub(super) kind: &'a Kind<'a>,
+    /// The place of another operation, if its result alone is wrong and the culprit's follows.
+    pub(super) cause: Option<u32>,
     /// The states in which the object may have been just before.
     pub(super) possible: Vec<&'a S::State>,
     /// The places of the operations that are impossible by themselves.
@@ -48,8 +50,15 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
         1 => "This operation is impossible by itself.".into(),
         count => format!("No order of these {count} operations explains every result."),
     });
-    let end = culprit.completed_time().unwrap_or_else(|| culprit.invoked_time());
-    let said = if kind.ending == Ending::Forbidden { "was refused" } else { "got ok for" };
+    if let Some(cause) = evidence.cause {
+        let (process, words) = (describe_process(history.view(cause as usize)), evidence.words(cause));
+        explanation.push(format!("Without the result of {words} ({process}), an order explains all others."));
+    }
+    let accused = evidence.cause.unwrap_or(evidence.culprit);
+    let (culprit, words) = (history.view(accused as usize), evidence.words(accused));
+    let (process, end) = (describe_process(culprit), culprit.completed_time());
+    let end = end.unwrap_or_else(|| culprit.invoked_time());
+    let said = if culprit.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
     let (at, object) = (seconds(end), object_name(culprit, &object));
     Violation {
         summary: format!("{object}: impossible result at {at}: {process} {said} {words}"),
@@ -97,10 +106,11 @@ impl<S: Specification + ?Sized> Evidence<'_, S> {
 
     /// Returns the reports of the last operations of the core, with the culprit.
     fn shown(&self) -> Vec<OperationReport> {
-        let others = self.core.iter().copied().filter(|place| *place != self.culprit);
+        let accused: Vec<_> = self.cause.into_iter().chain([self.culprit]).collect();
+        let others = self.core.iter().copied().filter(|place| !accused.contains(place));
         let mut places: Vec<_> = others.collect();
-        places.drain(..places.len().saturating_sub(SHOWN_MAX - 1));
-        places.push(self.culprit);
+        places.drain(..places.len().saturating_sub(SHOWN_MAX - accused.len()));
+        places.extend(accused);
         places.sort_unstable();
         let report = |place: u32| OperationReport {
             operation: self.words(place),

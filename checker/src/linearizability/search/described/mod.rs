@@ -31,6 +31,9 @@ const SHRUNK_MAX: usize = 1_000;
 const PROBES_MAX: u32 = 30;
 const STEPS_PER_PROBE: u64 = 100_000;
 
+/// The most other operations that are suspected of a violation.
+const SUSPECTS_MAX: usize = 12;
+
 /// Judges objects of one history by one specification.
 pub(in super::super) struct DescribedJudge<'a, S: ?Sized> {
     history: &'a History,
@@ -41,9 +44,27 @@ pub(in super::super) struct DescribedJudge<'a, S: ?Sized> {
 }
 
 /// The operations on an object that say something about it.
+#[derive(Clone)]
 struct Operations<'a> {
     kinds: Vec<Kind<'a>>,
     calls: Vec<Call>,
+}
+
+impl Operations<'_> {
+    /// Returns them as the search needs them.
+    fn with<'a, S: Specification + ?Sized>(&'a self, context: &'a Context<'a, S>) -> Calls<Bridge<'a, S>> {
+        let step = |(number, kind)| Step { number, kind, context };
+        let kinds = (0..).zip(&self.kinds).map(step).collect();
+        Calls { specification: Bridge::of(context), calls: self.calls.clone(), kinds }
+    }
+
+    /// Returns them as they would be if the outcome of one were unknown.
+    fn without_outcome(&self, index: usize) -> Self {
+        let (mut all, call) = (self.clone(), self.calls[index]);
+        all.calls[index] = Call { kind: all.kinds.len() as u32, completed: NEVER, ..call };
+        all.kinds.push(Kind { ending: Ending::Unknown, ..self.kinds[call.kind as usize].clone() });
+        all
+    }
 }
 
 impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
@@ -119,17 +140,8 @@ impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
         budget: &Budget,
         with_order: bool,
     ) -> Result<Decision, Exhausted> {
-        let step = |(number, kind)| Step { number, kind, context };
-        let steps: Vec<_> = (0..).zip(&operations.kinds).map(step).collect();
-        let whole = Calls {
-            specification: Bridge::of(context),
-            calls: operations.calls.clone(),
-            kinds: steps,
-        };
-        let found = match self.consistency {
-            ObjectConsistency::Linearizable => search(&whole, budget, with_order)?,
-            ObjectConsistency::Sequential => sequential::search(self.history, &whole, budget)?,
-        };
+        let whole = operations.with(context);
+        let found = self.search(&whole, budget, with_order)?;
         // An order that was found is right, whatever other orders lead to.
         let trouble = context.trouble.take();
         Ok(match found {
@@ -146,9 +158,45 @@ impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
                 if let Approximation::Under(_) = context.approximation {
                     return Ok(Decision::Undecided(self.no_guess_fits(&whole)));
                 }
-                Decision::Invalid(Box::new(self.convict(&whole, at, &possible, budget)))
+                Decision::Invalid(Box::new(self.convict(operations, &whole, at, &possible, budget)))
             }
         })
+    }
+
+    fn search<'b>(
+        &self,
+        whole: &Calls<Bridge<'b, S>>,
+        budget: &Budget,
+        with_order: bool,
+    ) -> Result<SearchResult<Bridge<'b, S>>, Exhausted> {
+        match self.consistency {
+            ObjectConsistency::Linearizable => search(whole, budget, with_order),
+            ObjectConsistency::Sequential => sequential::search(self.history, whole, budget),
+        }
+    }
+
+    /// Returns the place of an operation of the core whose result alone is wrong, unless that of
+    /// `at` is. The search may end at a correct operation that only follows a wrong one.
+    fn other_culprit(&self, operations: &Operations<'_>, at: u32, core: &[u32], budget: &Budget) -> Option<u32> {
+        let (calls, budget) = (&operations.calls, budget.with_steps(STEPS_PER_PROBE));
+        let is_only_fault = |index: usize| {
+            let context = Context::new(self.specification, &Approximation::Over, false, &budget);
+            let others = operations.without_outcome(index);
+            let found = self.search(&others.with(&context), &budget, false).ok()?;
+            Some(matches!(found, SearchResult::Linearizable(_)))
+        };
+        if calls.len() > SHRUNK_MAX || is_only_fault(at as usize)? {
+            return None;
+        }
+        let is_suspect = |index: &usize| {
+            let call = &calls[*index];
+            *index != at as usize && call.is_certain() && core.contains(&call.operation)
+        };
+        let mut suspects: Vec<_> = (0..calls.len()).filter(is_suspect).collect();
+        suspects.sort_by_key(|index| calls[*index].completed.abs_diff(calls[at as usize].completed));
+        let suspects = suspects.into_iter().take(SUSPECTS_MAX);
+        let mut tested = suspects.map_while(|index| Some((index, is_only_fault(index)?)));
+        tested.find_map(|(index, is_fault)| is_fault.then_some(calls[index].operation))
     }
 
     /// Names the first operation whose unknown result leaves the object undecided.
@@ -168,6 +216,7 @@ impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
     /// Builds the refutation. `at` is the operation whose completion no order explains.
     fn convict(
         &self,
+        operations: &Operations<'_>,
         whole: &Calls<Bridge<'_, S>>,
         at: u32,
         possible: &[Possible<S::State>],
@@ -191,6 +240,7 @@ impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
             specification: self.specification,
             kind: whole.step(at).kind,
             culprit: culprit.operation,
+            cause: self.other_culprit(operations, at, &core, budget),
             possible: possible.iter().flat_map(|possible| &possible.states).collect(),
             core: &core,
             open: whole.calls.iter().filter(is_open).map(|call| call.operation).collect(),

@@ -242,8 +242,8 @@ impl Certificate {
         self.verify_within(history, file, Some(object), VerifyLimits::of(history))
     }
 
-    /// Like [`Certificate::verify`], or with an `object` like [`Certificate::verify_described`], but
-    /// with other limits.
+    /// Like [`Certificate::verify`], or with an `object` like [`Certificate::verify_described`],
+    /// but with other limits.
     pub fn verify_within(
         &self,
         history: &History,

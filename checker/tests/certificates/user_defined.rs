@@ -24,7 +24,9 @@ impl Specification for Log {
     fn step(&self, log: &Value, call: &Call<'_>) -> Vec<Value> {
         match call.f {
             "load" => vec![call.argument.clone()],
-            "append" => vec![log.as_array().unwrap().iter().chain([call.argument]).cloned().collect()],
+            "append" => {
+                vec![log.as_array().unwrap().iter().chain([call.argument]).cloned().collect()]
+            }
             _ => Vec::from_iter(call.may_return(log.clone()).then(|| log.clone())),
         }
     }
@@ -63,7 +65,12 @@ fn stale_read_of_another_client_is_no_violation_of_sequential_consistency() {
 
 #[test]
 fn proof_without_its_specification_is_rejected() {
-    refuse(&sequential("cas [null,1] fail mismatch"), Model::Described, core(&[0]), "lacks the file");
+    refuse(
+        &sequential("cas [null,1] fail mismatch"),
+        Model::Described,
+        core(&[0]),
+        "lacks the file",
+    );
 }
 
 #[test]
@@ -79,6 +86,9 @@ fn few_operations_with_large_states_end_at_the_memory_limit() {
     let history = sequential(&(load + &appends + "read [0]"));
     for consistency in [ObjectConsistency::Linearizable, ObjectConsistency::Sequential] {
         let verified = verify(&history, consistency);
-        assert!(matches!(&verified, Err(Refusal::Undecided(why)) if why.contains("limit")), "{verified:?}");
+        assert!(
+            matches!(&verified, Err(Refusal::Undecided(why)) if why.contains("limit")),
+            "{verified:?}"
+        );
     }
 }

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::certificate::{Accepted, Certificate, Fingerprint, Refusal, VerifyLimits};
-use checker::history::{History, Tuples};
+use checker::history::History;
 use checker::judge::fits;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 
 use super::check::duration;
+use super::field_arguments::FieldArguments;
 use super::input_limits::{InputLimitArguments, bytes};
 use crate::console::out;
 use crate::objects::ObjectFile;
@@ -24,6 +25,8 @@ pub(super) struct VerifyArguments {
     certificate: PathBuf,
     /// History that the certificate is about, or its run directory
     history: PathBuf,
+    #[command(flatten)]
+    fields: FieldArguments,
     /// How long the verification may take [default: 10s, and 1ms for each operation]
     #[arg(long, value_parser = duration)]
     time_limit: Option<Duration>,
@@ -61,7 +64,11 @@ pub(super) fn verify(arguments: &VerifyArguments) -> ExitCode {
     if path.is_dir() {
         path.push("history.jsonl");
     }
-    let history = match History::read_within(&path, Tuples::Detect, &limits) {
+    let options = match arguments.fields.read_options(limits) {
+        Ok(options) => options,
+        Err(reason) => return super::fail(ExitCode::Usage, &reason),
+    };
+    let history = match History::read_as(&path, &options) {
         Ok(history) => history,
         Err(error) => return super::fail(ExitCode::Usage, &error),
     };

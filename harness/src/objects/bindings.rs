@@ -108,7 +108,8 @@ impl Object for Names {
 pub(super) fn covers(widened: &Value, value: &Value) -> bool {
     match (widened, value) {
         (Value::Object(fields), Value::Object(others)) => {
-            let covered = |(name, field)| others.get(name).is_some_and(|other| covers(field, other));
+            let covered =
+                |(name, field)| others.get(name).is_some_and(|other| covers(field, other));
             fields.len() == others.len() && fields.iter().all(covered)
         }
         _ => widened == UNKNOWN || widened == value,

@@ -119,12 +119,14 @@ impl ObjectFile {
 
     /// Returns states that may follow an operation that was drawn.
     fn try_out(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
-        let next = self.carry_out(call, |rules| rules.step(state, call)).map_err(|message| {
-            match self.operations[call.f].lacks_argument() {
+        let next =
+            self.carry_out(call, |rules| rules.step(state, call)).map_err(|message| match self
+                .operations[call.f]
+                .lacks_argument()
+            {
                 true => format!("{message}; say by `argument` what clients draw"),
                 false => message,
-            }
-        })?;
+            })?;
         // Without a result, the next state would have unknown parts.
         Ok(if self.is_open_ended(call.f) { Vec::new() } else { next })
     }

@@ -163,12 +163,19 @@ fn generate(object: &Object, initial: &Value, random: &mut Random) -> Vec<Operat
         if let Some((result, next)) = outcome.filter(|_| !is_unknown || random.chance(0.7)) {
             let has_result = !["cas", "clear", "maybe", "put"].contains(&f);
             let is_wrong = has_result && random.chance(0.12);
-            (ending, state) = (Ending::Returned(if is_wrong { value(random) } else { result }), next);
+            (ending, state) =
+                (Ending::Returned(if is_wrong { value(random) } else { result }), next);
         }
         // No two moments are equal.
         let (start, end) = (number + 3 - random.below(3), number + 4 + random.below(2));
         let [start, end] = [100 * start - 50 + number, 100 * (end - 1) + number];
-        Operation { f, argument, ending: if is_unknown { Ending::Unknown } else { ending }, start, end }
+        Operation {
+            f,
+            argument,
+            ending: if is_unknown { Ending::Unknown } else { ending },
+            start,
+            end,
+        }
     };
     (0..6).map(operation).collect()
 }

@@ -94,7 +94,11 @@ impl Rules {
     }
 
     /// Like [`Self::step`], for a state with unknown parts. A result may reveal one.
-    pub(super) fn widened_step(&self, state: &Value, call: &Call<'_>) -> Result<Vec<Value>, String> {
+    pub(super) fn widened_step(
+        &self,
+        state: &Value,
+        call: &Call<'_>,
+    ) -> Result<Vec<Value>, String> {
         let mut state = state.clone();
         let revealed = self.reveals.as_ref().and_then(|pointer| state.pointer_mut(pointer));
         if let (Some(part), Some(seen)) = (revealed, call.result.cloned().map(plain)) {
@@ -107,7 +111,12 @@ impl Rules {
     }
 
     /// Returns the states that these results lead to. Skips results that the expressions fail on.
-    pub(super) fn guess_step(&self, state: &Value, call: &Call<'_>, guesses: &[Value]) -> Vec<Value> {
+    pub(super) fn guess_step(
+        &self,
+        state: &Value,
+        call: &Call<'_>,
+        guesses: &[Value],
+    ) -> Vec<Value> {
         let bindings = Bindings::exact(state, call.argument);
         if holds(&self.when, &bindings) != Ok(Some(true)) {
             return Vec::new();
@@ -119,7 +128,9 @@ impl Rules {
     /// Says what the operation needs that this state does not have.
     pub(super) fn objection(&self, state: &Value, call: &Call<'_>) -> Option<String> {
         let bindings = Bindings::widened(state, call.argument);
-        if let Some(when) = self.when.as_ref().filter(|when| bindings.holds(when) == Ok(Some(false))) {
+        if let Some(when) =
+            self.when.as_ref().filter(|when| bindings.holds(when) == Ok(Some(false)))
+        {
             return Some(format!("It is allowed only when `{}`.", when.source()));
         }
         let word = |result| Some(bindings.value(result).ok()??.to_string());

@@ -74,10 +74,22 @@ fn mistakes_are_told_with_their_place() {
             "{ argument: { hour: 9..12 }, when: argument.huor not in state }",
             "a.yaml:3:41: the argument has no field `huor`; did you mean `hour`?",
         ),
-        ("{ when: time > state.n }", "a.yaml:3:14: there is no name `time`; the time of a request is not supported"),
-        ("{ state: [argument, state] }", "a.yaml:3:15: several next states are not supported as a list"),
-        ("{ state: { n: [1, 2] } }", "a.yaml:3:15: several next states are not supported as a list"),
-        ("{ state: 1, states: [2] }", "a.yaml:3:26: an operation has `state` or `states`, not both"),
+        (
+            "{ when: time > state.n }",
+            "a.yaml:3:14: there is no name `time`; the time of a request is not supported",
+        ),
+        (
+            "{ state: [argument, state] }",
+            "a.yaml:3:15: several next states are not supported as a list",
+        ),
+        (
+            "{ state: { n: [1, 2] } }",
+            "a.yaml:3:15: several next states are not supported as a list",
+        ),
+        (
+            "{ state: 1, states: [2] }",
+            "a.yaml:3:26: an operation has `state` or `states`, not both",
+        ),
         ("{ when: result }", "a.yaml:3:14: there is no name `result` for `result`"),
     ] {
         let found = operation(rules);
@@ -364,7 +376,8 @@ fn unknown_result_that_becomes_the_state_convicts_nobody() {
 
 #[test]
 fn only_clients_need_to_know_what_to_draw() {
-    let text = "state: 0\noperations: { add: { state: state + argument }, read: { result: state } }";
+    let text =
+        "state: 0\noperations: { add: { state: state + argument }, read: { result: state } }";
     let operations = [("add", json!(5.0), "null"), ("read", json!(null), "5")];
     assert_eq!(judge_one_by_one(text, &operations).verdict, Verdict::Valid);
     let file = tempfile::NamedTempFile::new().unwrap();

@@ -21,8 +21,12 @@ pub(super) const FUNCTIONS: [&str; 2] = ["dict", "range"];
 pub(super) static DATA_ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     let mut environment = ENVIRONMENT.clone();
     equality::add_tests(&mut environment);
-    let orders: [(_, Order); 4] =
-        [("sort", filters::sort), ("min", filters::min), ("max", filters::max), ("dictsort", dictsort)];
+    let orders: [(_, Order); 4] = [
+        ("sort", filters::sort),
+        ("min", filters::min),
+        ("max", filters::max),
+        ("dictsort", dictsort),
+    ];
     for (name, order) in orders {
         environment.add_filter(name, move |state: &State<'_, '_>, items: Item, options: Kwargs| {
             order(state, items, case_sensitive(&options)?)
@@ -177,7 +181,12 @@ fn dictsort(state: &State<'_, '_>, mapping: Item, options: Kwargs) -> Result<Ite
     filters::dictsort(&mapping, options)
 }
 
-fn groupby(state: &State<'_, '_>, items: Item, by: Option<&str>, options: Kwargs) -> Result<Item, Error> {
+fn groupby(
+    state: &State<'_, '_>,
+    items: Item,
+    by: Option<&str>,
+    options: Kwargs,
+) -> Result<Item, Error> {
     filters::groupby(filters::list(state, items)?, by, case_sensitive(&options)?)
 }
 

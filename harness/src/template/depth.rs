@@ -87,7 +87,8 @@ impl Group {
 /// Returns an upper bound of the depth of the syntax tree.
 fn depth<'a>(tokens: impl Iterator<Item = Token<'a>>) -> usize {
     let (mut outer, mut group) = (Vec::new(), Group::default());
-    let close = |inner: Group, outer: Group| Group { inner: outer.inner.max(inner.depth()), ..outer };
+    let close =
+        |inner: Group, outer: Group| Group { inner: outer.inner.max(inner.depth()), ..outer };
     for token in tokens {
         group.tokens += 1;
         if token.opens() {

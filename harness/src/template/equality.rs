@@ -30,9 +30,11 @@ pub(super) fn add_tests(environment: &mut Environment<'static>) {
             is_equal(state, a, b).map(|is_equal| !is_equal)
         });
     }
-    environment.add_test("in", |state: &State<'_, '_>, item: &Item, all: &Item| match is_list(all) {
-        true => is_member(state, item, all),
-        false => minijinja::tests::is_in(state, item, all),
+    environment.add_test("in", |state: &State<'_, '_>, item: &Item, all: &Item| {
+        match is_list(all) {
+            true => is_member(state, item, all),
+            false => minijinja::tests::is_in(state, item, all),
+        }
     });
 }
 

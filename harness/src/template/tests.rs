@@ -18,7 +18,8 @@ fn template_fills_in_values_as_json_writes_them() {
     assert_eq!(render("get {{ key }}\n"), "get k1\n");
     assert_eq!(render("/{{ key }}?v={{ value }}"), "/k1?v=5");
     assert_eq!(render("{{ true }} {{ [none, 'a'] }}"), r#"true [null,"a"]"#);
-    let peers = "{% for n in nodes %}{{ n.name }}=http://x{% if not loop.last %},{% endif %}{% endfor %}";
+    let peers =
+        "{% for n in nodes %}{{ n.name }}=http://x{% if not loop.last %},{% endif %}{% endfor %}";
     assert_eq!(render(peers), "n1=http://x,n2=http://x");
     assert_eq!(render("{{ '<a&b/c>' }}"), "<a&b/c>");
 }
@@ -77,8 +78,7 @@ fn none_is_never_written_into_a_text() {
 
 #[test]
 fn endless_template_runs_out_of_fuel() {
-    let endless =
-        "{% for a in range(9999) %}{% for b in range(9999) %}x{% endfor %}{% endfor %}";
+    let endless = "{% for a in range(9999) %}{% for b in range(9999) %}x{% endfor %}{% endfor %}";
     let error = Template::parse(endless).unwrap().render(&scope()).unwrap_err();
     assert!(error.ends_with("it takes too long"), "{error}");
 }

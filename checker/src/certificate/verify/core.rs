@@ -19,6 +19,8 @@ use crate::models::Model;
 
 /// Refuses a core that proves nothing.
 const POSSIBLE: &str = "some order of the core explains every result";
+/// So many optional operations are cheaper to track than to repeat.
+const FEW_OPTIONAL: usize = 12;
 
 /// Tests which operations of one object prove a violation.
 pub(crate) struct Cores<'a> {
@@ -94,12 +96,17 @@ impl Verifier<'_> {
     /// Returns the end of a core that is impossible even if its optional operations take effect any
     /// number of times. The core of a user-defined object has all its changes, and this search need
     /// not track which of them were used.
-    fn end_despite_repeats(&mut self, places: &[u32], core: &[u32]) -> Result<Option<u32>, Refusal> {
+    fn end_despite_repeats(
+        &mut self,
+        places: &[u32],
+        core: &[u32],
+    ) -> Result<Option<u32>, Refusal> {
         if self.described.is_none() {
             return Ok(None);
         }
-        let (certain, windows) = with_repeats(self.items(core)?);
-        if windows.is_empty() {
+        let items = self.items(core)?;
+        let (count, (certain, windows)) = (items.len(), with_repeats(items));
+        if count - certain.len() <= FEW_OPTIONAL {
             return Ok(None);
         }
         let end = stuck_at(vec![self.initial()], &certain, &windows, &self.budget.for_attempt());

@@ -47,10 +47,11 @@ impl Budget {
         Self { deadline: None, steps, ..self }
     }
 
-    /// Returns the same budget with a sixteenth of the memory, for an attempt that may be useless.
+    /// Returns a small part of the budget, for an attempt that may be useless.
     pub(super) fn for_attempt(self) -> Self {
-        let limits = VerifyLimits { memory_bytes: self.limits.memory_bytes / 16, ..self.limits };
-        Self { limits, ..self }
+        let VerifyLimits { time, memory_bytes } = self.limits;
+        let part = Self::new(VerifyLimits { time: time / 2, memory_bytes: memory_bytes / 16 });
+        Self { deadline: part.deadline.into_iter().chain(self.deadline).min(), ..part }
     }
 
     /// Fails if a search that has taken `steps` and holds `bytes` reached a limit.

@@ -54,7 +54,8 @@ pub(super) fn with_repeats(core: Vec<CoreOperation>) -> (Vec<CoreOperation>, Vec
     #[expect(clippy::mutable_key_type, reason = "their hash leaves out what can change")]
     let mut seen = HashSet::new();
     optional.retain(|item| seen.insert(item.action.clone()));
-    let window = |item: CoreOperation| Window { action: item.action, from: item.invoked, until: NEVER };
+    let window =
+        |item: CoreOperation| Window { action: item.action, from: item.invoked, until: NEVER };
     (certain, optional.into_iter().map(window).collect())
 }
 

@@ -51,8 +51,11 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
         count => format!("No order of these {count} operations explains every result."),
     });
     if let Some(cause) = evidence.cause {
-        let (process, words) = (describe_process(history.view(cause as usize)), evidence.words(cause));
-        explanation.push(format!("Without the result of {words} ({process}), an order explains all others."));
+        let (process, words) =
+            (describe_process(history.view(cause as usize)), evidence.words(cause));
+        explanation.push(format!(
+            "Without the result of {words} ({process}), an order explains all others."
+        ));
     }
     let accused = evidence.cause.unwrap_or(evidence.culprit);
     let (culprit, words) = (history.view(accused as usize), evidence.words(accused));

@@ -52,7 +52,10 @@ struct Operations<'a> {
 
 impl Operations<'_> {
     /// Returns them as the search needs them.
-    fn with<'a, S: Specification + ?Sized>(&'a self, context: &'a Context<'a, S>) -> Calls<Bridge<'a, S>> {
+    fn with<'a, S: Specification + ?Sized>(
+        &'a self,
+        context: &'a Context<'a, S>,
+    ) -> Calls<Bridge<'a, S>> {
         let step = |(number, kind)| Step { number, kind, context };
         let kinds = (0..).zip(&self.kinds).map(step).collect();
         Calls { specification: Bridge::of(context), calls: self.calls.clone(), kinds }
@@ -177,7 +180,13 @@ impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
 
     /// Returns the place of an operation of the core whose result alone is wrong, unless that of
     /// `at` is. The search may end at a correct operation that only follows a wrong one.
-    fn other_culprit(&self, operations: &Operations<'_>, at: u32, core: &[u32], budget: &Budget) -> Option<u32> {
+    fn other_culprit(
+        &self,
+        operations: &Operations<'_>,
+        at: u32,
+        core: &[u32],
+        budget: &Budget,
+    ) -> Option<u32> {
         let (calls, budget) = (&operations.calls, budget.with_steps(STEPS_PER_PROBE));
         let is_only_fault = |index: usize| {
             let context = Context::new(self.specification, &Approximation::Over, false, &budget);
@@ -193,7 +202,8 @@ impl<'a, S: Specification + ?Sized> DescribedJudge<'a, S> {
             *index != at as usize && call.is_certain() && core.contains(&call.operation)
         };
         let mut suspects: Vec<_> = (0..calls.len()).filter(is_suspect).collect();
-        suspects.sort_by_key(|index| calls[*index].completed.abs_diff(calls[at as usize].completed));
+        suspects
+            .sort_by_key(|index| calls[*index].completed.abs_diff(calls[at as usize].completed));
         let suspects = suspects.into_iter().take(SUSPECTS_MAX);
         let mut tested = suspects.map_while(|index| Some((index, is_only_fault(index)?)));
         tested.find_map(|(index, is_fault)| is_fault.then_some(calls[index].operation))

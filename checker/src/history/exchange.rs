@@ -3,11 +3,7 @@
 use rustc_hash::FxHashSet;
 use serde_json::Value;
 
-use super::{History, Operation, Outcome, Recorded, ValueId};
-
-/// The error of an operation that the state of its object forbade, such as a cas that found another
-/// value. Any other operation that failed says nothing about the state.
-pub(crate) const FORBIDDEN: &str = "mismatch";
+use super::{FORBIDDEN, History, Operation, Outcome, Recorded, ValueId};
 
 /// The most values that are tried as an unknown result.
 const GUESSES_MAX: usize = 32;

@@ -11,7 +11,6 @@ mod pairing;
 mod read;
 mod recorder;
 mod rewrite;
-mod rows;
 mod sessions;
 mod times;
 mod value;
@@ -20,17 +19,17 @@ mod write;
 
 pub use event::{Event, EventType, Process, Stage};
 pub(crate) use excerpt::OtherEnd;
-pub(crate) use exchange::{Ending, Exchange, Exchanges, FORBIDDEN};
+pub(crate) use exchange::{Ending, Exchange, Exchanges};
 pub(crate) use fields::{Field, field_name};
 pub(crate) use number::parse_value;
+pub(crate) use operation::rows::{Completion, Layout, OUTPUT, Reading, Row, Rows};
+pub(crate) use operation::{FORBIDDEN, Recorded, is_observer};
 pub use operation::{History, Malformed, NEVER, Operation, Outcome, View};
-pub(crate) use operation::{Recorded, is_observer};
 pub(crate) use pairing::{HistoryBuilder, is_retired};
 pub use read::{Error, FieldMap, ReadOptions, Tuples};
 pub(crate) use read::{lines, outputs, read_unpacked, reason, wrapper};
 pub use recorder::{OpenOperation, Recorder};
 pub(crate) use rewrite::{EarlierOperation, is_initial};
-pub(crate) use rows::{Completion, Layout, OUTPUT, Reading, Row, Rows};
 pub use value::{Shape, ValueId, Values};
 pub use write::{Compression, Compressor, Format, WriteError};
 

@@ -1,5 +1,7 @@
 //! Operations and histories.
 
+pub(super) mod rows;
+
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,8 +9,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
+use self::rows::Rows;
 use super::names::Names;
-use super::rows::Rows;
 use super::times::Times;
 use super::{Event, ValueId, Values};
 use crate::verdict::{FailureReason, OutcomeCounts};
@@ -37,6 +39,10 @@ impl Outcome {
         }
     }
 }
+
+/// The error of an operation that the state of its object forbade, such as a cas that found another
+/// value. Any other operation that failed says nothing about the state.
+pub(crate) const FORBIDDEN: &str = "mismatch";
 
 /// Stands for the completion of an operation that has none. It is later than every event.
 pub const NEVER: u32 = u32::MAX;

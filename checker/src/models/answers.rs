@@ -111,7 +111,7 @@ fn answer(model: Model, f: &str) -> Answer {
         false => meaning(model, f).unwrap_or((f, Meaning::Same)),
     };
     match (operation, meaning) {
-        _ if model.operations().is_empty() => Answer::Any,
+        _ if model.operations().is_empty() || model == Model::Lease => Answer::Any,
         ("send" | "txn", _) if model == Model::Stream => Answer::Entry,
         _ if model == Model::Stream => Answer::Any,
         _ if matches!(model, Model::MultiRegister | Model::ListAppend | Model::RwRegister) => {

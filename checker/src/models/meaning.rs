@@ -55,8 +55,8 @@ pub(crate) fn named(history: &History, model: Model) -> Result<Cow<'_, History>,
     }
     if syntax(model).is_none() {
         shapes::normalize(&mut history, model);
-        answers::agree(&history, model)?;
     }
+    answers::agree(&history, model)?;
     canonical(history, model)
 }
 

@@ -9,7 +9,7 @@ mod choice;
 pub(crate) mod counter;
 mod found;
 mod guess;
-mod initial;
+pub(crate) mod initial;
 pub(crate) mod kv;
 pub(crate) mod list;
 pub(crate) mod lock;
@@ -23,7 +23,7 @@ pub(crate) mod sequence;
 pub(crate) mod set;
 mod shapes;
 pub(crate) mod specification;
-mod syntax;
+pub(crate) mod syntax;
 mod unused;
 mod user_defined;
 
@@ -32,15 +32,12 @@ use std::str::FromStr;
 
 use strum::EnumMessage;
 
-pub(crate) use self::answers::agree;
 pub(crate) use self::choice::{Choice, Rival};
 pub use self::initial::InitialValues;
 pub(crate) use self::meaning::{meant, named, prepare};
 pub(crate) use self::outputs::read_outputs;
-pub(crate) use self::syntax::Syntax;
 pub(crate) use self::unused::{unused_fields, unused_options};
 pub(crate) use self::user_defined::read_results;
-pub(crate) use crate::history::Completion;
 
 /// The model by which a history is judged.
 // New ones stand at the end, so that the numbers of the others stay the same.

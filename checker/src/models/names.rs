@@ -3,11 +3,12 @@
 
 use std::borrow::Cow;
 
+use super::Model;
 use super::Model::{
     BoundedStaleness, CasRegister, Counter, CounterBounds, Delivery, EventualCounter, Kv, List,
     ListAppend, Lock, Mutex, Queue, Register, RwRegister, Set, SetFull, Stream, TotalQueue,
 };
-use super::{Model, Syntax};
+use super::syntax::Syntax;
 use crate::history::{History, ValueId, Values};
 use crate::properties::{delivery, lease, stream};
 

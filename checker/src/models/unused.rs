@@ -7,7 +7,7 @@ use crate::history::{History, OUTPUT};
 use crate::properties::CheckOptions;
 use crate::text::name;
 
-/// The fields and the options that a model uses, unless it has a [`Syntax`](super::Syntax).
+/// The fields and the options that a model uses, unless it has a [`Syntax`](super::syntax::Syntax).
 const USED: [(Model, &[&str], &[&str]); 7] = [
     (Model::Lock, &["token"], &[]),
     (Model::SetFull, &["final"], &["linearizable", "eventual", "stable_latency_max", "slow_host"]),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::delivery::Guarantee;
-use crate::models::InitialValues;
+use crate::models::initial::InitialValues;
 
 /// The options of the checks of histories: the object `options` of a judge plan. Without any, a
 /// check reports only what is wrong for every system.

@@ -58,6 +58,9 @@ impl<'a> Explanations<'a> {
             let is_valid = self.subject.is_valid(&self.excerpt(violation));
             require(is_valid != Some(true), "the listed operations are valid by themselves")?;
         }
+        // Nothing shows which of the responses of a queue should have had a message that is lost.
+        let changed =
+            changed.filter(|op| !["receive", "dequeue", "drain"].contains(&op.f.as_str()));
         let Some(changed) = changed.filter(|_| !self.violations.is_empty()) else { return Ok(()) };
         let lists_it = |violation: &&Violation| self.listed(violation).contains(&changed);
         require(self.violations.iter().any(lists_it), "the changed operation is not listed")?;
@@ -101,7 +104,7 @@ impl<'a> Explanations<'a> {
         };
         let may_be_stale = ["read", "get"].contains(&changed.f.as_str())
             && !violation.summary.contains("impossible result")
-            && self.case.ops.iter().any(is_open);
+            && (self.case.ops.iter().any(is_open) || violation.summary.contains("monotonic reads"));
         let is_at_fault = |op: &&Op| {
             *op == changed || self.can_be_corrected(op) || may_be_stale && changed.precedes(op)
         };

@@ -53,11 +53,13 @@ fn lines(lines: Vec<Line>) -> String {
     lines.into_iter().map(|line| format!("{}\n", Value::from(line))).collect()
 }
 
-/// Returns the output of an operation. One of unknown outcome may have a part of its response.
+/// Returns the output of an operation. A transaction that did not succeed may have some results.
 fn output(subject: &dyn Subject, op: &Op) -> Value {
     match op.outcome {
         Outcome::Ok => subject.output(op),
-        Outcome::Info if op.response != op.argument => subject.output(op),
+        Outcome::Info | Outcome::Fail if op.response != op.argument && op.response.is_array() => {
+            subject.output(op)
+        }
         _ => Value::Null,
     }
 }

@@ -16,8 +16,8 @@ use serde_json::{Map, Value};
 
 use super::super::names::NONE;
 use super::super::operation::Malformed;
+use super::super::operation::rows::Layout;
 use super::super::pairing::{ClientEvent, Pairing, Tables, numbered};
-use super::super::rows::Layout;
 use super::super::whole_numbers::{Numbers, with_integers};
 use super::super::{Event, EventType, History, Process, Shape, ValueId, Values};
 use super::collected::Collected;

@@ -3,7 +3,7 @@
 
 use rustc_hash::FxHashSet;
 
-use super::super::rows::{Row, Rows};
+use super::super::operation::rows::{Row, Rows};
 use super::super::{EventType, History, Malformed, Outcome, Shape, ValueId, Values, is_observer};
 use super::wrapper::outcome;
 
@@ -162,7 +162,7 @@ impl Column {
 
 /// Whether a function returns what others wrote, and has no argument.
 pub(super) fn is_read(f: &str) -> bool {
-    is_observer(f) && !matches!(f, "acquire" | "poll" | "watch")
+    is_observer(f) && !matches!(f, "acquire" | "poll" | "watch" | "consume")
 }
 
 fn boolean_reads<'a>(rows: &'a Rows, names: &'a [String]) -> impl Iterator<Item = &'a Row> {

@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 
-use super::super::{Event, EventType, is_observer};
+use super::super::{Event, EventType};
 use super::collector::{Collector, Line};
+use super::column::is_read;
 use super::fields::Role;
 use super::record::{Clients, Record};
 use super::status;
@@ -89,7 +90,7 @@ fn says_how_it_ended(
         return false;
     }
     let f = invocation.f.to_lowercase();
-    let has_read = is_observer(&f) && f != "acquire" && says_something(&invocation.value);
+    let has_read = is_read(&f) && says_something(&invocation.value);
     match outcome.or_else(|| status::of_word(output.as_str()?)) {
         Some(outcome) => outcome != EventType::Info,
         None => !has_error && (has_read || says_something(output)),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::super::rows::{Completion, Reading, Row, Rows};
+use super::super::operation::rows::{Completion, Reading, Row, Rows};
 use super::super::{EventType, History, Malformed, Recorded, ValueId, Values, is_observer};
 use super::column::{Column, is_read};
 use super::wrapper::Wrappers;

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use serde_json::{Map, Value};
 
-use super::super::rows::Layout;
+use super::super::operation::rows::Layout;
 use super::super::{Event, EventType, Process};
 use super::edn::words;
 use super::field_map::FieldMap;

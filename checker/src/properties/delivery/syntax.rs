@@ -1,7 +1,7 @@
 //! How the lines of a history are read as operations of a message broker.
 
-use crate::history::{History, Outcome, Recorded, Shape, ValueId, Values};
-use crate::models::{self, Completion, Model, Syntax};
+use crate::history::{Completion, History, Outcome, Recorded, Shape, ValueId, Values};
+use crate::models::syntax::Syntax;
 use crate::properties::CheckOptions;
 use crate::text::describe_value;
 
@@ -22,7 +22,6 @@ pub(crate) const SYNTAX: Syntax = Syntax {
 const FLAGS: [&str; 3] = ["multiple", "requeue", "batch"];
 
 fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
-    models::agree(history, Model::Delivery)?;
     FLAGS.iter().try_for_each(|name| validate_flag(history, name))?;
     reject_envelopes(history)?;
     super::validate_layout(history, options.delivery, options.redelivers_within)

@@ -4,8 +4,8 @@ use super::lines::FIELDS;
 use super::owners::Owners;
 use super::requests::Locks;
 use super::tokens::validate_writes;
-use crate::history::{History, Recorded, ValueId, Values};
-use crate::models::{Completion, Syntax};
+use crate::history::{Completion, History, Recorded, ValueId, Values};
+use crate::models::syntax::Syntax;
 use crate::properties::CheckOptions;
 
 /// What the model reads.

@@ -2,8 +2,8 @@
 
 use super::offset::Offset;
 use super::steps::{Call, Role, Step, start};
-use crate::history::{History, Recorded, ValueId, Values};
-use crate::models::{self, Completion, Model, Syntax};
+use crate::history::{Completion, History, Recorded, ValueId, Values};
+use crate::models::syntax::Syntax;
 use crate::text::describe_value;
 
 /// What the model reads.
@@ -23,7 +23,6 @@ pub(crate) const SYNTAX: Syntax = Syntax {
 const OFFSETS: &str = "an offset is a whole number, also as a string, or an ID such as \"1700-0\"";
 
 fn validate(history: &History) -> Result<(), String> {
-    models::agree(history, Model::Stream)?;
     let values = history.values();
     for call in Call::all(history) {
         let error = unreadable_transaction(values, call)

@@ -8,8 +8,9 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 
-use super::names::Names;
-use super::{FORBIDDEN, History, NEVER, Operation, Outcome, Recorded, ValueId, Values};
+use super::super::names::{NONE, Names};
+use super::super::{ValueId, Values};
+use super::{FORBIDDEN, History, NEVER, Operation, Outcome, Recorded};
 
 /// The field that keeps an output which is not the value of its completion.
 pub(crate) const OUTPUT: &str = "output";
@@ -88,7 +89,7 @@ impl Row {
 
     /// Whether it has an error, and nothing says that it succeeded nevertheless.
     pub(crate) fn has_error(&self) -> bool {
-        !self.has_outcome && self.operation.error != super::names::NONE
+        !self.has_outcome && self.operation.error != NONE
     }
 }
 

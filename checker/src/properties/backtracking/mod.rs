@@ -64,14 +64,21 @@ pub(super) trait Problem {
     /// Returns the witnesses, given by index, with everything that could explain them. So the
     /// result has an order if `items` have one.
     fn closure(&self, items: &[Self::Item], witnesses: &[u32]) -> Option<Vec<Self::Item>>;
+
+    /// Decides in another way, if there is one, after the search gave up.
+    fn fall_back(&self, _items: &[Self::Item]) -> Option<Conclusion<Self::Item>> {
+        None
+    }
 }
 
 /// The work that a search may spend in dead ends: for each object, and for each of its operations.
-const WORK_MAX: (u64, u64) = (3_000_000, 100);
+const WORK_MAX: (u64, u64) = (3_000_000, 50);
 /// The same for a part.
-const PART_WORK_MAX: (u64, u64) = (100_000, 20);
+const PART_WORK_MAX: (u64, u64) = (100_000, 2);
 /// The work that remembering a dead end counts as. It limits the memory.
 const WORK_PER_DEAD_END: u64 = 32;
+/// The most witnesses among which a contradiction is looked for.
+const NEAREST_MAX: usize = 32_768;
 /// The most witnesses of a contradiction that is made minimal.
 const WITNESSES_MAX: usize = 1024;
 
@@ -81,9 +88,13 @@ pub(super) fn conclude<P: Problem>(problem: &P, items: &[P::Item]) -> Conclusion
     let (Search::Impossible(event) | Search::GaveUp(event)) = found else {
         return Conclusion::Explained;
     };
+    let has_given_up = found == Search::GaveUp(event);
+    if has_given_up && let Some(conclusion) = problem.fall_back(items) {
+        return conclusion;
+    }
     match contradiction_near(problem, items, event) {
         Some(part) => Conclusion::Contradiction(smallest(problem, part)),
-        None if found == Search::GaveUp(event) => Conclusion::Unknown(event),
+        None if has_given_up => Conclusion::Unknown(event),
         None => Conclusion::Contradiction(items.to_vec()),
     }
 }
@@ -174,6 +185,7 @@ fn contradiction_near<P: Problem>(
 ) -> Option<Vec<P::Item>> {
     let mut all = witnesses(problem, items);
     all.sort_by_cached_key(|at| problem.witness(&items[*at as usize]).map(|e| e.abs_diff(event)));
+    all.truncate(NEAREST_MAX);
     let counts = std::iter::successors(Some(2), |count| Some(4 * count));
     let mut counts = counts.take_while(|count| count / 4 < all.len());
     counts.find_map(|count| contradiction(problem, items, &all[..count.min(all.len())]))

@@ -5,6 +5,7 @@
 //! writes. If there is none, `order.rs` looks for one order that explains all reads together.
 
 mod accesses;
+mod linearize;
 mod order;
 mod outlook;
 mod primary;

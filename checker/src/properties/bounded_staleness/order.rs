@@ -2,9 +2,10 @@
 
 use rustc_hash::FxHashMap;
 
-use super::super::backtracking::{Problem, Search, search};
+use super::super::backtracking::{Conclusion, Problem, Search, search};
 use super::super::findings::violation;
 use super::accesses::{Access, INITIAL, Kind};
+use super::linearize::linearize;
 use super::primary::Primary;
 use super::versions::Bounds;
 use crate::history::{History, NEVER};
@@ -42,6 +43,20 @@ impl Problem for Bounds {
             }
         }
         Some(renumbered(accesses.iter().zip(is_kept).filter(|it| it.1).map(|it| it.0)))
+    }
+
+    /// A history is within a limit of the age exactly if it is linearizable with earlier reads. It
+    /// is within all limits if it is linearizable as it is.
+    fn fall_back(&self, accesses: &[Access]) -> Option<Conclusion<Access>> {
+        if self.limits_age {
+            let found = linearize(accesses, |access| access.earliest)?;
+            if self.versions_behind_max.is_none() || !matches!(found, Conclusion::Explained) {
+                return Some(found);
+            }
+        }
+        let is_exact = self.versions_behind_max == Some(0);
+        let found = linearize(accesses, |access| access.invoked);
+        found.filter(|found| is_exact || matches!(found, Conclusion::Explained))
     }
 }
 

@@ -174,10 +174,16 @@ impl<'a> Primary<'a> {
         let (class, priority) = match due {
             _ if is_wanted => (Class::Wanted, due),
             NEVER => (Class::Spare, 0),
-            _ if is_repeated => (Class::Required, due),
+            _ if is_repeated && self.has_rival(value, write) => (Class::Required, due),
             _ => (Class::Required, invoked.max(demand.invoked)),
         };
         Some(Step { class, priority, write })
+    }
+
+    /// Whether another write of its value can take effect before a write is due.
+    fn has_rival(&self, value: u32, write: u32) -> bool {
+        let rival = self.accesses.get(self.unwritten(value, write) as usize);
+        rival.is_some_and(|rival| rival.completed != NEVER && rival.invoked < self.due(write))
     }
 
     /// Returns the best step after another, of the writes up to a rank.

@@ -69,7 +69,7 @@ fn release_frees_a_lease_from_when_it_was_asked_for() {
 #[test]
 fn renewal_counts_from_its_request() {
     let renewed = acquire(1, "a", "1") + &wait(5) + &renew(1, "a") + &wait(4);
-    let culprits = ["1 renew \"a\" ok", "2 acquire -> 2 ok"];
+    let culprits = ["1 acquire -> 1 ok", "1 renew \"a\" ok", "2 acquire -> 2 ok"];
     check_two_holders(10, &(renewed.clone() + &acquire(2, "b", "2")), "two clients", &culprits);
     check_valid(10, &(renewed + &wait(2) + &acquire(2, "b", "2")));
     // Who is refused a renewal knows that the lease is lost. Any other failure says nothing.
@@ -136,7 +136,7 @@ fn client_may_renew_and_release_by_its_token() {
         50,
         &text,
         "two clients held the lease",
-        &["1 renew 7 ok", "2 acquire -> 8 ok"],
+        &["1 acquire -> 7 ok", "1 renew 7 ok", "2 acquire -> 8 ok"],
     );
 }
 
@@ -201,11 +201,14 @@ fn reentrant_lock_is_neither_a_violation_nor_proved() {
 }
 
 #[test]
-fn renewal_by_the_next_process_of_an_anonymous_client_is_unknown() {
-    let lost = "1 invoke acquire; 1 info acquire;".to_string();
-    let report = judge(100, &(lost + &done(2, "renew", "null", "null", "")));
-    assert_eq!(report.verdict, Verdict::Unknown);
-    assert!(report.detail.contains("line 3: this renewal belongs to no"), "{}", report.detail);
+fn process_without_an_owner_may_act_for_another_one() {
+    let anonymous = |process, f| done(process, f, "null", "null", "");
+    let text = |f, pause| anonymous(1, "acquire") + &wait(pause) + &anonymous(2, f) + &anonymous(3, "acquire");
+    for report in [judge(100, &text("release", 0)), judge(10, &text("renew", 20))] {
+        assert_eq!(report.verdict, Verdict::Unknown);
+        assert!(report.detail.contains("never asked for the lease"), "{}", report.detail);
+    }
+    check_valid(10, &text("release", 20));
 }
 
 /// Checks operations of 10 ms each, given as `second f argument response fields`.

@@ -25,7 +25,8 @@ impl<'a> Explainer<'a> {
         let [a, b] = [first, second].map(|hold| self.view(hold.request.place));
         let steps = [first, second].map(|hold| self.relies(hold.request, hold.until));
         let summary = format!("two clients held the lease at {}", seconds(second.from));
-        violation(b, &summary, steps.into(), vec![a, b])
+        let acquisitions = [first, second].map(|hold| self.acquisition(hold.request));
+        violation(b, &summary, steps.into(), acquisitions.into_iter().flatten().chain([a]).collect())
     }
 
     pub(super) fn smaller_token(&self, before: &Request, after: &Request) -> Violation {
@@ -65,6 +66,13 @@ impl<'a> Explainer<'a> {
         steps.push("A correct server gives these responses in no order of the requests.".into());
         let shown = calls.iter().map(|call| self.view(call.request.place)).collect();
         violation(self.view(culprit.place), summary, steps, shown)
+    }
+
+    /// Returns the last acquisition by the owner of a request, up to that request.
+    fn acquisition(&self, request: &Request) -> Option<View<'a>> {
+        let acquires = |it: &&Request| matches!(it.effect, Effect::Acquired | Effect::MaybeAcquired);
+        let mut all = self.lease.requests.iter().filter(acquires);
+        Some(self.view(all.rfind(|it| it.owner == request.owner && it.place <= request.place)?.place))
     }
 
     fn relies(&self, request: &Request, until: u64) -> String {

@@ -109,8 +109,8 @@ impl<'a> Totals<'a> {
         let mut holders = lease.requests.iter().filter(|it| it.effect.grants()).map(|it| it.owner);
         self.changed_hands |= holders.next().is_some_and(|first| holders.any(|it| it != first));
         self.doubts.extend(lease.orphan.map(|place| {
-            let reason = "this renewal belongs to no `acquire`, but may follow one of a process \
-                          that ended with an unknown outcome: give all operations their owner";
+            let reason = "this process never asked for the lease, and may act for another one: \
+                          give all operations their owner";
             lines::at(self.history, place, reason)
         }));
     }

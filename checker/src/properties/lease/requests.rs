@@ -1,13 +1,13 @@
 //! The operations of a history as requests to the servers of its locks.
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 
 use super::super::options::Options;
 use super::lines::{self, Action, Ending, Line, at};
 use super::locks;
 use super::owners::{Owner, Owners, take_tokens};
 use super::ttl::{Lengths, Ttl};
-use crate::history::{History, NEVER, Outcome, ValueId};
+use crate::history::{History, NEVER, Operation, Outcome, ValueId};
 
 /// What a request is known to have done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -68,7 +68,7 @@ pub(super) struct Lease {
     pub(super) writes: Vec<Line>,
     /// Whether the time to live of a grant is unknown. It counts as 0.
     pub(super) lacks_ttl: bool,
-    /// A renewal that was left out, because its client may have had another process number.
+    /// A renewal or a release without an owner, whose process may have acted for another one.
     pub(super) orphan: Option<u32>,
 }
 
@@ -76,6 +76,8 @@ pub(super) struct Lease {
 pub(super) struct Locks<'a> {
     history: &'a History,
     lengths: Lengths,
+    /// The first `acquire` of each process, whatever its outcome.
+    first_acquire: FxHashMap<u32, u32>,
     pub(super) lines: Vec<Vec<Line>>,
 }
 
@@ -89,7 +91,12 @@ impl<'a> Locks<'a> {
         let lengths = Lengths::new(options, recorded);
         let lengths = lengths.map_err(|(place, cause)| at(history, place, &cause))?;
         take_tokens(&mut lines);
-        Ok(Self { history, lengths, lines: locks::group(history, lines) })
+        let acquire = history.function("acquire");
+        let operations = history.operations().iter().enumerate().rev();
+        let acquires = operations.filter(|(_, operation)| Some(operation.function) == acquire);
+        let mut first_acquire = FxHashMap::default();
+        acquires.for_each(|(place, it)| _ = first_acquire.insert(it.process, place as u32));
+        Ok(Self { history, lengths, first_acquire, lines: locks::group(history, lines) })
     }
 
     /// Interprets the lines of one lock. `times` are those of all events. In a history that
@@ -100,11 +107,11 @@ impl<'a> Locks<'a> {
         times: &[u64],
         goes_on: bool,
     ) -> Result<Lease, String> {
-        let mut builder = Builder::new(self.history, lines)?;
+        let mut builder = Builder::new(self, lines)?;
         for line in lines {
             let is_open = self.history.operations()[line.place as usize].outcome == Outcome::Open;
             match effect(line, goes_on && is_open) {
-                Some(effect) => builder.add(line, effect, &self.lengths),
+                Some(effect) => builder.add(line, effect),
                 None if line.action == Action::Write && line.ending == Ending::Ok => {
                     builder.lease.writes.push(*line);
                 }
@@ -131,49 +138,72 @@ fn effect(line: &Line, may_be_refused: bool) -> Option<Effect> {
 }
 
 struct Builder<'a> {
-    history: &'a History,
+    locks: &'a Locks<'a>,
     lease: Lease,
     owners: Owners<'a>,
     numbers: FxHashMap<Owner, u32>,
     /// The last time to live that each owner asked for.
     ttls: Vec<Option<Ttl>>,
-    /// The owners that asked for the lease.
-    applicants: FxHashSet<u32>,
-    /// Whether a client without a name had an unknown outcome, and goes on as a new process.
-    has_retired: bool,
     /// For each request that may grant the lease, for how long.
     lengths: Vec<u64>,
+    /// The last request that may have granted the lease, until its owner gives it up.
+    claim: Option<usize>,
 }
 
 impl<'a> Builder<'a> {
-    fn new(history: &'a History, lines: &[Line]) -> Result<Self, String> {
+    fn new(locks: &'a Locks<'a>, lines: &[Line]) -> Result<Self, String> {
         let name = lines.first().map(|line| line.lock).unwrap_or_default();
-        let (numbers, ttls, applicants, lengths) = Default::default();
-        let (lease, owners) = (Lease { name, ..Lease::default() }, Owners::new(history, lines)?);
-        Ok(Self { history, lease, owners, numbers, ttls, applicants, has_retired: false, lengths })
+        let lease = Lease { name, ..Lease::default() };
+        let owners = Owners::new(locks.history, lines)?;
+        let (numbers, ttls, lengths, claim) = Default::default();
+        Ok(Self { locks, lease, owners, numbers, ttls, lengths, claim })
     }
 
-    fn add(&mut self, line: &Line, effect: Effect, lengths: &Lengths) {
+    fn add(&mut self, line: &Line, effect: Effect) {
         let (name, token) = self.owners.resolve(line);
-        let owner = self.number(name);
-        if line.action == Action::Acquire {
-            self.applicants.insert(owner);
-            self.ttls[owner as usize] = None;
+        let Operation { invoked, completed, .. } = self.locks.history.operations()[line.place as usize];
+        let (place, owner) = (line.place, self.number(name));
+        let mut request = Request { place, effect, owner, token, invoked, completed, expiry: 0 };
+        if let Some(claimant) = self.claimant(&request, name) {
+            self.lease.orphan.get_or_insert(place);
+            if effect == Effect::Renewed {
+                return;
+            }
+            (request.owner, request.effect) = (claimant, Effect::Abandoned);
         }
-        if effect == Effect::Renewed && self.has_retired && !self.applicants.contains(&owner) {
-            self.lease.orphan.get_or_insert(line.place);
-            return;
+        let length = self.length(line, &request);
+        self.claim.take_if(|at| effect.gives_up() && self.lease.requests[*at].owner == request.owner);
+        if effect.grants() || effect == Effect::MaybeAcquired && self.claim.is_none() {
+            self.claim = Some(self.lengths.len());
         }
-        self.has_retired |= line.ending == Ending::Unknown && matches!(name, Owner::Process(_));
-        let ttl = &mut self.ttls[owner as usize];
-        *ttl = line.ttl.filter(|_| effect.may_grant()).or(*ttl);
-        let length = lengths.of(*ttl);
-        self.lease.lacks_ttl |= length.is_none() && effect.grants();
-        self.lengths.push(length.unwrap_or(if effect.grants() { 0 } else { u64::MAX }));
-        let (place, operation) = (line.place, &self.history.operations()[line.place as usize]);
-        let (invoked, completed) = (operation.invoked, operation.completed);
-        let request = Request { place, effect, owner, token, invoked, completed, expiry: 0 };
+        self.lengths.push(length);
         self.lease.requests.push(request);
+    }
+
+    /// A process that never asked for a lease and names no owner may act for the last holder: as a
+    /// thread that renews in the background, or after an unknown outcome. Returns that holder,
+    /// unless it makes no difference.
+    fn claimant(&self, request: &Request, name: Owner) -> Option<u32> {
+        let (Owner::Process(process), at) = (name, self.claim?) else { return None };
+        let (claim, time) = (&self.lease.requests[at], |event| self.locks.history.time(event as usize));
+        let has_asked = self.locks.first_acquire.get(&process).is_some_and(|it| *it <= request.place);
+        let matters = match request.effect {
+            _ if has_asked => false,
+            Effect::Released => time(request.invoked) - time(claim.invoked) < self.lengths[at],
+            effect => effect == Effect::Renewed,
+        };
+        matters.then_some(claim.owner)
+    }
+
+    /// A renewal without a time to live has the last one of its owner.
+    fn length(&mut self, line: &Line, request: &Request) -> u64 {
+        let ttl = &mut self.ttls[request.owner as usize];
+        if request.effect.may_grant() {
+            *ttl = line.ttl.or(ttl.filter(|_| line.action == Action::Renew));
+        }
+        let (length, grants) = (self.locks.lengths.of(*ttl), request.effect.grants());
+        self.lease.lacks_ttl |= length.is_none() && grants;
+        length.unwrap_or(if grants { 0 } else { u64::MAX })
     }
 
     fn number(&mut self, owner: Owner) -> u32 {

@@ -81,6 +81,7 @@ fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
         (Style::NumberedOwners, "renew" | "release") if is_ambiguous(style, case, op) => {
             return None;
         }
+        (Style::Anonymous, "renew" | "release") if is_stranger(case, op) => return None,
         _ => owner(style, op),
     };
     let is_own = |token: &u64| issuer(*token).is_some_and(|it| self::owner(style, it) == owner);
@@ -134,4 +135,10 @@ fn is_ambiguous(style: Style, case: &Case, op: &Op) -> bool {
     let is_other_name = |it: &Op| it.process == op.process && it.argument != op.argument;
     let is_named = case.ops.iter().any(names);
     case.ops.iter().any(|it| is_token(it) && (!is_named || is_other_name(it)))
+}
+
+/// Whether a process that never asked for the lease succeeded, perhaps for another process.
+fn is_stranger(case: &Case, op: &Op) -> bool {
+    let mut acquires = case.ops.iter().filter(|it| it.f == "acquire" && it.start < op.start);
+    op.is_ok() && acquires.clone().next().is_some() && acquires.all(|it| it.process != op.process)
 }

@@ -193,6 +193,15 @@ fn storage_rejects_an_older_token_than_it_has_seen() {
 }
 
 #[test]
+fn number_without_a_name_in_a_response_may_be_a_token() {
+    let check = |a, b| judge(100, &(acquire(1, "a", a) + &release(1, "a") + &acquire(2, "b", b)));
+    assert_eq!(check(r#"{"fence":41}"#, r#"{"fence":40}"#).verdict, Verdict::Invalid);
+    assert_eq!(check(r#"{"id":41}"#, r#"{"id":40}"#).verdict, Verdict::Unknown);
+    assert_eq!(check("[true,41]", "[true,40]").verdict, Verdict::Unknown);
+    assert_eq!(check(r#"{"status":200}"#, r#"{"status":200}"#).verdict, Verdict::Valid);
+}
+
+#[test]
 fn reentrant_lock_is_neither_a_violation_nor_proved() {
     let twice = acquire(1, "a", "1").repeat(2) + &release(1, "a") + &renew(1, "a");
     let report = judge(100, &(twice + &release(1, "a") + &acquire(2, "b", "2")));

@@ -3,6 +3,7 @@
 use rustc_hash::FxHashMap;
 
 use super::super::elements::Elements;
+use super::super::growing::is_counted;
 use super::ttl::{Ttl, Unit};
 use crate::history::{
     FORBIDDEN, Field, History, Operation, Outcome, Recorded, Shape, ValueId, Values, field_name,
@@ -40,6 +41,8 @@ pub(super) struct Line {
     pub(super) owner: ValueId,
     pub(super) token: ValueId,
     pub(super) lock: ValueId,
+    /// A number in a list or a map that was returned without a token. It may be one, or an id.
+    pub(super) unnamed_number: ValueId,
     pub(super) ttl: Option<Ttl>,
 }
 
@@ -189,7 +192,8 @@ impl<'a> Reader<'a> {
         }
         let token = match action {
             Action::Acquire => first([got.token, extra.token]),
-            _ => first([asked.token, extra.token, got.token]),
+            _ if argument == ValueId::NIL => first([extra.token, got.token]),
+            _ => first([asked.token, extra.token]),
         };
         let ttl = got.ttl.or(extra.ttl).or(asked.ttl);
         let ttl = ttl.filter(|_| matches!(action, Action::Acquire | Action::Renew));
@@ -203,10 +207,14 @@ impl<'a> Reader<'a> {
             action,
             ending: self.ending(operation, is_refusal),
             argument: self.name(asked.rest),
-            response: self.name(got.rest),
+            response: self.name(first([got.token, got.rest])),
             owner: self.name(owner),
             token: self.name(token),
             lock: self.name(first([asked.lock, extra.lock, got.lock])),
+            unnamed_number: match is_ok && token == ValueId::NIL && action == Action::Acquire {
+                true => self.unnamed_number(argument, response),
+                false => ValueId::NIL,
+            },
             ttl,
         }))
     }
@@ -242,6 +250,21 @@ impl<'a> Reader<'a> {
             1 if parts.owner == ValueId::NIL => parts,
             _ => Parts { rest: ValueId::NIL, ..parts },
         }
+    }
+
+    fn unnamed_number(&mut self, argument: ValueId, response: ValueId) -> ValueId {
+        let values = self.values;
+        let is_number = |value: &ValueId| is_counted(values, *value);
+        let number = match values.shape(response) {
+            _ if values.same(argument, response) => None,
+            Shape::List(elements) => elements.iter().copied().find(is_number),
+            Shape::Map(entries) => {
+                let unread = entries.chunks_exact(2).filter(|it| self.role(it[0]).is_none());
+                unread.map(|entry| entry[1]).find(is_number)
+            }
+            _ => None,
+        };
+        number.unwrap_or_default()
     }
 
     fn role(&mut self, key: ValueId) -> Option<Role> {

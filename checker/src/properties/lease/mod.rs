@@ -57,8 +57,12 @@ fn run(history: &History, options: &Options, goes_on: bool) -> CheckReport {
         let locks = Locks::read(history, options)?;
         tokens::validate_writes(history, &locks.lines)?;
         let mut totals = Totals::new(history);
+        totals.doubts.extend(tokens::doubt_writes(history, &locks.lines));
+        let writes_are_data = !totals.doubts.is_empty();
         for lines in &locks.lines {
-            totals.add(&locks.lease(lines, &totals.times, goes_on)?);
+            let mut lease = locks.lease(lines, &totals.times, goes_on)?;
+            lease.writes.retain(|line| !writes_are_data || line.token != ValueId::NIL);
+            totals.add(&lease);
         }
         Ok(totals)
     };
@@ -108,6 +112,7 @@ impl<'a> Totals<'a> {
         self.lacks_ttl |= lease.lacks_ttl;
         let mut holders = lease.requests.iter().filter(|it| it.effect.grants()).map(|it| it.owner);
         self.changed_hands |= holders.next().is_some_and(|first| holders.any(|it| it != first));
+        self.doubts.extend(tokens::doubt_unnamed(self.history, lease));
         self.doubts.extend(lease.orphan.map(|place| {
             let reason = "this process never asked for the lease, and may act for another one: \
                           give all operations their owner";

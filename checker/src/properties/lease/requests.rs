@@ -66,6 +66,8 @@ pub(super) struct Lease {
     pub(super) requests: Vec<Request>,
     /// The writes that the storage accepted.
     pub(super) writes: Vec<Line>,
+    /// The places of the acquisitions with a [`Line::unnamed_number`], and that number.
+    pub(super) unnamed_numbers: Vec<(u32, ValueId)>,
     /// Whether the time to live of a grant is unknown. It counts as 0.
     pub(super) lacks_ttl: bool,
     /// A renewal or a release without an owner, whose process may have acted for another one.
@@ -153,7 +155,9 @@ struct Builder<'a> {
 impl<'a> Builder<'a> {
     fn new(locks: &'a Locks<'a>, lines: &[Line]) -> Result<Self, String> {
         let name = lines.first().map(|line| line.lock).unwrap_or_default();
-        let lease = Lease { name, ..Lease::default() };
+        let unnamed = lines.iter().filter(|it| it.is_ok() && it.unnamed_number != ValueId::NIL);
+        let unnamed_numbers = unnamed.map(|line| (line.place, line.unnamed_number)).collect();
+        let lease = Lease { name, unnamed_numbers, ..Lease::default() };
         let owners = Owners::new(locks.history, lines)?;
         let (numbers, ttls, lengths, claim) = Default::default();
         Ok(Self { locks, lease, owners, numbers, ttls, lengths, claim })

@@ -5,8 +5,11 @@ use rustc_hash::FxHashSet;
 
 use super::super::growing::{Rank, is_counted, not_grown, ranked};
 use super::lines::{Action, Line, at, first};
-use super::requests::{Effect, Lease};
+use super::requests::{Effect, Lease, Request};
 use crate::history::{History, Operation, ValueId};
+
+const NO_TOKEN: &str = "this write has no fencing token: give it the number that `acquire` \
+                        returned, as its value or in a field `token`";
 
 /// Tokens in the order of the invocations of their operations.
 #[derive(Debug, Default)]
@@ -45,10 +48,20 @@ impl Ranking {
 /// Lists the indices of the requests that returned a fencing token. Any other token is an id.
 pub(super) fn granted(history: &History, lease: &Lease) -> Vec<usize> {
     let is_fenced = |at: &usize| {
-        let request = &lease.requests[*at];
-        request.effect == Effect::Acquired && is_counted(history.values(), request.token)
+        let Request { place, effect, token, .. } = lease.requests[*at];
+        let is_unnamed = lease.unnamed_numbers.binary_search_by_key(&place, |it| it.0).is_ok();
+        effect == Effect::Acquired && is_counted(history.values(), token) && !is_unnamed
     };
     (0..lease.requests.len()).filter(is_fenced).collect()
+}
+
+/// Doubts a lease whose responses have numbers that would be a violation if they were tokens.
+pub(super) fn doubt_unnamed(history: &History, lease: &Lease) -> Option<String> {
+    let Ranking { ranks, not_grown } = Ranking::of(history, lease.unnamed_numbers.iter().copied())?;
+    let (_, after) = not_grown.into_iter().find(|(before, after)| ranks[*before] > ranks[*after])?;
+    let message = "a number in this response is smaller than one before: put it in a map as `token` \
+                   if it is the fencing token, or else leave it out";
+    Some(at(history, lease.unnamed_numbers[after].0, message))
 }
 
 /// Returns the token of a write: the one that has this name, or else its value.
@@ -56,25 +69,22 @@ pub(super) fn of_write(line: &Line) -> ValueId {
     first([line.token, line.argument, line.response])
 }
 
-/// Checks that every write that may have succeeded has a token.
+/// Checks that every write that succeeded has a number that can be its token.
 pub(super) fn validate_writes(history: &History, locks: &[Vec<Line>]) -> Result<(), String> {
-    let lines = || locks.iter().flatten();
-    let writes = || lines().filter(|line| line.action == Action::Write && line.is_ok());
-    let has_none = |line: &&Line| !is_counted(history.values(), of_write(line));
-    let unnamed: Vec<_> = writes().filter(|line| line.token == ValueId::NIL).collect();
-    let Some(line) = writes().find(has_none).or_else(|| data(lines(), &unnamed)) else {
-        return Ok(());
-    };
-    let message = "this write has no fencing token: give it the number that `acquire` returned, as \
-                   its value or in a field `token`";
-    Err(at(history, line.place, message))
+    let mut writes = locks.iter().flatten().filter(|it| it.action == Action::Write && it.is_ok());
+    let without = writes.find(|line| !is_counted(history.values(), of_write(line)));
+    without.map_or(Ok(()), |line| Err(at(history, line.place, NO_TOKEN)))
 }
 
-/// Returns one of these writes if their values are data: no client was given most of them.
-fn data<'a>(lines: impl Iterator<Item = &'a Line>, writes: &[&'a Line]) -> Option<&'a Line> {
+/// Doubts that the values of writes are tokens if no client was given most of them.
+pub(super) fn doubt_writes(history: &History, locks: &[Vec<Line>]) -> Option<String> {
+    let lines = locks.iter().flatten().filter(|line| line.is_ok());
+    let is_unnamed = |line: &&Line| line.action == Action::Write && line.token == ValueId::NIL;
+    let writes: Vec<_> = lines.clone().filter(is_unnamed).collect();
     writes.first()?;
-    let grants = lines.filter(|line| line.is_ok() && line.action != Action::Write);
+    let grants = lines.filter(|line| line.action != Action::Write);
     let tokens: FxHashSet<_> = grants.flat_map(|line| [line.token, line.response]).collect();
     let others: Vec<_> = writes.iter().filter(|line| !tokens.contains(&of_write(line))).collect();
-    (!tokens.is_empty() && 2 * others.len() > writes.len()).then(|| *others[0])
+    let are_data = !tokens.is_empty() && 2 * others.len() > writes.len();
+    are_data.then(|| at(history, others[0].place, NO_TOKEN))
 }

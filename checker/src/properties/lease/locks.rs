@@ -42,12 +42,13 @@ fn take_arguments(lines: &mut [Line], has_keys: bool) {
     let names_locks = !has_keys && acquires.clone().all(|line| line.lock == ValueId::NIL);
     let names: FxHashSet<_> = acquires.clone().map(|line| line.argument).collect();
     let tokens: FxHashSet<_> = acquires.map(|line| line.token).collect();
-    let arguments = lines.iter().filter(|line| line.refers_back()).map(|line| line.argument);
-    let count = |set: &FxHashSet<_>| arguments.clone().filter(|it| set.contains(it)).count();
-    let are_tokens = count(&tokens) > count(&names);
+    let later = lines.iter().filter(|line| line.refers_back() && line.argument != ValueId::NIL);
+    let named = later.clone().filter(|line| names.contains(&line.argument)).count();
+    let by_token = later.filter(|line| line.token == ValueId::NIL && tokens.contains(&line.argument));
+    let are_tokens = named == 0 || by_token.count() > named;
     for line in lines.iter_mut().filter(|line| line.action != Action::Write) {
         let argument = std::mem::take(&mut line.argument);
-        if line.refers_back() && (are_tokens || !names.contains(&argument)) {
+        if line.refers_back() && are_tokens {
             line.token = first([line.token, argument]);
         } else if names_locks {
             line.lock = argument;

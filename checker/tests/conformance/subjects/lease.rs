@@ -34,7 +34,11 @@ impl Subject for Style {
 
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let requests: Option<Vec<_>> = case.ops.iter().map(|op| request(*self, case, op)).collect();
-        Some(oracle::is_valid(&requests?))
+        let is_valid = oracle::is_valid(&requests?);
+        // Tokens that all equal their owners look like responses without a token.
+        let mut grants = case.ops.iter().filter(|op| granted(*self, op).is_some()).peekable();
+        let repeats = grants.peek().is_some() && grants.all(|op| op.response == op.argument);
+        (is_valid || !repeats || *self != Self::NumberedOwners).then_some(is_valid)
     }
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {
@@ -67,7 +71,7 @@ fn is_refused(op: &Op) -> bool {
 /// Reads an operation. Returns nothing if it is not clear what its client meant.
 fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
     let issuer = |token: u64| {
-        let is_issuer = |it: &&Op| granted(style, case, it) == Some(token) && it.start < op.start;
+        let is_issuer = |it: &&Op| granted(style, it) == Some(token) && it.start < op.start;
         case.ops.iter().rfind(is_issuer)
     };
     let named = match style {
@@ -86,7 +90,7 @@ fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
     };
     let is_own = |token: &u64| issuer(*token).is_some_and(|it| self::owner(style, it) == owner);
     let token = match op.f.as_str() {
-        "acquire" => granted(style, case, op),
+        "acquire" => granted(style, op),
         "write" => Some(named?),
         _ => named.filter(is_own),
     };
@@ -114,14 +118,12 @@ fn owner(style: Style, op: &Op) -> Value {
     }
 }
 
-/// Returns the token of an acquisition. Responses that all repeat their requests are none.
-fn granted(style: Style, case: &Case, op: &Op) -> Option<u64> {
-    let is_grant = |op: &Op| op.f == "acquire" && op.is_ok() && !is_refused(op);
+/// Returns the token of an acquisition.
+fn granted(style: Style, op: &Op) -> Option<u64> {
     let token = match style {
-        _ if !is_grant(op) => return None,
+        _ if op.f != "acquire" || !op.is_ok() || is_refused(op) => return None,
         Style::Fields => op.fields.get("token")?,
         Style::Maps => &op.response["token"],
-        _ if case.ops.iter().all(|it| !is_grant(it) || it.response == it.argument) => return None,
         _ => &op.response,
     };
     token.as_u64()
@@ -131,7 +133,7 @@ fn granted(style: Style, case: &Case, op: &Op) -> Option<u64> {
 fn is_ambiguous(style: Style, case: &Case, op: &Op) -> bool {
     let names =
         |it: &Op| it.f == "acquire" && it.argument == op.argument && it.outcome != Outcome::Fail;
-    let is_token = |it: &Op| granted(style, case, it) == op.argument.as_u64();
+    let is_token = |it: &Op| granted(style, it) == op.argument.as_u64();
     let is_other_name = |it: &Op| it.process == op.process && it.argument != op.argument;
     let is_named = case.ops.iter().any(names);
     case.ops.iter().any(|it| is_token(it) && (!is_named || is_other_name(it)))

@@ -212,7 +212,9 @@ fn reentrant_lock_is_neither_a_violation_nor_proved() {
 #[test]
 fn process_without_an_owner_may_act_for_another_one() {
     let anonymous = |process, f| done(process, f, "null", "null", "");
-    let text = |f, pause| anonymous(1, "acquire") + &wait(pause) + &anonymous(2, f) + &anonymous(3, "acquire");
+    let text = |f, pause| {
+        anonymous(1, "acquire") + &wait(pause) + &anonymous(2, f) + &anonymous(3, "acquire")
+    };
     for report in [judge(100, &text("release", 0)), judge(10, &text("renew", 20))] {
         assert_eq!(report.verdict, Verdict::Unknown);
         assert!(report.detail.contains("never asked for the lease"), "{}", report.detail);

@@ -26,7 +26,12 @@ impl<'a> Explainer<'a> {
         let steps = [first, second].map(|hold| self.relies(hold.request, hold.until));
         let summary = format!("two clients held the lease at {}", seconds(second.from));
         let acquisitions = [first, second].map(|hold| self.acquisition(hold.request));
-        violation(b, &summary, steps.into(), acquisitions.into_iter().flatten().chain([a]).collect())
+        violation(
+            b,
+            &summary,
+            steps.into(),
+            acquisitions.into_iter().flatten().chain([a]).collect(),
+        )
     }
 
     pub(super) fn smaller_token(&self, before: &Request, after: &Request) -> Violation {
@@ -64,15 +69,36 @@ impl<'a> Explainer<'a> {
         let last = &calls[calls.len().saturating_sub(SENTENCES_MAX)..];
         let mut steps: Vec<_> = last.iter().map(step).collect();
         steps.push("A correct server gives these responses in no order of the requests.".into());
-        let shown = calls.iter().map(|call| self.view(call.request.place)).collect();
+        let mut shown: Vec<_> = calls.iter().map(|call| self.view(call.request.place)).collect();
+        if let Some(own) =
+            self.other_acquisition(culprit).filter(|it| !shown.contains(&self.view(it.place)))
+        {
+            steps
+                .push(format!("The last lease of that client was another: {}", self.sentence(own)));
+            shown.push(self.view(own.place));
+        }
         violation(self.view(culprit.place), summary, steps, shown)
     }
 
     /// Returns the last acquisition by the owner of a request, up to that request.
     fn acquisition(&self, request: &Request) -> Option<View<'a>> {
-        let acquires = |it: &&Request| matches!(it.effect, Effect::Acquired | Effect::MaybeAcquired);
+        let acquires =
+            |it: &&Request| matches!(it.effect, Effect::Acquired | Effect::MaybeAcquired);
         let mut all = self.lease.requests.iter().filter(acquires);
-        Some(self.view(all.rfind(|it| it.owner == request.owner && it.place <= request.place)?.place))
+        Some(
+            self.view(
+                all.rfind(|it| it.owner == request.owner && it.place <= request.place)?.place,
+            ),
+        )
+    }
+
+    /// Returns the last lease that the process of a renewal got, if that was for another owner.
+    fn other_acquisition(&self, renewal: &Request) -> Option<&'a Request> {
+        let process = |request: &Request| self.view(request.place).process();
+        let mut earlier = self.lease.requests.iter().filter(|it| it.place <= renewal.place);
+        let last =
+            earlier.rfind(|it| it.effect == Effect::Acquired && process(it) == process(renewal));
+        last.filter(|it| it.owner != renewal.owner)
     }
 
     fn relies(&self, request: &Request, until: u64) -> String {

@@ -44,11 +44,12 @@ fn take_arguments(lines: &mut [Line], has_keys: bool) {
     let tokens: FxHashSet<_> = acquires.map(|line| line.token).collect();
     let later = lines.iter().filter(|line| line.refers_back() && line.argument != ValueId::NIL);
     let named = later.clone().filter(|line| names.contains(&line.argument)).count();
-    let by_token = later.filter(|line| line.token == ValueId::NIL && tokens.contains(&line.argument));
-    let are_tokens = named == 0 || by_token.count() > named;
+    let by_token =
+        later.filter(|line| line.token == ValueId::NIL && tokens.contains(&line.argument));
+    let are_tokens = by_token.count() > named;
     for line in lines.iter_mut().filter(|line| line.action != Action::Write) {
         let argument = std::mem::take(&mut line.argument);
-        if line.refers_back() && are_tokens {
+        if line.refers_back() && (are_tokens || named == 0 && line.token == ValueId::NIL) {
             line.token = first([line.token, argument]);
         } else if names_locks {
             line.lock = argument;

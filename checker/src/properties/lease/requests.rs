@@ -165,7 +165,8 @@ impl<'a> Builder<'a> {
 
     fn add(&mut self, line: &Line, effect: Effect) {
         let (name, token) = self.owners.resolve(line);
-        let Operation { invoked, completed, .. } = self.locks.history.operations()[line.place as usize];
+        let Operation { invoked, completed, .. } =
+            self.locks.history.operations()[line.place as usize];
         let (place, owner) = (line.place, self.number(name));
         let mut request = Request { place, effect, owner, token, invoked, completed, expiry: 0 };
         if let Some(claimant) = self.claimant(&request, name) {
@@ -176,7 +177,8 @@ impl<'a> Builder<'a> {
             (request.owner, request.effect) = (claimant, Effect::Abandoned);
         }
         let length = self.length(line, &request);
-        self.claim.take_if(|at| effect.gives_up() && self.lease.requests[*at].owner == request.owner);
+        self.claim
+            .take_if(|at| effect.gives_up() && self.lease.requests[*at].owner == request.owner);
         if effect.grants() || effect == Effect::MaybeAcquired && self.claim.is_none() {
             self.claim = Some(self.lengths.len());
         }
@@ -189,8 +191,10 @@ impl<'a> Builder<'a> {
     /// unless it makes no difference.
     fn claimant(&self, request: &Request, name: Owner) -> Option<u32> {
         let (Owner::Process(process), at) = (name, self.claim?) else { return None };
-        let (claim, time) = (&self.lease.requests[at], |event| self.locks.history.time(event as usize));
-        let has_asked = self.locks.first_acquire.get(&process).is_some_and(|it| *it <= request.place);
+        let (claim, time) =
+            (&self.lease.requests[at], |event| self.locks.history.time(event as usize));
+        let has_asked =
+            self.locks.first_acquire.get(&process).is_some_and(|it| *it <= request.place);
         let matters = match request.effect {
             _ if has_asked => false,
             Effect::Released => time(request.invoked) - time(claim.invoked) < self.lengths[at],

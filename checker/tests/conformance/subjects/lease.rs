@@ -60,7 +60,11 @@ impl Subject for Style {
 
     fn output(&self, op: &Op) -> Value {
         let is_token = *self == Self::NumberedOwners && op.f == "acquire" && op.is_ok();
-        if op.response == op.argument && !is_token { Value::Null } else { op.response.clone() }
+        if op.response == op.argument && !is_token && !is_refused(op) {
+            Value::Null
+        } else {
+            op.response.clone()
+        }
     }
 }
 

@@ -418,3 +418,22 @@ fn offset_that_cannot_be_read_is_an_error() {
         assert!(error.contains(words), "{error}");
     }
 }
+
+#[test]
+fn output_of_a_send_on_one_line_may_have_its_offset() {
+    let verdict = |output: &str| {
+        let send = format!(
+            r#"{{"client":0,"op":"send","input":"x","output":{output},"start":0,"end":1}}"#
+        );
+        let poll = r#"{"client":1,"op":"poll","input":0,"output":[[3,"x"]],"start":2,"end":3}"#;
+        of_file(&format!("{send}\n{poll}\n"), "{}").unwrap().verdict
+    };
+    for output in ["#", r##""#""##, r#"[#,"x"]"#, r#"{"Offset":#}"#, r#"{"header":{"revision":#}}"#]
+    {
+        let verdicts = ["3", "4"].map(|offset| verdict(&output.replace('#', offset)));
+        assert_eq!(verdicts, [Verdict::Valid, Verdict::Invalid], "{output}");
+    }
+    for output in ["true", "null", r#""x""#, r#"{"partition":4}"#] {
+        assert_eq!(verdict(output), Verdict::Valid, "{output}");
+    }
+}

@@ -45,7 +45,7 @@ pub const NAME: &str = "stream";
 /// Checks every log of a history. If `linearizable`, a poll returns everything that was
 /// acknowledged before it began, and later sends have greater offsets.
 pub fn check(history: &History, linearizable: bool) -> CheckReport {
-    check_with(history, &linearizable.into())
+    check_with(history, &StreamOptions { linearizable, ..StreamOptions::default() })
 }
 
 /// Like [`check`], with all options.
@@ -54,8 +54,8 @@ pub(crate) fn check_with(history: &History, options: &StreamOptions) -> CheckRep
 }
 
 /// Checks a history that is still being recorded. What nobody has polled may still be polled.
-pub(super) fn check_so_far(history: &History, options: impl Into<StreamOptions>) -> CheckReport {
-    report(history, options.into(), false)
+pub(super) fn check_so_far(history: &History, options: StreamOptions) -> CheckReport {
+    report(history, options, false)
 }
 
 /// Violations follow from what is certain. A pass needs a send for every entry, which may take

@@ -11,10 +11,3 @@ pub(crate) struct StreamOptions {
     /// The log may drop entries that later ones replace.
     pub(crate) compacted: bool,
 }
-
-/// The released interface has one option.
-impl From<bool> for StreamOptions {
-    fn from(linearizable: bool) -> Self {
-        Self { linearizable, ..Self::default() }
-    }
-}

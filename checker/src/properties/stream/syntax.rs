@@ -2,7 +2,7 @@
 
 use super::offset::Offset;
 use super::steps::{Call, Role, Step, start};
-use crate::history::{Completion, History, Recorded, ValueId, Values};
+use crate::history::{Completion, History, Recorded, Shape, ValueId, Values};
 use crate::models::syntax::Syntax;
 use crate::text::describe_value;
 
@@ -62,17 +62,30 @@ fn unreadable_offset(values: &Values, step: Step) -> Option<String> {
     }
 }
 
-/// The output of a send is its offset, with or without the value, or says whether it succeeded.
+/// The output of a send has its offset, with or without the value. Any other output of a change
+/// only says whether it succeeded.
 fn complete(values: &mut Values, f: &str, Recorded { argument, response }: Recorded) -> Completion {
-    match (f, response) {
-        ("send" | "txn" | "assign" | "subscribe" | "commit", ValueId::TRUE) => {
-            Completion::Ok(ValueId::NIL)
-        }
-        ("send", _) if Offset::of(values, response).is_some() => {
-            Completion::Ok(values.push_list(&[response, argument]))
-        }
-        ("send", _) if response == argument => Completion::Ok(response),
-        ("send" | "txn" | "assign" | "subscribe" | "commit", ValueId::FALSE) => Completion::Info,
-        _ => Completion::Ok(response),
+    if let Some(offset) = offset_in(values, response).filter(|_| f == "send") {
+        return Completion::Ok(values.push_list(&[offset, argument]));
     }
+    match response {
+        _ if matches!(f, "poll" | "committed") || values.list(response).is_some() => {
+            Completion::Ok(response)
+        }
+        ValueId::FALSE if argument != ValueId::FALSE => Completion::Info,
+        _ if values.same(argument, response) => Completion::Ok(response),
+        _ => Completion::Ok(ValueId::NIL),
+    }
+}
+
+/// Finds the offset in `7`, in `{"offset": 7}`, or in etcd's `{"header": {"revision": "7"}}`.
+fn offset_in(values: &Values, output: ValueId) -> Option<ValueId> {
+    const NAMES: [&str; 5] = ["offset", "revision", "sequence", "seq", "header"];
+    let Shape::Map(fields) = values.shape(output) else {
+        return Offset::of(values, output).map(|_| output);
+    };
+    NAMES.iter().find_map(|name| {
+        let is_named = |key| values.as_text(key).is_some_and(|key| key.eq_ignore_ascii_case(name));
+        offset_in(values, fields.chunks_exact(2).find(|field| is_named(field[0]))?[1])
+    })
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::support::{Place, check, text};
 
 /// The released commits.
-const RELEASES: [&str; 2] = ["aaf388e", "8c82c0e"];
+const RELEASES: [&str; 3] = ["aaf388e", "8c82c0e", "144655a"];
 /// The recorded runs of each, with the exit code and the word for their verdicts.
 const RUNS: [(&str, i32, &str); 4] = [
     ("pass", 0, "valid"),

@@ -13,7 +13,7 @@ use node::storage::Storage;
 
 use crate::support::{options, serve};
 
-const COMMITS: [&str; 2] = ["aaf388e", "8c82c0e"];
+const COMMITS: [&str; 3] = ["aaf388e", "8c82c0e", "144655a"];
 const N1: NodeId = NodeId(1);
 /// The size that a node allocates for the first segment of its log.
 const SEGMENT_BYTES: u64 = 64 << 10;

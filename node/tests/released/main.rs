@@ -1,4 +1,4 @@
-//! What the released versions aaf388e and 8c82c0e stored and understand.
+//! What the released versions aaf388e, 8c82c0e and 144655a stored and understand.
 
 mod data;
 mod mixed;

@@ -93,8 +93,8 @@ pub use certificate::{
     Accepted, Certificate, Error as CertificateError, Fingerprint, Refusal, VerifyLimits,
 };
 pub use history::{
-    Error as ReadError, Event, EventType, Format, History, OpenOperation, Outcome, Process,
-    Recorder, View,
+    Error as ReadError, Event, EventType, FieldMap, Format, History, OpenOperation, Outcome,
+    Process, Recorder, View,
 };
 pub use input::InputLimits;
 pub use judge::{

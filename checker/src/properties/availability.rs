@@ -227,11 +227,9 @@ impl Gap {
 struct GapTracker {
     /// When the current gap began, and an operation that a client waits for.
     since: Option<(u64, u32)>,
-    /// How many operations are open that will complete.
-    open: u32,
-    /// The last of them to begin, and the last operation since the last success that never
-    /// ended.
-    opened: Option<u32>,
+    /// The open operation that completes last: the event of that, and its position.
+    open: Option<(u32, u32)>,
+    /// The last operation since the last success that never ended.
     hanging: Option<u32>,
     /// Whether the current gap lasts until a success: it has an attempt of its own.
     has_attempt: bool,
@@ -247,21 +245,20 @@ impl GapTracker {
         Self { limit, ..Self::default() }
     }
 
-    fn begin(&mut self, time: u64, place: u32, never_ends: bool) {
+    fn begin(&mut self, time: u64, place: u32, end: u32) {
         self.has_attempt = true;
-        if never_ends {
+        if end == NEVER {
             self.hanging = Some(place);
         } else {
-            self.open += 1;
-            self.opened = Some(place);
+            self.open = self.open.max(Some((end, place)));
         }
         self.since.get_or_insert((time, place));
     }
 
     fn end(&mut self, time: u64, place: u32, operation: &Operation) {
-        self.open -= 1;
+        self.open.take_if(|(_, last)| *last == place);
         if operation.outcome != Outcome::Ok {
-            if self.open == 0 && !self.has_attempt {
+            if self.open.is_none() && !self.has_attempt {
                 self.close(time, None);
             }
             return;
@@ -269,7 +266,7 @@ impl GapTracker {
         self.close(time, Some(place));
         self.has_attempt = self.hanging.is_some();
         self.last_success = Some(place);
-        let waiting = self.hanging.take().or_else(|| self.opened.filter(|_| self.open > 0));
+        let waiting = self.hanging.take().or_else(|| self.open.map(|(_, place)| place));
         self.since = waiting.map(|waiting| (time, waiting));
     }
 
@@ -309,7 +306,7 @@ impl<'a> Gaps<'a> {
             let node = history.view(place as usize).node();
             for tracker in gaps.trackers(operation, node) {
                 if event == operation.invoked {
-                    tracker.begin(time, place, ends[place as usize] == NEVER);
+                    tracker.begin(time, place, ends[place as usize]);
                 } else {
                     tracker.end(time, place, operation);
                 }

@@ -1,12 +1,15 @@
 //! Explains anomalies of transactions in sentences.
 
+use std::collections::BTreeSet;
+
 use super::anomaly::{Anomaly, Order};
 use super::drawing::label;
 use super::findings::FoundAnomaly;
 use super::levels::{Assumed, Contradiction, Source};
-use super::micro::Transactions;
+use super::micro::{Action, Micro, Transactions};
 use crate::certificate::{Dependency, Edge};
-use crate::history::{History, ValueId, View};
+use crate::history::{History, Outcome, ValueId, View};
+use crate::models::Model;
 use crate::text::{describe_interval, describe_process, operation_report, seconds};
 use crate::verdict::{DependencyReport, Violation};
 
@@ -17,20 +20,72 @@ pub(super) fn explain(
     contradiction: Option<&Contradiction>,
 ) -> Violation {
     let explanation = Explanation { history: transactions.history, found, contradiction };
+    let witnesses = witnesses(transactions, found, contradiction);
     let mut shown: Vec<_> = found.transactions.clone();
+    let view = |place: &u32| transactions.history.view(*place as usize);
+    let time = shown.iter().filter_map(|place| view(place).completed_time()).max();
+    shown.extend(witnesses.iter().map(|(_, reader)| *reader));
     shown.sort_unstable();
     shown.dedup();
-    let views = || shown.iter().map(|place| transactions.history.view(*place as usize));
-    let time = views().filter_map(|view| view.completed_time()).max();
+    let mut steps = explanation.steps();
+    steps.extend(witnesses.iter().map(|(key, reader)| explanation.witness(*key, *reader)));
     let key = (found.key != ValueId::NIL).then(|| transactions.history.values().words(found.key));
     Violation {
         summary: explanation.summary(),
         time,
         key,
-        explanation: explanation.steps(),
-        operations: views().map(operation_report).collect(),
+        explanation: steps,
+        operations: shown.iter().map(view).map(operation_report).collect(),
         cycle: cycle(transactions.history, found, &shown),
     }
+}
+
+/// Returns the keys of lists whose order an anomaly uses although none of its transactions read it,
+/// each with a transaction that did.
+fn witnesses(
+    transactions: &Transactions<'_>,
+    found: &FoundAnomaly,
+    contradiction: Option<&Contradiction>,
+) -> Vec<(ValueId, u32)> {
+    let cases = contradiction.filter(|_| found.cycle.is_empty()).map_or(&[][..], |of| &of.cycles);
+    let edges = found.cycle.iter().chain(cases.iter().flat_map(|case| &case.cycle));
+    let overwritten = edges.filter(|edge| edge.kind == Dependency::WriteWrite);
+    let reordered =
+        (found.anomaly == Anomaly::ReorderedAppends).then_some((found.key, found.value));
+    let versions = overwritten.map(|edge| (edge.key, edge.value)).chain(reordered);
+    let witness = |(key, value): (ValueId, ValueId)| {
+        let (reader, longest) = longest_read(transactions, 0..transactions.len() as u32, key)?;
+        let needed = &longest[..=longest.iter().position(|element| *element == value)?];
+        let own = longest_read(transactions, found.transactions.iter().copied(), key);
+        own.is_none_or(|(_, list)| !list.starts_with(needed)).then_some((key, reader))
+    };
+    let is_list = transactions.model == Model::ListAppend;
+    let witnesses: BTreeSet<_> =
+        versions.filter(|_| is_list).take(WITNESSES_MAX).filter_map(witness).collect();
+    witnesses.into_iter().collect()
+}
+
+/// Returns the longest list that some transactions read of a key, without their own appends.
+fn longest_read<'a>(
+    transactions: &Transactions<'a>,
+    readers: impl Iterator<Item = u32>,
+    key: ValueId,
+) -> Option<(u32, &'a [ValueId])> {
+    let mut longest: Option<(u32, &[ValueId])> = None;
+    for reader in readers.filter(|place| transactions.outcome(*place) == Outcome::Ok) {
+        let mut own = Vec::new();
+        let is_of_key = |micro: &&Micro| transactions.keys[micro.key as usize] == key;
+        for micro in transactions.micros(reader).iter().filter(is_of_key) {
+            let list = transactions.elements(micro);
+            let list = list.strip_suffix(&own[..]).unwrap_or(list);
+            if micro.action == Action::Write {
+                own.push(micro.value);
+            } else if longest.is_none_or(|(_, known)| known.len() < list.len()) {
+                longest = Some((reader, list));
+            }
+        }
+    }
+    longest
 }
 
 /// Describes the cycle by positions in `shown`, the sorted transactions of the violation.
@@ -96,6 +151,13 @@ impl Explanation<'_> {
             shortened(&crate::text::describe_value(&view.value())),
             view.line(),
             describe_process(view)
+        )
+    }
+
+    fn witness(&self, key: ValueId, reader: u32) -> String {
+        let (key, line) = (self.words(key), self.view(reader).line());
+        format!(
+            "The transaction of line {line} read key {key}, and shows the order of its elements."
         )
     }
 
@@ -217,6 +279,9 @@ impl Explanation<'_> {
         steps
     }
 }
+
+/// The most dependencies for which a read is looked up. Each takes a pass over the history.
+const WITNESSES_MAX: usize = 16;
 
 /// The most cycles that the explanation of a contradiction shows.
 const CYCLES_MAX: usize = 6;

@@ -87,7 +87,7 @@ fn violations_name_their_guarantee() {
     check(
         &(append(1, 1) + &append(1, 2) + &read(3, "[2,1]")),
         "monotonic writes broken",
-        &["1 append 1 ok", "1 append 2 ok"],
+        &["1 append 1 ok", "1 append 2 ok", "3 read -> [2,1] ok"],
     );
     check(
         &(append(1, 1) + &read(2, "[1,2]") + &append(2, 2)),
@@ -131,7 +131,7 @@ fn sessions_must_agree_on_the_order_of_overlapping_writes() {
     let text = overlap + &read(3, "1") + &read(3, "2") + &read(4, "2") + &read(4, "1");
     let reads = ["3 read -> 1 ok", "3 read -> 2 ok", "4 read -> 2 ok", "4 read -> 1 ok"];
     let culprits = [&["1 write 1 ok", "2 write 2 ok"][..], &reads].concat();
-    check_invalid(Model::MonotonicReads, &text, "No order of the writes fits.", &culprits);
+    check_invalid(Model::MonotonicReads, &text, "no order of the writes fits", &culprits);
 }
 
 #[test]

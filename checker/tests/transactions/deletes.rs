@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use checker::certificate::{Claim, verify};
-use checker::history::History;
-use checker::judge::Limits;
-use checker::models::Model::{ListAppend, RwRegister};
+use checker::history::{Format, History};
+use checker::judge::{Judged, Limits, Settings, analyze};
+use checker::models::Model::RwRegister;
 use checker::transactions::{Consistency, Findings, check};
 use checker::verdict::Verdict::{self, Invalid, Unknown, Valid};
 use serde_json::{Value, json};
@@ -87,16 +87,34 @@ fn search_for_sources_that_reaches_its_limit_is_unknown() {
     assert!(report.detail.contains("too many different deletes"), "{}", report.detail);
 }
 
+/// Checks a file as the command does, with a guessed model.
+fn analyzed(history: &History, options: &str) -> Result<Judged, String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    history.write(Format::Json, &mut file.as_file()).unwrap();
+    let mut settings = Settings::default();
+    (settings.options, settings.base.certify) = (options.parse().unwrap(), true);
+    let judged = analyze(file.path(), &settings).map_err(|error| error.to_string())?.judged;
+    let certificate = judged.certificate.as_ref().unwrap();
+    certificate.verify(&History::read(file.path()).unwrap(), &certificate.history.file).unwrap();
+    Ok(judged)
+}
+
 #[test]
 fn predicate_reads_are_refused_by_name() {
-    let history = history(&[
-        r#"0 invoke [["insert", 3, 30]]"#,
-        r#"1 invoke [["rp", ["mod", 3, 0], null], ["w", 4, 42]]"#,
-    ]);
-    for model in [RwRegister, ListAppend] {
-        let error = check(&history, model, Consistency::Serializable, &Limits::default());
-        let reason = error.unwrap_err().reason;
-        assert!(reason.starts_with("range and predicate reads are not supported"), "{reason}");
+    for write in ["w", "append", "insert"] {
+        let asked = format!(r#"1 invoke [["{write}", 4, 42], ["rp", ["mod", 3, 0], null]]"#);
+        let answered = format!(r#"1 ok [["{write}", 4, 42], ["rp", ["mod", 3, 0], {{}}]]"#);
+        let reason = analyzed(&history(&[&asked, &answered]), "{}").unwrap_err();
+        assert!(reason.contains("range and predicate reads are not supported"), "{reason}");
+    }
+}
+
+#[test]
+fn delete_is_not_the_initial_value() {
+    for (seen, verdict) in [(Value::Null, Valid), (json!(0), Invalid)] {
+        let history = sequential(&[json!([["d", "x"]]), json!([["r", "x", seen]])]);
+        let judged = analyzed(&history, r#"{"initial": {"all": 0}}"#).unwrap();
+        assert_eq!(judged.judgement.verdict, verdict);
     }
 }
 

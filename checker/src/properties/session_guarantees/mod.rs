@@ -228,10 +228,7 @@ impl Sessions<'_> {
                 self.versions.operation(access).completed
             };
             let Some(last) = constraints.max_by_key(end) else { continue };
-            let (versions, accesses) = (&self.versions, last.accesses.map(|at| at as usize));
-            self.findings.add(last.guarantee.broken(), || {
-                broken(versions, last.guarantee, accesses, why_cyclic(versions, &cycle))
-            });
+            self.findings.add(last.guarantee.broken(), || cyclic(&self.versions, last, &cycle));
         }
     }
 
@@ -296,9 +293,9 @@ impl Sessions<'_> {
     }
 }
 
-/// Says why no order of some writes fits, with the operations that show it.
-fn why_cyclic<'a>(versions: &Versions<'a>, cycle: &[Link]) -> (String, Vec<View<'a>>) {
-    let (mut sentences, mut shown) = (vec!["No order of the writes fits.".to_string()], Vec::new());
+/// Describes a cycle that its last constraint closes. Any of its sessions may be at fault.
+fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violation {
+    let (mut sentences, mut shown) = (Vec::new(), Vec::new());
     for link in cycle {
         match *link {
             Link::RealTime([older, newer]) => {
@@ -317,7 +314,17 @@ fn why_cyclic<'a>(versions: &Versions<'a>, cycle: &[Link]) -> (String, Vec<View<
             }
         }
     }
-    (sentences.join(" "), shown)
+    let now = versions.view(versions.accesses()[last.accesses[1] as usize].place);
+    let end = now.completed_time().unwrap_or_else(|| now.invoked_time());
+    let (key, name) = (versions.key_words(last.key), last.guarantee.name());
+    Violation {
+        summary: format!("{key}: {name} broken at {}: no order of the writes fits", seconds(end)),
+        time: Some(end),
+        key: versions.key_name(last.key),
+        explanation: sentences,
+        operations: evidence(shown),
+        cycle: vec![],
+    }
 }
 
 /// Describes two accesses of a session that break a guarantee, given why.

@@ -72,6 +72,11 @@ impl Subject for Availability {
         Some(gaps && success_share(ops) >= share)
     }
 
+    /// The attempts that keep a gap open, and others that show how long the history goes on.
+    fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
+        !op.is_ok() || listed.iter().all(|other| other.f != op.f)
+    }
+
     fn mutate(&self, case: &mut Case, random: &mut Random) {
         delay(case, random);
     }

@@ -130,6 +130,15 @@ impl Subject for Database {
         Some(self.can_commit(&mut Log::new(), &possible))
     }
 
+    /// The writers of what the listed transactions read. Any delete may explain a read of null.
+    fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
+        let mut reads = listed.iter().flat_map(|op| steps(&op.response)).filter(|step| step.0);
+        reads.any(|(_, key, seen)| {
+            let values = seen.as_array().map_or(std::slice::from_ref(seen), Vec::as_slice);
+            writes(op).any(|(_, of, value)| of == key && values.contains(value))
+        })
+    }
+
     fn mutate(&self, case: &mut Case, random: &mut Random) {
         let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
         let op = &mut case.ops[place];

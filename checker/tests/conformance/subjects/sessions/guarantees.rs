@@ -76,6 +76,10 @@ impl Subject for Replicas {
         Some(any_order(&mut writes, 0, &|log| self.fits(log, &ops)))
     }
 
+    fn is_context(&self, op: &Op, _: &[&Op]) -> bool {
+        op.f != "read"
+    }
+
     fn mutate(&self, case: &mut Case, random: &mut Random) {
         let (place, other) = (random.below(case.ops.len()), random.pick(&case.ops));
         let op = &mut case.ops[place];

@@ -64,6 +64,10 @@ impl Subject for Snapshots {
         }))
     }
 
+    fn is_context(&self, op: &Op, _: &[&Op]) -> bool {
+        op.argument[0][0] == "w"
+    }
+
     fn mutate(&self, case: &mut Case, random: &mut Random) {
         let place = random.below(case.ops.len());
         let (op, at) = (&mut case.ops[place], random.below(2));

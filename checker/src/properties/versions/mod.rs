@@ -14,11 +14,13 @@
 //! version. Values that were written several times, or never, have no version. Neither has `null`
 //! if it is written too.
 
+mod explain;
+
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::elements::Elements;
 use crate::history::{History, NEVER, Operation, Outcome, ValueId, Values, View};
-use crate::text::{describe_process, describe_value, seconds};
+use crate::text::describe_value;
 
 /// The interval in which a version became current: after `from` and no later than `by`. The unit is
 /// the event, or the position in the order of versions.
@@ -406,61 +408,6 @@ impl<'a> Versions<'a> {
                 written => Ok(written.version),
             },
         }
-    }
-
-    /// Why the version of one access is older than that of another, in a sentence, with the
-    /// operations that show it. Accesses are given by number.
-    pub(super) fn why_older(&self, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
-        let key = self.accesses[older].key;
-        match self.orders[key as usize] {
-            Order::Growth => (format!("The values of {} only grow.", self.key_words(key)), vec![]),
-            Order::RealTime => self.why_earlier(older, newer),
-            Order::List | Order::Mixed => {
-                let place = |access: usize| match self.version(access).map_or(0, |v| v.from) {
-                    0 => "is from before the first element".to_string(),
-                    place if place > self.longest[key as usize].len() as u64 => {
-                        "comes after everything that was read, or is lost".to_string()
-                    }
-                    place => format!("reaches to place {place}"),
-                };
-                let (first, later) = (self.shown(older), self.shown(newer));
-                let (at, then) = (place(older), place(newer));
-                (
-                    format!("In the longest list that was read, {first} {at}, and {later} {then}."),
-                    vec![],
-                )
-            }
-        }
-    }
-
-    /// The operation that wrote the value of an access of a register.
-    pub(super) fn writer(&self, access: usize) -> Option<View<'a>> {
-        let writer = self.written[self.slots[access] as usize].writer;
-        (writer != NONE).then(|| self.view(writer))
-    }
-
-    /// The value of an access in words.
-    pub(super) fn shown(&self, access: usize) -> String {
-        describe_value(&self.history.values().json(self.accesses[access].value))
-    }
-
-    fn why_earlier(&self, older: usize, newer: usize) -> (String, Vec<View<'a>>) {
-        let (a, b) = (self.shown(older), self.shown(newer));
-        let written = |access: usize| self.written[self.slots[access] as usize];
-        let (first, then) = (written(older), self.view(written(newer).writer));
-        let (writer, begun) = (describe_process(then), seconds(then.invoked_time()));
-        if first.writer == NONE {
-            let step =
-                format!("{a} is from before the first write; {writer} wrote {b} from {begun} on.");
-            return (step, vec![then]);
-        }
-        let (wrote, proof) = (self.view(first.writer), self.view(first.proof));
-        let end = seconds(proof.completed_time().unwrap_or_else(|| proof.invoked_time()));
-        let step = format!(
-            "{a}, written by {}, had taken effect by {end}; {writer} began to write {b} only after that, at {begun}.",
-            describe_process(wrote)
-        );
-        (step, vec![wrote, proof, then])
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use self::oracle::Notation;
 use self::server::Style;
-use crate::case::Case;
+use crate::case::{Case, Op};
 use crate::mutation;
 use crate::random::Random;
 use crate::subject::{File, Subject};
@@ -58,6 +58,11 @@ impl Subject for Broker {
 
     fn is_valid(&self, case: &Case) -> Option<bool> {
         oracle::is_valid(case, self.1)
+    }
+
+    /// An ack means nothing without the deliveries and replies before it.
+    fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
+        listed.iter().any(|ack| ack.f == "ack") && op.f != "publish"
     }
 
     fn mutate(&self, case: &mut Case, random: &mut Random) {

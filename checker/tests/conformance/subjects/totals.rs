@@ -65,6 +65,11 @@ impl Subject for Totals {
         }
     }
 
+    /// An element may be enqueued several times.
+    fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
+        op.f == "enqueue" && listed.iter().any(|it| it.f == op.f && it.argument == op.argument)
+    }
+
     fn output(&self, op: &Op) -> Value {
         let is_repeated = op.response == op.argument && op.f != "echo";
         if is_repeated { Value::Null } else { op.response.clone() }

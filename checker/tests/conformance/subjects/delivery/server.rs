@@ -175,7 +175,8 @@ impl Server<'_> {
         let response =
             if self.style.has_batches { json!(got) } else { got.pop().unwrap_or_default() };
         let mut op = Op { key, ..slot.op("receive", Value::Null, response) };
-        if op.outcome == Outcome::Open && !self.random.one_in(8) {
+        // Porcupine's operations cannot say that a request is still open, and may take a message.
+        if op.outcome == Outcome::Open {
             op.outcome = Outcome::Info;
         }
         self.ops.push(op);

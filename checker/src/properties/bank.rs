@@ -59,6 +59,15 @@ struct Reference<'a> {
     read: Option<View<'a>>,
 }
 
+impl<'a> Reference<'a> {
+    /// The first read has the total, unless it alone differs from several others.
+    fn of(sums: &[(View<'a>, i128)], total: Option<i128>) -> Option<Self> {
+        let is_outlier = sums.len() > 2 && sums[1..].iter().all(|(_, sum)| *sum == sums[1].1);
+        let (read, sum) = *sums.get(usize::from(is_outlier && sums[0].1 != sums[1].1))?;
+        Some(Self { total: total.unwrap_or(sum), read: total.is_none().then_some(read) })
+    }
+}
+
 impl<'a> Banks<'a> {
     fn new(history: &'a History, negative_balances: bool) -> Self {
         Self {
@@ -80,7 +89,7 @@ impl<'a> Banks<'a> {
             Some(operation.function) == read && operation.outcome == Outcome::Ok
         });
         let mut accounts = Accounts::of(history, object);
-        let mut reference: Option<Reference<'a>> = None;
+        let mut sums = Vec::new();
         for (place, operation) in reads {
             let view = history.view(place as usize);
             let Some(balances) = balances(history, operation.value) else {
@@ -90,20 +99,23 @@ impl<'a> Banks<'a> {
                 continue;
             };
             self.reads += 1;
-            let sum = self.read(view, balances, &mut accounts);
-            let Some(sum) = sum else { continue };
-            let reference = reference.get_or_insert_with(|| {
+            let Some(sum) = self.read(view, balances, &mut accounts) else { continue };
+            if sums.is_empty() {
                 accounts.known = accounts.read.len();
-                let read = total.is_none().then_some(view);
-                Reference { total: total.unwrap_or(sum), read }
-            });
-            if sum != reference.total {
-                self.note(WRONG_TOTAL, sum);
-                self.findings.add(WRONG_TOTAL, || wrong_total(view, sum, reference));
             }
+            sums.push((view, sum));
         }
         self.accounts += accounts.known;
-        self.totals.extend(reference.map(|reference| reference.total.to_string()));
+        self.compare_sums(&sums, total);
+    }
+
+    fn compare_sums(&mut self, sums: &[(View<'a>, i128)], total: Option<i128>) {
+        let Some(reference) = Reference::of(sums, total) else { return };
+        for &(read, sum) in sums.iter().filter(|(_, sum)| *sum != reference.total) {
+            self.note(WRONG_TOTAL, sum);
+            self.findings.add(WRONG_TOTAL, || wrong_total(read, sum, &reference));
+        }
+        self.totals.push(reference.total.to_string());
     }
 
     /// Judges the balances of a read and returns their sum, unless one is missing.
@@ -259,7 +271,12 @@ fn wrong_total(read: View<'_>, sum: i128, reference: &Reference<'_>) -> Violatio
     let summary = format!("{} read a total of {sum}, not {total}", describe_process(read));
     let expected = match first {
         Some(first) => format!(
-            "The total was {total} in the first read, by {}, {}.",
+            "The total was {total} in {} by {}, {}.",
+            if first.invoked() < read.invoked() {
+                "the first read,"
+            } else {
+                "every later read, as in that"
+            },
             describe_process(*first),
             describe_interval(*first)
         ),

@@ -283,3 +283,20 @@ fn ack_that_fits_no_delivery_settles_at_most_one() {
     check("3 ack 2; 4 ack null", "the ack in line 11 fits no delivery");
     expect("at-least-once", r#"1 publish 7; 2 receive 7; 2 ack "receipt""#, "valid");
 }
+
+#[test]
+fn forgotten_deliveries_are_found_among_many_acks_without_tags() {
+    for (message, name) in [("N", "null"), ("7", "7")] {
+        let mut text = String::new();
+        for (step, number) in (0..2).flat_map(|step| (0..2000).map(move |number| (step, number))) {
+            let message = message.replace('N', &number.to_string());
+            text += &match step {
+                0 => publish(1, &message),
+                _ if number % 50 == 5 => receive(2, &message),
+                _ => receive(2, &message) + &ack(2, name),
+            };
+        }
+        let report = judge(Guarantee::AtLeastOnce, &(text + "later;" + &receive(3, "null")));
+        assert_eq!(report.verdict, Verdict::Invalid, "{}", report.detail);
+    }
+}

@@ -121,7 +121,7 @@ impl<'a> Channels<'a> {
             .history
             .values()
             .as_integer(self.traffic.deliveries[delivery as usize].tag);
-        tag.filter(|_| self.is_numbered).unwrap_or(delivery.into())
+        tag.filter(|_| self.is_numbered).unwrap_or_else(|| delivery.into())
     }
 }
 

@@ -302,7 +302,8 @@ impl<'a> Resolver<'a> {
 
     /// Gives each reply another delivery. A *run* ends when each delivery so far has its reply.
     fn share(&mut self, scope: Scope, deliveries: &[u32], replies: &[Reply]) {
-        let (mut run, mut seen) = (Run::default(), 0);
+        let new = || Run { is_own: scope.is_own, ..Run::default() };
+        let (mut run, mut seen) = (new(), 0);
         for reply in replies {
             let count = self.count_before(deliveries, reply);
             deliveries[seen..count].iter().for_each(|delivery| run.add(self.traffic, *delivery));
@@ -314,7 +315,7 @@ impl<'a> Resolver<'a> {
                 }
                 continue;
             };
-            self.take(&mut run, reply, last);
+            run.take(self.traffic, &mut self.replies, reply, last);
             if scope.naming == Naming::Nothing && reply.kind != ReplyKind::Requeue {
                 self.doubt_rest_of_batch(&run, last);
             }
@@ -323,28 +324,8 @@ impl<'a> Resolver<'a> {
                 if scope.is_own { Target::Own(last) } else { Target::Unknown },
             );
             if run.waiting.is_empty() {
-                run = Run::default();
+                run = new();
             }
-        }
-    }
-
-    /// Applies a reply that is about a delivery of the run, most likely about the `last`.
-    fn take(&mut self, run: &mut Run, reply: &Reply, last: u32) {
-        let (traffic, replies) = (self.traffic, &mut self.replies);
-        if run.all.len() == 1 || (!run.is_mixed && traffic.message(last).attempts == 1) {
-            return replies.apply(traffic, reply, last);
-        }
-        replies.presume(traffic, reply, last);
-        let is_ok = traffic.operation(reply.place).outcome == Outcome::Ok;
-        run.has_gap |= reply.kind != ReplyKind::Ack || !is_ok;
-        if run.waiting.is_empty() && !run.has_gap {
-            // Whichever each was about, all are acknowledged now.
-            for delivery in &run.all {
-                confirm(traffic, reply, &mut replies.fates[*delivery as usize].confirmed);
-            }
-        }
-        if reply.kind != ReplyKind::Requeue {
-            run.add_slot(replies, false);
         }
     }
 
@@ -418,6 +399,8 @@ struct Run {
     /// How many have a link to a slot.
     linked: usize,
     last_slot: Option<usize>,
+    /// Whether they went to one process, one after another.
+    is_own: bool,
     /// Whether they are of different messages.
     is_mixed: bool,
     /// Whether a reply was not a successful `ack`.
@@ -430,6 +413,28 @@ impl Run {
         self.is_mixed |= self.all.first().is_some_and(|first| message(*first) != message(delivery));
         self.all.push(delivery);
         self.waiting.push(delivery);
+    }
+
+    /// Applies a reply that is about a delivery of the run, most likely about the `last`.
+    fn take(&mut self, traffic: &Traffic<'_>, replies: &mut Replies, reply: &Reply, last: u32) {
+        if self.all.len() == 1 || (!self.is_mixed && traffic.message(last).attempts == 1) {
+            return replies.apply(traffic, reply, last);
+        }
+        let is_ok = traffic.operation(reply.place).outcome == Outcome::Ok;
+        self.has_gap |= reply.kind != ReplyKind::Ack || !is_ok;
+        replies.presume(traffic, reply, last);
+        if self.has_gap || self.is_mixed || !self.is_own {
+            if reply.kind != ReplyKind::Requeue {
+                self.add_slot(replies, false);
+            }
+        } else {
+            // Of equal messages, the last delivery may be of any copy that an earlier one may be.
+            replies.settle(traffic, reply, last);
+        }
+        if self.waiting.is_empty() && !self.has_gap {
+            // Whichever each was about, all are acknowledged now.
+            self.all.iter().for_each(|delivery| replies.apply(traffic, reply, *delivery));
+        }
     }
 
     fn add_slot(&mut self, replies: &mut Replies, is_stray: bool) {

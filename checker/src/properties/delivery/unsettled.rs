@@ -1,6 +1,8 @@
 //! Finds the copies of messages that no consumer settled. Each copy needs a delivery of its own
 //! that ended after its publish began, and that delivery needs a reply of its own.
 
+use std::cmp::Reverse;
+
 use super::copies::{ByMessage, Copies};
 use super::flow::{Network, SINK, UNLIMITED};
 use super::replies::Replies;
@@ -55,14 +57,18 @@ pub(super) fn fill_slots<'a>(
         let entries = add_deliveries(&mut network, replies, &slots, open);
         sources.extend(equal.iter().map(|copy| {
             let first = entries.partition_point(|(it, _)| !copies.follows(copy.publish, *it));
-            entries.get(first).map(|(_, node)| *node)
+            entries.get(first).copied()
         }));
     }
-    let remains = |(copy, source): (Unsettled<'a>, Option<u32>)| {
-        let is_sent = source.map_or(Some(false), |source| network.send(source));
-        (is_sent != Some(true)).then_some(Unsettled { is_proved: is_sent.is_some(), ..copy })
-    };
-    left.into_iter().zip(sources).filter_map(remains).collect()
+    // Late deliveries fit the fewest slots. If they choose first, the searches stay short.
+    let mut order: Vec<_> = sources.into_iter().zip(0..).collect();
+    order.sort_unstable_by_key(|(source, _)| Reverse(*source));
+    let mut outcomes = vec![Some(false); left.len()];
+    for (source, copy) in order {
+        outcomes[copy] = source.map_or(Some(false), |(_, node)| network.send(node));
+    }
+    let remaining = left.into_iter().zip(outcomes).filter(|(_, is_sent)| *is_sent != Some(true));
+    remaining.map(|(copy, is_sent)| Unsettled { is_proved: is_sent.is_some(), ..copy }).collect()
 }
 
 /// Adds a node for each slot. It takes one delivery, and passes others on to the next slot.

@@ -65,9 +65,10 @@ impl Subject for Totals {
         }
     }
 
-    /// An element may be enqueued several times.
+    /// A sum needs all additions, and an element may be enqueued several times.
     fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
-        op.f == "enqueue" && listed.iter().any(|it| it.f == op.f && it.argument == op.argument)
+        let is_listed = listed.iter().any(|it| it.f == op.f && it.argument == op.argument);
+        (op.f == "add" && self.0 != Model::SetFull) || (op.f == "enqueue" && is_listed)
     }
 
     fn output(&self, op: &Op) -> Value {
@@ -102,7 +103,7 @@ fn element(number: usize) -> Value {
     [json!(0), json!(false), json!(""), Value::Null, json!([1, "x"])]
         .get(number)
         .cloned()
-        .unwrap_or(json!(number))
+        .unwrap_or_else(|| json!(number))
 }
 
 /// Lists the operations with a name that did not fail.

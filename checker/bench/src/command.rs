@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use crate::cases::Case;
 
 /// The head of the table. The ratio is the time of the new build divided by that of the old one.
-pub const HEAD: &str = "| history | verdict | s | CPU s | peak MB | old verdict | old s | old CPU s \
-                        | old peak MB | ratio |";
+pub const HEAD: &str = "| history | verdict | s | CPU s | peak MB | old verdict | old s \
+                        | old CPU s | old peak MB | ratio |";
 
 /// The kernel kills a command after so many seconds of CPU time.
 const CPU_SECONDS_MAX: u64 = 120;

@@ -29,7 +29,7 @@ pub(crate) fn check(subject: &dyn Subject) {
             let changed =
                 changed.map(|op| format!("changed: process {} at {}\n", op.process, op.start));
             let example = found.chain(changed).chain([shown]).collect::<String>();
-            let (count, shortest) = mistakes.entry(mistake).or_insert((0, example.clone()));
+            let (count, shortest) = mistakes.entry(mistake).or_insert_with(|| (0, example.clone()));
             *count += 1;
             *shortest = std::cmp::min_by_key(shortest.clone(), example, String::len);
         }

@@ -112,8 +112,8 @@ fn decide<S: SequentialSpecification>(
     })
 }
 
-/// Builds the contradiction from a core. If the core ends at the same operation as the whole object,
-/// it reports the possible states of the whole, which are fewer.
+/// Builds the contradiction from a core. If the core ends at the same operation as the whole
+/// object, it reports the possible states of the whole, which are fewer.
 fn convict<S: SequentialSpecification>(
     judge: &ObjectJudge<'_>,
     object: &Object<'_>,

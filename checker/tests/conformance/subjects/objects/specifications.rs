@@ -73,7 +73,7 @@ impl Values {
         [json!("0"), json!(0), json!(false), json!("")]
             .get(number)
             .cloned()
-            .unwrap_or(json!(number))
+            .unwrap_or_else(|| json!(number))
     }
 
     fn value(&mut self, random: &mut Random) -> Value {
@@ -82,7 +82,7 @@ impl Values {
 
     fn text(&mut self, random: &mut Random) -> Value {
         let number = self.number(random);
-        ["", "a", "b", "ab"].get(number).map_or(json!(format!("{number};")), |text| json!(text))
+        ["", "a", "b", "ab"].get(number).map_or_else(|| json!(format!("{number};")), |text| json!(text))
     }
 }
 

@@ -96,8 +96,8 @@ fn read_of_an_element_never_added_is_a_violation() {
 #[test]
 fn nothing_is_proved_where_no_operation_succeeded() {
     for model in Model::all() {
-        let f = ["read", "get", "dequeue", "receive", "pop", "acquire", "txn", "generate", "echo"];
-        let f = f.into_iter().find(|f| model.has(f)).unwrap();
+        let f = "read get dequeue receive poll pop acquire txn generate echo";
+        let f = f.split(' ').find(|f| model.has(f)).unwrap();
         let value = if f == "txn" { r#"[["r","x",null]]"# } else { "null" };
         for end in ["fail", "info"] {
             let text = format!("0 invoke {f} {value}; 1 invoke {f} {value}; 1 {end} {f} {value}");

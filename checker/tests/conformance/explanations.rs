@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use checker::Model;
 use checker::history::Outcome;
 use checker::verdict::{OperationReport, Violation};
 
@@ -58,9 +59,10 @@ impl<'a> Explanations<'a> {
             let is_valid = self.subject.is_valid(&self.excerpt(violation));
             require(is_valid != Some(true), "the listed operations are valid by themselves")?;
         }
-        // Nothing shows which of the responses of a queue should have had a message that is lost.
-        let changed =
-            changed.filter(|op| !["receive", "dequeue", "drain"].contains(&op.f.as_str()));
+        // Without an order of messages, nothing shows which response should have had a lost one.
+        let is_unordered = matches!(self.subject.model(), Model::Delivery | Model::TotalQueue);
+        let takes = |op: &Op| ["receive", "dequeue", "drain"].contains(&op.f.as_str());
+        let changed = changed.filter(|op| !(is_unordered && takes(op)));
         let Some(changed) = changed.filter(|_| !self.violations.is_empty()) else { return Ok(()) };
         let lists_it = |violation: &&Violation| self.listed(violation).contains(&changed);
         require(self.violations.iter().any(lists_it), "the changed operation is not listed")?;

@@ -47,7 +47,8 @@ impl Subject for Object {
         let mut ops = Vec::new();
         for slot in schedule(random, clients, count) {
             let key = random.pick(&keys);
-            let state = states.entry(key.to_string()).or_insert_with(|| self.specification.initial());
+            let state =
+                states.entry(key.to_string()).or_insert_with(|| self.specification.initial());
             let (f, argument) = self.specification.request(state, &mut values, random);
             let mut op = Op { key, ..slot.op(f, argument.clone(), argument) };
             if slot.is_executed {

@@ -82,7 +82,9 @@ impl Values {
 
     fn text(&mut self, random: &mut Random) -> Value {
         let number = self.number(random);
-        ["", "a", "b", "ab"].get(number).map_or_else(|| json!(format!("{number};")), |text| json!(text))
+        ["", "a", "b", "ab"]
+            .get(number)
+            .map_or_else(|| json!(format!("{number};")), |text| json!(text))
     }
 }
 

@@ -4,7 +4,7 @@
 //! Only writes are steps. Each takes effect as late as possible, which keeps old versions readable
 //! longest. If every value has one write and only the age is limited, the first step that passes
 //! the outlook is right (Gibbons and Korach 1997). With a limit of versions, the write whose reads
-//! end first goes first, unless a read needs others before it (Golab, Hurwitz and Li 2013).
+//! end first goes first, unless a read needs others before it.
 
 use super::super::backtracking::{Links, Machine, hash};
 use super::accesses::{Access, Kind};

@@ -14,10 +14,13 @@ pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
     if lines.iter().any(|line| line.lock != ValueId::NIL) {
         fill_in(history, &mut lines);
     }
+    let lock = |line: &Line| (history.operations()[line.place as usize].key, line.lock);
+    if lines.iter().all(|line| lock(line) == lock(&lines[0])) {
+        return vec![lines];
+    }
     let (mut numbers, mut groups) = (FxHashMap::default(), Vec::new());
     for line in lines {
-        let key = history.operations()[line.place as usize].key;
-        let number = *numbers.entry((key, line.lock)).or_insert_with(|| {
+        let number = *numbers.entry(lock(&line)).or_insert_with(|| {
             groups.push(Vec::new());
             groups.len() - 1
         });

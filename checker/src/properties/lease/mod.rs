@@ -54,13 +54,14 @@ pub(crate) fn check_so_far(history: &History, options: &Options) -> CheckReport 
 
 fn run(history: &History, options: &Options, goes_on: bool) -> CheckReport {
     let totals = || {
-        let locks = Locks::read(history, options)?;
+        let mut locks = Locks::read(history, options)?;
         tokens::validate_writes(history, &locks.lines)?;
         let mut totals = Totals::new(history);
         totals.doubts.extend(tokens::doubt_writes(history, &locks.lines));
         let writes_are_data = !totals.doubts.is_empty();
-        for lines in &locks.lines {
-            let mut lease = locks.lease(lines, &totals.times, goes_on)?;
+        for lines in std::mem::take(&mut locks.lines) {
+            let mut lease = locks.lease(&lines, &totals.times, goes_on)?;
+            drop(lines);
             lease.writes.retain(|line| !writes_are_data || line.token != ValueId::NIL);
             totals.add(&lease);
         }

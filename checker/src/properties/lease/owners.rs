@@ -46,14 +46,16 @@ impl<'a> Owners<'a> {
     pub(super) fn new(history: &'a History, lines: &[Line]) -> Result<Self, String> {
         let acquires = lines.iter().filter(|line| line.action == Action::Acquire);
         let names = acquires.clone().map(|line| first([line.owner, line.argument])).collect();
-        let tokens = acquires.map(|line| line.token).collect();
         let by_name = Evidence::of(history, lines, &names, |line| line.argument);
-        let by_token = Evidence::of(history, lines, &tokens, |line| line.token);
-        if let (0, 0, Some(line)) = (by_name.known, by_token.known, by_name.stray) {
-            return Err(unknown_argument(history, &line));
+        let mut prefers_tokens = false;
+        if by_name.known < by_name.all || by_name.own == 0 {
+            let tokens = acquires.map(|line| line.token).collect();
+            let by_token = Evidence::of(history, lines, &tokens, |line| line.token);
+            if let (0, 0, Some(line)) = (by_name.known, by_token.known, by_name.stray) {
+                return Err(unknown_argument(history, &line));
+            }
+            prefers_tokens = by_token.known > by_name.known || by_token.own == by_token.all;
         }
-        let is_always_own = by_token.own == by_name.known && by_name.own < by_name.known;
-        let prefers_tokens = by_token.known > by_name.known || is_always_own;
         let (by_token, last) = Default::default();
         Ok(Self { history, names, prefers_tokens, by_token, last })
     }
@@ -72,7 +74,8 @@ impl<'a> Owners<'a> {
             self.by_token.insert(token, (owner, token));
         } else if line.action == Action::Renew && line.ending == Ending::Ok {
             // A server may return a new token for the same lease.
-            for new in [line.token, line.response].into_iter().filter(|new| *new != ValueId::NIL) {
+            let is_new = |new: &ValueId| ![ValueId::NIL, line.argument].contains(new);
+            for new in [line.token, line.response].into_iter().filter(is_new) {
                 self.by_token.entry(new).or_insert((owner, token));
             }
         }
@@ -80,8 +83,8 @@ impl<'a> Owners<'a> {
     }
 
     fn referred(&self, line: &Line, process: u32) -> (Owner, ValueId) {
-        let is_token = self.by_token.contains_key(&line.argument)
-            && (self.prefers_tokens || !self.names.contains(&line.argument));
+        let is_token = (self.prefers_tokens || !self.names.contains(&line.argument))
+            && self.by_token.contains_key(&line.argument);
         let (name, token) = match is_token {
             true => (line.owner, first([line.token, line.argument])),
             false => (first([line.owner, line.argument]), line.token),
@@ -106,11 +109,12 @@ impl<'a> Owners<'a> {
 /// How well one reading fits the arguments of renewals and releases.
 #[derive(Default)]
 struct Evidence {
+    all: usize,
     /// How many are among the values of acquisitions.
     known: usize,
     /// How many are the value of the last acquisition of the same process.
     own: usize,
-    /// An operation that succeeded with another value than that.
+    /// The first one that succeeded for a process whose acquisition had a value.
     stray: Option<Line>,
 }
 
@@ -128,6 +132,7 @@ impl Evidence {
                 last.insert(process, value(line));
             } else if line.refers_back() && line.argument != ValueId::NIL {
                 let own = last.get(&process).filter(|own| **own != ValueId::NIL);
+                evidence.all += 1;
                 evidence.known += usize::from(all.contains(&line.argument));
                 evidence.own += usize::from(own == Some(&line.argument));
                 if own.is_some() && line.ending == Ending::Ok && line.owner == ValueId::NIL {

@@ -1,5 +1,7 @@
 //! The operations of a history as requests to the servers of its locks.
 
+use std::cell::OnceCell;
+
 use rustc_hash::FxHashMap;
 
 use super::super::options::Options;
@@ -79,7 +81,7 @@ pub(super) struct Locks<'a> {
     history: &'a History,
     lengths: Lengths,
     /// The first `acquire` of each process, whatever its outcome.
-    first_acquire: FxHashMap<u32, u32>,
+    first_acquire: OnceCell<FxHashMap<u32, u32>>,
     pub(super) lines: Vec<Vec<Line>>,
 }
 
@@ -93,12 +95,8 @@ impl<'a> Locks<'a> {
         let lengths = Lengths::new(options, recorded);
         let lengths = lengths.map_err(|(place, cause)| at(history, place, &cause))?;
         take_tokens(&mut lines);
-        let acquire = history.function("acquire");
-        let operations = history.operations().iter().enumerate().rev();
-        let acquires = operations.filter(|(_, operation)| Some(operation.function) == acquire);
-        let mut first_acquire = FxHashMap::default();
-        acquires.for_each(|(place, it)| _ = first_acquire.insert(it.process, place as u32));
-        Ok(Self { history, lengths, first_acquire, lines: locks::group(history, lines) })
+        let lines = locks::group(history, lines);
+        Ok(Self { history, lengths, first_acquire: OnceCell::new(), lines })
     }
 
     /// Interprets the lines of one lock. `times` are those of all events. In a history that
@@ -121,6 +119,17 @@ impl<'a> Locks<'a> {
             }
         }
         Ok(builder.finish(times))
+    }
+
+    /// Whether a process has invoked an `acquire` by the operation at this place.
+    fn has_asked(&self, process: u32, place: u32) -> bool {
+        let first = self.first_acquire.get_or_init(|| {
+            let acquire = self.history.function("acquire");
+            let operations = self.history.operations().iter().enumerate().rev();
+            let acquires = operations.filter(|(_, operation)| Some(operation.function) == acquire);
+            acquires.map(|(place, operation)| (operation.process, place as u32)).collect()
+        });
+        first.get(&process).is_some_and(|first| *first <= place)
     }
 }
 
@@ -193,10 +202,8 @@ impl<'a> Builder<'a> {
         let (Owner::Process(process), at) = (name, self.claim?) else { return None };
         let (claim, time) =
             (&self.lease.requests[at], |event| self.locks.history.time(event as usize));
-        let has_asked =
-            self.locks.first_acquire.get(&process).is_some_and(|it| *it <= request.place);
         let matters = match request.effect {
-            _ if has_asked => false,
+            _ if self.locks.has_asked(process, request.place) => false,
             Effect::Released => time(request.invoked) - time(claim.invoked) < self.lengths[at],
             effect => effect == Effect::Renewed,
         };

@@ -1,7 +1,7 @@
 //! Monotonic reads: no process reads an older value than it read before. This is one of the session
 //! guarantees, judged alone.
 //!
-//! `versions.rs` describes the assumed order of the values of a key.
+//! `versions/` describes the assumed order of the values of a key.
 
 use super::session_guarantees::{Guarantee, judge};
 use crate::history::History;

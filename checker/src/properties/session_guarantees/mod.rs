@@ -2,7 +2,7 @@
 //! writes were undone.
 //!
 //! A session is a process, which ends with an operation of unknown outcome. Each key is judged
-//! alone, in the order of its versions (`versions.rs` describes the assumed order):
+//! alone, in the order of its versions (`versions/` describes the assumed order):
 //!
 //! * *read your writes*: a read returns nothing older than what the process wrote before;
 //! * *monotonic reads*: a read returns nothing older than what the process read before;

@@ -134,7 +134,7 @@ impl Subject for Database {
     fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
         let mut reads = listed.iter().flat_map(|op| steps(&op.response)).filter(|step| step.0);
         reads.any(|(_, key, seen)| {
-            let values = seen.as_array().map_or(std::slice::from_ref(seen), Vec::as_slice);
+            let values = seen.as_array().map_or_else(|| std::slice::from_ref(seen), Vec::as_slice);
             writes(op).any(|(_, of, value)| of == key && values.contains(value))
         })
     }

@@ -121,8 +121,18 @@ pub(crate) fn of_set(values: &mut Values, f: &str, recorded: Recorded) -> Comple
         ("add" | "remove" | "contains", ValueId::TRUE | ValueId::FALSE) => {
             Completion::Ok(values.push_list(&[recorded.argument, recorded.response]))
         }
+        ("add" | "remove" | "contains", response) if is_about(values, recorded) => {
+            Completion::Ok(response)
+        }
         _ => of_object(values, f, recorded),
     }
+}
+
+/// Whether a response is `[element, true]` or `[element, false]` already.
+fn is_about(values: &Values, Recorded { argument, response }: Recorded) -> bool {
+    values.pair(response).is_some_and(|(element, truth)| {
+        values.same(element, argument) && matches!(truth, ValueId::TRUE | ValueId::FALSE)
+    })
 }
 
 /// Reads an output of any other object. That of a change only acknowledges it.

@@ -306,6 +306,17 @@ impl Expression {
         Ok(Self { source: source.into(), compiled: Arc::new(compiled) })
     }
 
+    /// Returns the tokens outside of brackets, and the opening bracket of each pair.
+    pub(crate) fn outer_tokens(&self) -> Vec<&str> {
+        let mut open = 0;
+        let outer = tokens::tokens(&self.source).filter(|token| {
+            let is_outer = open == 0;
+            open += i32::from(token.opens()) - i32::from(token.closes());
+            is_outer
+        });
+        outer.map(|token| token.text).collect()
+    }
+
     /// Returns the part of a name that the expression is, as a JSON pointer: `/balance` for
     /// `state.balance`. Returns nothing if the expression computes anything.
     pub(crate) fn pointer_into(&self, name: &str) -> Option<String> {

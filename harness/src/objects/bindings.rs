@@ -16,6 +16,8 @@ use crate::template::{Expression, key_of, to_item, to_json};
 /// Stands for any value, as a widened state or as one of its fields. If a history has this string,
 /// a widened state merely allows more than it has to.
 pub(super) const UNKNOWN: &str = "<unknown>";
+/// Begins a string that stands for any value from a number on.
+const AT_LEAST: &str = "<unknown>, at least ";
 
 /// The names of one operation in one state.
 #[derive(Clone, Debug)]
@@ -37,10 +39,10 @@ impl Bindings {
 
     /// Binds a state that may be [`UNKNOWN`], or have such fields.
     pub(super) fn widened(state: &Value, argument: &Value) -> Self {
-        let known = |value: &Value| (value != UNKNOWN).then(|| to_item(value));
+        let known = |value: &Value| (!is_unknown(value)).then(|| to_item(value));
         let is_tainted = Arc::<AtomicBool>::default();
         let state = match state.as_object() {
-            Some(fields) if fields.values().any(|field| field == UNKNOWN) => {
+            Some(fields) if fields.values().any(is_unknown) => {
                 let values = fields.iter().map(|(name, field)| (name.clone(), known(field)));
                 let is_tainted = is_tainted.clone();
                 Some(Item::from_object(Names { values: values.collect(), is_tainted }))
@@ -104,6 +106,20 @@ impl Object for Names {
     }
 }
 
+/// Returns what stands for any value from a number on.
+pub(super) fn at_least(bound: i64) -> Value {
+    format!("{AT_LEAST}{bound}").into()
+}
+
+/// Returns the bound of a value that [`at_least`] made.
+pub(super) fn least(widened: &Value) -> Option<i64> {
+    widened.as_str()?.strip_prefix(AT_LEAST)?.parse().ok()
+}
+
+pub(super) fn is_unknown(widened: &Value) -> bool {
+    widened == UNKNOWN || least(widened).is_some()
+}
+
 /// Whether a widened state, or a field of it, stands for a value.
 pub(super) fn covers(widened: &Value, value: &Value) -> bool {
     match (widened, value) {
@@ -112,6 +128,7 @@ pub(super) fn covers(widened: &Value, value: &Value) -> bool {
                 |(name, field)| others.get(name).is_some_and(|other| covers(field, other));
             fields.len() == others.len() && fields.iter().all(covered)
         }
+        _ if let Some(bound) = least(widened) => value.as_i64().is_none_or(|value| value >= bound),
         _ => widened == UNKNOWN || widened == value,
     }
 }

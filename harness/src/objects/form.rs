@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 
 use super::argument::Argument;
 use super::names::lasting;
+use super::rising::Rising;
 use super::rules::{Change, Rules};
 use crate::template::Expression;
 use crate::yaml::{Diagnostic, Node, Segment, suggest};
@@ -181,7 +182,8 @@ impl Compiler<'_> {
         };
         let changes = self.changes(name, form);
         let remembers_result = changes.iter().any(|change| change.uses("result"));
-        Rules { argument, when, results, accept, changes, remembers_result, reveals }
+        let rising = accept.as_ref().and_then(Rising::of);
+        Rules { argument, when, results, accept, changes, remembers_result, reveals, rising }
     }
 
     /// Compiles all that may become of the state.

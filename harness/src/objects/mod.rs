@@ -9,6 +9,7 @@ mod bindings;
 mod form;
 mod guesses;
 mod names;
+mod rising;
 mod rules;
 
 use std::collections::BTreeMap;

@@ -4,7 +4,8 @@ use checker::specification::Call;
 use serde_json::{Map, Value};
 
 use super::argument::Argument;
-use super::bindings::{Bindings, UNKNOWN, covers};
+use super::bindings::{Bindings, UNKNOWN, covers, is_unknown};
+use super::rising::Rising;
 use crate::template::{Expression, plain};
 
 /// An operation.
@@ -24,6 +25,8 @@ pub(super) struct Rules {
     pub(super) remembers_result: bool,
     /// The part of the state that it returns as it is, as a JSON pointer.
     pub(super) reveals: Option<String>,
+    /// The part of the state that its result exceeds.
+    pub(super) rising: Option<Rising>,
 }
 
 /// What becomes of the state.
@@ -43,6 +46,17 @@ impl Change {
         }
     }
 
+    /// Whether a part of the state becomes the result or stays as it is.
+    fn keeps(&self, rising: &Rising) -> bool {
+        match (self, rising.field()) {
+            (Self::Whole(next), None) => rising.is_kept_by(next),
+            (Self::Fields(fields), Some(field)) => {
+                fields.iter().all(|(name, next)| name != field || rising.is_kept_by(next))
+            }
+            _ => false,
+        }
+    }
+
     fn apply(&self, state: &Value, bindings: &Bindings) -> Result<Value, String> {
         let value = |expression| Ok(bindings.value(expression)?.unwrap_or_else(|| UNKNOWN.into()));
         match (self, state.clone()) {
@@ -53,7 +67,7 @@ impl Change {
                 }
                 Ok(state.into())
             }
-            (Self::Fields(_), state) if state == UNKNOWN => Ok(state),
+            (Self::Fields(_), state) if is_unknown(&state) => Ok(UNKNOWN.into()),
             (Self::Fields(_), Value::Null) => self.apply(&Map::new().into(), bindings),
             (Self::Fields(_), _) => Err("it changes fields, but the state is no mapping".into()),
         }
@@ -107,7 +121,15 @@ impl Rules {
             }
             *part = seen;
         }
-        self.step_with(&state, call, &Bindings::widened(&state, call.argument))
+        let mut next = self.step_with(&state, call, &Bindings::widened(&state, call.argument))?;
+        match (&self.rising, call.result) {
+            (Some(rising), Some(result)) if rising.rejects(&state, result) => next.clear(),
+            (Some(rising), _) if self.changes.iter().all(|change| change.keeps(rising)) => {
+                next.iter_mut().for_each(|next| rising.keep_bound(&state, next));
+            }
+            _ => {}
+        }
+        Ok(next)
     }
 
     /// Returns the states that these results lead to. Skips results that the expressions fail on.

@@ -371,7 +371,21 @@ fn unknown_result_that_becomes_the_state_convicts_nobody() {
     assert_eq!(judged_tokens(&[7]), Verdict::Valid, "the token may be 7");
     assert_eq!(judged_tokens(&[0]), Verdict::Valid, "perhaps nobody got one");
     assert_eq!(judged_tokens(&[7, 8]), Verdict::Invalid, "no token explains both");
-    assert_eq!(judged_tokens(&[-1]), Verdict::Unknown, "not every token can be tried");
+    assert_eq!(judged_tokens(&[-1]), Verdict::Invalid, "tokens only grow");
+}
+
+#[test]
+fn unknown_result_that_is_neither_found_nor_ruled_out_leaves_the_verdict_unknown() {
+    let text =
+        "state: 0\noperations: { add: { state: state + 7 * result }, sum: { result: state } }";
+    let mut recorder = Recorder::new();
+    let lost = recorder.invoke(0, "add", Value::Null);
+    recorder.info(lost);
+    let sum = recorder.invoke(1, "sum", Value::Null);
+    recorder.ok(sum, json!(700));
+    let report = check_object(&recorder.history(), &object(text));
+    assert_eq!(report.verdict, Verdict::Unknown, "it may have returned 100");
+    assert!(report.detail.contains("has no recorded result"), "{}", report.detail);
 }
 
 #[test]

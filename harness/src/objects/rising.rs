@@ -1,0 +1,87 @@
+//! Lower bounds for tokens and revisions: after `accept: result > state.token`, a token that nobody
+//! saw is still not below the one before it. Without that, one unknown result would excuse any
+//! later token that is too small.
+//!
+//! Only a few forms of expressions are recognised. Any other form loses the bound, which can turn
+//! *invalid* into *unknown* and nothing else.
+
+use serde_json::Value;
+
+use super::bindings::{UNKNOWN, at_least, least};
+use crate::template::Expression;
+
+/// A part of the state that every accepted result exceeds.
+#[derive(Clone, Debug)]
+pub(super) struct Rising {
+    /// The field; none for the whole state.
+    field: Option<String>,
+    /// Whether the result may also be equal to it.
+    allows_equal: bool,
+}
+
+impl Rising {
+    /// Finds `result > state.field` among the conditions that `and` joins.
+    pub(super) fn of(accept: &Expression) -> Option<Self> {
+        let tokens = accept.outer_tokens();
+        if tokens.iter().any(|token| matches!(*token, "or" | "if")) {
+            return None;
+        }
+        tokens.split(|token| *token == "and").find_map(|condition| {
+            let (operator, part) = match condition {
+                ["result", operator @ (">" | ">="), part @ ..]
+                | [part @ .., operator @ ("<" | "<="), "result"] => (operator, part),
+                _ => return None,
+            };
+            Some(Self { field: field_of(part)?, allows_equal: operator.ends_with('=') })
+        })
+    }
+
+    pub(super) fn field(&self) -> Option<&str> {
+        self.field.as_deref()
+    }
+
+    /// Whether the value of an expression is always the result or this part.
+    pub(super) fn is_kept_by(&self, next: &Expression) -> bool {
+        let fits =
+            |part: &[&str]| part == ["result"] || field_of(part).as_ref() == Some(&self.field);
+        let tokens = next.outer_tokens();
+        match tokens.split(|token| matches!(*token, "if" | "else")).collect::<Vec<_>>()[..] {
+            [only] => fits(only),
+            [then, _, otherwise] => tokens.contains(&"else") && fits(then) && fits(otherwise),
+            _ => false,
+        }
+    }
+
+    /// Whether a result is certainly too small for a widened state.
+    pub(super) fn rejects(&self, state: &Value, result: &Value) -> bool {
+        let numbers = self.bound(state).zip(result.as_i64());
+        numbers
+            .is_some_and(|(bound, result)| result < bound || result == bound && !self.allows_equal)
+    }
+
+    /// Gives this part of the next state the bound that it had before, if it became unknown.
+    pub(super) fn keep_bound(&self, state: &Value, next: &mut Value) {
+        let part = next.pointer_mut(&self.pointer()).filter(|part| **part == UNKNOWN);
+        if let Some((part, bound)) = part.zip(self.bound(state)) {
+            *part = at_least(bound);
+        }
+    }
+
+    fn bound(&self, state: &Value) -> Option<i64> {
+        let part = state.pointer(&self.pointer())?;
+        part.as_i64().or_else(|| least(part))
+    }
+
+    fn pointer(&self) -> String {
+        self.field.as_ref().map_or(String::new(), |field| format!("/{field}"))
+    }
+}
+
+/// Reads `state.field`, or `state`, which has no field.
+fn field_of(tokens: &[&str]) -> Option<Option<String>> {
+    match tokens {
+        ["state"] => Some(None),
+        ["state", ".", field] => Some(Some((*field).to_string())),
+        _ => None,
+    }
+}

@@ -59,7 +59,12 @@ impl Subject for Staleness {
 
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let is_pair = |op: &Op| op.argument.as_array().is_some_and(|pair| pair.len() == 2);
-        case.ops.iter().all(|op| op.f != "cas" || is_pair(op)).then(|| Oracle::of(case).is_valid())
+        let is_clear = |op: &Op| match op.f.as_str() {
+            "cas" => is_pair(op),
+            "write" => op.response == op.argument,
+            _ => true,
+        };
+        case.ops.iter().all(is_clear).then(|| Oracle::of(case).is_valid())
     }
 
     /// Most changes of a response give a value that was never written. Those of another write are

@@ -146,7 +146,7 @@ impl<'a> Primary<'a> {
         let mut left = self.by_due.iter();
         let (first, second) = (left.next(), left.next());
         let read = self.next_read().filter(|read| read.completed == deadline);
-        let urgent = read.or(first.map(|at| &self.accesses[at as usize]))?.kind;
+        let urgent = read.or_else(|| first.map(|at| &self.accesses[at as usize]))?.kind;
         Some(Situation {
             deadline,
             current,

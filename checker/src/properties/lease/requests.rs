@@ -214,7 +214,7 @@ impl<'a> Builder<'a> {
     fn length(&mut self, line: &Line, request: &Request) -> u64 {
         let ttl = &mut self.ttls[request.owner as usize];
         if request.effect.may_grant() {
-            *ttl = line.ttl.or(ttl.filter(|_| line.action == Action::Renew));
+            *ttl = line.ttl.or_else(|| ttl.filter(|_| line.action == Action::Renew));
         }
         let (length, grants) = (self.locks.lengths.of(*ttl), request.effect.grants());
         self.lease.lacks_ttl |= length.is_none() && grants;

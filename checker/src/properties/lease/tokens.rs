@@ -60,8 +60,8 @@ pub(super) fn doubt_unnamed(history: &History, lease: &Lease) -> Option<String> 
     let Ranking { ranks, not_grown } = Ranking::of(history, lease.unnamed_numbers.iter().copied())?;
     let (_, after) =
         not_grown.into_iter().find(|(before, after)| ranks[*before] > ranks[*after])?;
-    let message = "a number in this response is smaller than one before: put it in a map as `token` \
-                   if it is the fencing token, or else leave it out";
+    let message = "a number in this response is smaller than one before: put it in a map as \
+                   `token` if it is the fencing token, or else leave it out";
     Some(at(history, lease.unnamed_numbers[after].0, message))
 }
 

@@ -84,7 +84,7 @@ fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
     };
     let owner = match (style, op.f.as_str()) {
         (Style::ByToken, "renew" | "release") => {
-            issuer(named?).map_or(json!(["unknown", named]), |it| json!(it.process))
+            issuer(named?).map_or_else(|| json!(["unknown", named]), |it| json!(it.process))
         }
         (Style::NumberedOwners, "renew" | "release") if is_ambiguous(style, case, op) => {
             return None;
@@ -99,7 +99,7 @@ fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
         _ => named.filter(is_own),
     };
     let ttl = op.fields.get("ttl_ms").and_then(Value::as_u64).map(|ttl| ttl * MS);
-    let ttl = ttl.or(case.options["ttl"].as_u64())?;
+    let ttl = ttl.or_else(|| case.options["ttl"].as_u64())?;
     Some(Request {
         f: op.f.clone(),
         lock: if style == Style::Fields { op.argument.clone() } else { op.key.clone() },

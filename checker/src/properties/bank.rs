@@ -284,8 +284,14 @@ fn wrong_total(read: View<'_>, sum: i128, reference: &Reference<'_>) -> Violatio
     };
     let steps = vec![
         expected,
-        format!("{} read balances that make {sum}, {}.", describe_process(read), describe_interval(read)),
-        "A transfer takes from one account what it gives to another, so that no snapshot has another total.".into(),
+        format!(
+            "{} read balances that make {sum}, {}.",
+            describe_process(read),
+            describe_interval(read)
+        ),
+        "A transfer takes from one account what it gives to another, so that no snapshot has \
+         another total."
+            .into(),
     ];
     violation(read, &summary, steps, first.iter().copied().collect())
 }

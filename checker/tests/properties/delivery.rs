@@ -189,7 +189,8 @@ fn drained(guarantee: &str, text: &str) -> Result<CheckReport, String> {
         let words: Vec<_> = operation.split_whitespace().collect();
         let (mut names, value) = (words[1].split('+'), words[2].parse::<Value>().unwrap());
         let time = number as u64 * MS + if words[0] == "9" { 1000 * MS } else { 0 };
-        let mut line = json!({"process": words[0].parse::<u64>().unwrap(), "f": names.next(), "key": words.get(3)});
+        let process: u64 = words[0].parse().unwrap();
+        let mut line = json!({"process": process, "f": names.next(), "key": words.get(3)});
         for field in names {
             let (name, value) = field.split_once('=').unwrap_or((field, "true"));
             line[name] = value.parse().unwrap();

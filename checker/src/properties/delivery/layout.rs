@@ -54,8 +54,9 @@ pub(super) fn replies_name_messages(traffic: &Traffic<'_>) -> bool {
     if tags != messages || tags == traffic.replies.len() {
         return messages < tags;
     }
+    // One reply for another process may equal a message by chance.
     let [tags, messages] = unknown_names(traffic, true);
-    messages < tags
+    messages + 1 < tags
 }
 
 /// Lists the layouts in which the history reads differently, the default first.
@@ -142,7 +143,10 @@ fn unknown_names(traffic: &Traffic<'_>, own: bool) -> [usize; 2] {
     let mut deliveries = traffic.deliveries.iter().peekable();
     let mut unknown = [0, 0];
     for reply in &traffic.replies {
-        while let Some(delivery) = deliveries.next_if(|delivery| delivery.place < reply.place) {
+        let end = traffic.ends[reply.place as usize];
+        while let Some(delivery) =
+            deliveries.next_if(|it| traffic.operation(it.place).invoked < end)
+        {
             let value = traffic.messages[delivery.message as usize].value;
             tags.insert((process(delivery.place), delivery.tag));
             messages.insert((process(delivery.place), value));

@@ -49,7 +49,8 @@ impl<'a> Set<'a> {
         let (mut steps, mut shown) = self.describe_known(&words, element);
         let lacking = self.read_view(element.last_absent).expect("a stale element is lacked");
         steps.push(format!(
-            "The read by {}, {}, began after that and lacks it. A read that may have come later has it.",
+            "The read by {}, {}, began after that and lacks it. A read that may have come later \
+             has it.",
             describe_process(lacking),
             describe_interval(lacking)
         ));

@@ -116,10 +116,14 @@ struct World<'a> {
 type Effect<'a> = (&'a Op, usize);
 
 impl<'a> World<'a> {
-    /// Whether all batches have two messages, so that a wrong one looks like `[tag, message]`.
+    /// Whether each batch may also be `[tag, message]`, or one message that is a list.
     fn batches_may_be_pairs(&self) -> bool {
         let is_pair = |it: &Item<'_>| it.op.response.as_array().is_some_and(|all| all.len() == 2);
-        self.deliveries.iter().all(|it| it.tag.is_none() && is_pair(it))
+        let is_whole = |it: &Item<'_>| {
+            it.op.response.is_array()
+                && self.copies.iter().any(|copy| copy.op.argument == it.op.response)
+        };
+        self.deliveries.iter().all(|it| it.tag.is_none() && (is_pair(it) || is_whole(it)))
     }
 
     /// Whether a reply names the message 0 where others name tags.
@@ -148,7 +152,7 @@ impl<'a> World<'a> {
                 };
                 self.replies.iter().filter(fits).count()
             };
-            count(|it| it.message?.as_i64()) > count(|it| it.tag)
+            count(|it| it.message?.as_i64()) > count(|it| it.tag) + usize::from(is_own)
         })
     }
 
@@ -158,7 +162,7 @@ impl<'a> World<'a> {
             return self.keeps_promises(effects);
         };
         let mut targets: Vec<_> = self.targets(reply, effects).into_iter().map(Some).collect();
-        targets.extend(targets.is_empty().then_some(None));
+        targets.extend((targets.is_empty() || self.is_on_wrong_channel(reply)).then_some(None));
         targets.into_iter().any(|target| {
             let covered = self
                 .covered(reply, target, effects)
@@ -170,8 +174,8 @@ impl<'a> World<'a> {
         })
     }
 
-    /// A tag means the last delivery with it to this consumer, and a message or nothing any that the
-    /// consumer still holds. If there is none, it may mean that of another consumer.
+    /// A tag means the last delivery with it to this consumer, and a message or nothing any that
+    /// the consumer still holds. If there is none, it may mean that of another consumer.
     fn targets(&self, reply: &Item<'_>, effects: &[Effect<'_>]) -> Vec<usize> {
         if reply.covers_all() {
             return Vec::new();
@@ -185,9 +189,23 @@ impl<'a> World<'a> {
         own.retain(|it| self.deliveries[*it].op.process == reply.op.process);
         match (reply.tag, own.last().map(|last| self.deliveries[*last].op)) {
             (Some(_), Some(last)) => own.retain(|it| self.deliveries[*it].op == last),
-            _ => own.retain(|it| effects.iter().all(|(_, other)| other != it)),
+            _ => own.retain(|it| {
+                effects.iter().all(|(op, other)| other != it || op.process != reply.op.process)
+            }),
         }
         if own.is_empty() && (reply.tag.is_some() || reply.message.is_some()) { named } else { own }
+    }
+
+    /// Whether a consumer names a tag that it never got, where each counts its own.
+    fn is_on_wrong_channel(&self, reply: &Item<'_>) -> bool {
+        let (all, is_own) = (&self.deliveries, |it: &Item<'_>| it.op.process == reply.op.process);
+        let is_reused = |a: &Item<'_>| {
+            all.iter().any(|b| (a.tag, &a.op.key) == (b.tag, &b.op.key) && a.message != b.message)
+        };
+        reply.tag.is_some()
+            && all.iter().any(is_own)
+            && all.iter().any(is_reused)
+            && self.before(reply, |it| is_own(it) && it.tag == reply.tag).is_empty()
     }
 
     /// With `multiple`, a reply covers what its consumer holds, up to its tag.

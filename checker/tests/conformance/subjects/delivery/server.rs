@@ -126,7 +126,8 @@ struct Server<'a> {
 impl Server<'_> {
     fn serve(&mut self, slot: &Slot) {
         let shares = self.style.tags == Tags::Global && self.style.naming == Naming::Tag;
-        let shares = shares && !self.style.is_cumulative && self.random.one_in(3);
+        let shares = shares && self.style.notation == Notation::Typed && !self.style.is_cumulative;
+        let shares = shares && self.random.one_in(3);
         let is_known =
             |it: &Held| it.process == slot.process || (shares && it.received < slot.start);
         let known: Vec<_> = (0..self.held.len()).filter(|it| is_known(&self.held[*it])).collect();

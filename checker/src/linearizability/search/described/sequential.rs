@@ -53,7 +53,10 @@ pub(super) fn search<'a, S: Specification + ?Sized>(
             clients.push(Vec::new());
             clients.len() - 1
         });
+        // A process ends with an unknown outcome, unless a probe for the culprit made it so.
+        let skipped = clients[client].pop_if(|last| !whole.calls[*last as usize].is_certain());
         clients[client].push(place);
+        clients.extend(skipped.map(|call| vec![call]));
     }
     Search { whole, clients, steps: Vec::new(), seen: HashSet::default() }.run(budget)
 }

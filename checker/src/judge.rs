@@ -52,9 +52,11 @@ pub fn check(history: &History, model: Model) -> CheckReport {
 /// [`Limits::default`]. If the specification panics, the verdict is unknown.
 pub fn check_object<S: Specification + Sync>(history: &History, specification: &S) -> CheckReport {
     let (consistency, limits) = (ObjectConsistency::default(), Limits::default());
-    let check = || {
-        let history = models::read_results(history, specification, &[]);
-        linearizability::check_described(&history, specification, consistency, &limits, false).0
+    let check = || match models::read_results(history, specification, &[]) {
+        Ok(history) => {
+            linearizability::check_described(&history, specification, consistency, &limits, false).0
+        }
+        Err(reason) => CheckReport::new(consistency.name(), Verdict::Unknown, reason),
     };
     checks::isolated(consistency.name(), check).unwrap_or_else(|report| *report)
 }

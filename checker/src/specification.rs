@@ -118,6 +118,12 @@ pub trait Specification {
         }
     }
 
+    /// Whether only some results of an operation are right, if that is known. If not, `false` or
+    /// `failed` as its output in a table says that it failed.
+    fn checks_result(&self, _f: &str) -> Option<bool> {
+        None
+    }
+
     /// Names the object in explanations: `account`.
     fn name(&self) -> &str {
         "object"

@@ -92,6 +92,30 @@ fn map_is_a_value_if_such_maps_are_written() {
 }
 
 #[test]
+fn wrapper_is_told_from_a_value_and_an_error_from_none() {
+    let history = |written: &str, read: &str| {
+        format!(
+            "{{\"start\":1,\"end\":2,\"op\":\"write\",\"input\":{written}}}\n\
+             {{\"start\":3,\"end\":4,\"op\":\"read\",\"output\":{read}}}\n"
+        )
+    };
+    for value in [r#"{"status":"done"}"#, r#"{"ok":true}"#, "{}"] {
+        check(&history(value, value), &[], Valid);
+    }
+    check(&history(r#"{"error":"a"}"#, r#"{"error":"b"}"#), &[], Invalid);
+    check(&history("1", r#"{"Value":2,"Err":"OK"}"#), &[], Invalid);
+    check(&history("1", r#"{"Value":null,"Err":"ErrNoKey"}"#), &[], Invalid);
+    check(&history("1", r#"{"Value":0,"Err":"connection refused"}"#), &[], Valid);
+    let head = "op,input,output";
+    check(
+        &table(head, &["write,1,", r#"cas,"[2,3]",mismatch"#, r#"cas,"[2,3]",0"#, "read,,1"]),
+        &[],
+        Valid,
+    );
+    check(&table(head, &[r#"dequeue,,"{""value"":0,""ok"":false}""#, "enqueue,1,"]), &[], Valid);
+}
+
+#[test]
 fn column_holds_results_or_outcomes_or_is_rejected() {
     let head = "op,value,result";
     check(&table(head, &["read,,true", "write,1,true", "read,1,true", "read,,false"]), &[], Valid);
@@ -129,6 +153,13 @@ fn calls_and_returns_are_joined_by_their_ids() {
     check_rejected(&porcupine(2).replace("\"Id\":1", "\"Id\":0"), &[], "call 0 has not returned");
     let rows = "op_id,event,op,value,time_ms\n1,call,write,1,0\n1,return,,,1\n2,call,write,2,2\n2,return,,,3\n3,call,read,,4\n3,return,,1,5\n";
     check(rows, &[], Invalid);
+    let overlapping = r#"{"id":1,"kind":"call","op":"write","value":1,"start_ms":1}
+        {"id":1,"kind":"return","end_ms":100}
+        {"id":2,"kind":"call","op":"read","start_ms":20}
+        {"id":2,"kind":"return","end_ms":30}
+        {"id":3,"kind":"call","op":"read","start_ms":200}
+        {"id":3,"kind":"return","ret":1,"end_ms":300}"#;
+    check(overlapping, &[], Valid);
     check(rows, &[r#"{"staleness_max":2000000}"#], Valid);
 }
 
@@ -166,6 +197,8 @@ fn whole_numbers_may_be_floats() {
 
 #[test]
 fn completion_may_name_the_value_of_a_write() {
+    let swapped = edn(&["0 0 write 5 ok 5", "0 0 read nil ok 5", "0 0 write nil ok 5"]);
+    check_rejected(&swapped, &[], "began with null");
     check(&edn(&["0 0 write nil ok 5", "0 0 read nil ok 5"]), &[], Valid);
     check(&edn(&["0 0 write nil ok 5", "0 0 write nil ok 6", "0 0 read nil ok 5"]), &[], Invalid);
     check_rejected(
@@ -186,7 +219,14 @@ fn locks_read_refusals_and_tokens() {
     let tokens =
         |second: &str| edn(&["0 0 acquire nil ok nil :token 7", "0 0 release nil ok nil", second]);
     check(&tokens("0 1 acquire nil ok nil :token 8"), &[], Valid);
-    check(&tokens("0 1 acquire nil ok {:token,6}"), &[], Invalid);
+    check(&tokens("0 1 acquire nil ok {:token,6}"), &["lock"], Invalid);
+    check_rejected(
+        &tokens("0 1 acquire nil ok nil :token 6"),
+        &[],
+        "--model lock or --model mutex",
+    );
+    check(&tokens("0 1 acquire nil ok 6 :token 8"), &["lock"], Invalid);
+    check(&edn(&["0 0 acquire nil ok nil :ttl 30", "0 0 release nil ok nil"]), &[], Valid);
 }
 
 #[test]
@@ -209,6 +249,8 @@ fn guess_uses_final_reads_and_options() {
     check(&counter("9 1 read nil ok 1"), &[], Invalid);
     check(&counter("9 1 read nil ok 1"), &[r#"{"eventual":true}"#], Valid);
     let lock = edn(&["0 0 acquire :a ok :a", "5 1 acquire :b ok :b"]);
+    let stale = edn(&["0 0 write 1 ok 1", "0 0 write 2 ok 2", "0 0 read nil ok 1"]);
+    check(&stale, &[r#"{"staleness_max":null}"#], Invalid);
     check(&lock, &[r#"{"ttl":2000000000}"#], Valid);
     check(&lock, &[r#"{"ttl":9000000000}"#], Invalid);
 }
@@ -287,6 +329,8 @@ fn specification_gets_names_and_results_as_they_are_meant() {
     assert_eq!(verdict(head, &["Add,5,5", "Add,2,timeout", "Sum,,7"]), Valid);
     assert_eq!(verdict(head, &["Add,5,5", r#"Sum,,"{""value"":5}""#]), Valid);
     assert_eq!(verdict(head, &["Add,5,5", r#"Sum,,"{""value"":4}""#]), Invalid);
+    assert_eq!(verdict(head, &["Add,5,5", "Add,2,failed", "Sum,,5"]), Valid);
+    assert_eq!(verdict(head, &["Add,5,5", "Sum,,open"]), Unknown);
     assert_eq!(verdict("op,value,result", &["Take,0,true", "Sum,0,true"]), Valid);
     assert_eq!(verdict("op,value,result", &["Take,0,true", "Sum,1,true"]), Invalid);
 }

@@ -255,6 +255,7 @@ impl Certificate {
         let history = match object {
             Some(object) => {
                 models::read_results(history, &*object.specification, &object.operations)
+                    .map_err(Refusal::Unproved)?
             }
             None => Cow::Borrowed(history),
         };

@@ -20,13 +20,13 @@ pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Erro
     };
     // A rival reads outputs in its own way.
     let unread = (choice.rival.is_some() && history.rows().is_some()).then(|| history.clone());
-    read_outputs(&mut history, choice.model, settings);
+    let rejected = |reason| Error::Operation { path: path.into(), reason };
+    read_outputs(&mut history, choice.model, settings).map_err(rejected)?;
     let chosen = Settings { options: choice.options, ..settings.clone() };
     let judged = check_history(&history, path, choice.model, &chosen)?;
     if let Some(rival) = choice.rival.filter(|_| judged.judgement.verdict == Verdict::Invalid) {
         let history = unread.as_ref().unwrap_or(&history);
-        agree(history, choice.model, rival, settings)
-            .map_err(|reason| Error::Operation { path: path.into(), reason })?;
+        agree(history, choice.model, rival, settings).map_err(rejected)?;
     }
     let mut warnings = Vec::from_iter(choice.assumption);
     warnings.extend(models::unused_fields(&history, choice.model));
@@ -34,17 +34,17 @@ pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Erro
     Ok(Analysis { judged, warnings })
 }
 
-fn read_outputs(history: &mut History, model: Model, settings: &Settings) {
-    match settings.object.as_ref().filter(|_| model == Model::Described) {
-        None => models::read_outputs(history, model),
-        Some(object) => {
-            if let Cow::Owned(read) =
-                models::read_results(history, &*object.specification, &object.operations)
-            {
-                *history = read;
-            }
-        }
+fn read_outputs(history: &mut History, model: Model, settings: &Settings) -> Result<(), String> {
+    let Some(object) = settings.object.as_ref().filter(|_| model == Model::Described) else {
+        models::read_outputs(history, model);
+        return Ok(());
+    };
+    if let Cow::Owned(read) =
+        models::read_results(history, &*object.specification, &object.operations)?
+    {
+        *history = read;
     }
+    Ok(())
 }
 
 /// Checks that a violation of a guessed model does not depend on the guess.

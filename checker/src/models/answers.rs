@@ -54,7 +54,7 @@ struct Writes<'a> {
     is_write: Vec<bool>,
     /// Whether no write begins with a value.
     are_named_late: bool,
-    /// What the other operations returned or expected.
+    /// What the other operations returned, and no write began with.
     seen: FxHashSet<String>,
 }
 
@@ -71,6 +71,10 @@ impl<'a> Writes<'a> {
             } else if operation.outcome == Outcome::Ok {
                 seen.insert(history.values().json(operation.value).to_string());
             }
+        }
+        let writes = history.operations().iter().zip(history.recorded());
+        for (_, recorded) in writes.filter(|(write, _)| is_write[write.function as usize]) {
+            seen.remove(&history.values().json(recorded.argument).to_string());
         }
         Self { history, is_write, are_named_late, seen }
     }

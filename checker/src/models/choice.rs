@@ -7,7 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::Model;
 use super::names::{canonical, own_name};
-use crate::history::{History, Outcome, Shape, ValueId, View, field_name};
+use crate::history::{History, Outcome, Recorded, Shape, ValueId, View, field_name};
 use crate::properties::CheckOptions;
 
 /// The model that the evidence points to.
@@ -116,17 +116,21 @@ impl Choice {
             Some(Rival { model, options: self.options.clone(), evidence, flags })
         };
         let mut grants = history.views().zip(history.recorded()).filter(|(view, _)| is_grant(view));
-        if has_time_to_live(history) {
+        let is_token = |(view, recorded): (View<'_>, &Recorded)| {
+            view.id() != recorded.argument && history.values().as_integer(view.id()).is_some()
+        };
+        let lease = r#"--model lease --options '{"ttl":NANOSECONDS}'"#;
+        let names_of_ttl = times_to_live(history);
+        if names_of_ttl.iter().any(|name| name != "ttl") {
             self.model = Model::Lease;
+        } else if !names_of_ttl.is_empty() {
+            self.rival = rival(Model::Lease, "locks have a `ttl`, as leases do", lease);
         } else if may_have_expired(history, &names) {
-            let evidence = "locks have owners, and were granted again only long after an owner had left them, as leases are";
-            self.rival =
-                rival(Model::Lease, evidence, r#"--model lease --options '{"ttl":NANOSECONDS}'"#);
-        } else if self.model == Model::Lock
-            && history.field("token").is_absent()
-            && grants.all(|(view, recorded)| view.id() == recorded.argument)
-        {
-            let evidence = "each acquire begins with the number that it ends with, which may be an owner and not a token";
+            let evidence = "locks have owners, and were granted again only long after an owner had \
+                            left them, as leases are";
+            self.rival = rival(Model::Lease, evidence, lease);
+        } else if self.model == Model::Lock && !grants.any(is_token) {
+            let evidence = "its numbers may name owners, and not be fencing tokens that grow";
             self.rival = rival(Model::Mutex, evidence, "--model mutex");
         }
     }
@@ -166,21 +170,18 @@ fn waits_for_last_reads(history: &History) -> bool {
     history.phase("drive").is_none() && begins[..begins.len() - 1].windows(2).any(is_pause)
 }
 
-/// Whether a field, or a part of an argument, is a time to live.
-fn has_time_to_live(history: &History) -> bool {
-    let is_ttl = |name: &str| name == "ttl" || name.starts_with("ttl_");
+/// Returns the names of the fields, and of the parts of values, that are a time to live.
+fn times_to_live(history: &History) -> Vec<String> {
     let values = history.values();
-    let has_ttl = |value| match values.shape(value) {
-        Shape::Map(entries) => {
-            entries.iter().step_by(2).any(|name| is_ttl(&field_name(&values.words(*name))))
-        }
-        _ => false,
+    let parts = |value| match values.shape(value) {
+        Shape::Map(entries) => entries,
+        _ => &[],
     };
-    history.field_names().keys().any(|name| is_ttl(name))
-        || history
-            .recorded()
-            .iter()
-            .any(|recorded| has_ttl(recorded.argument) || has_ttl(recorded.response))
+    let all = history.recorded().iter().flat_map(|recorded| [recorded.argument, recorded.response]);
+    let parts: FxHashSet<_> = all.flat_map(|value| parts(value).iter().step_by(2)).collect();
+    let parts = parts.into_iter().map(|name| field_name(&values.words(*name)));
+    let names = history.field_names().into_keys().chain(parts);
+    names.filter(|name| name == "ttl" || name.starts_with("ttl_")).collect()
 }
 
 /// Whether some lock was granted while another owner seemed to hold it, but only long after that

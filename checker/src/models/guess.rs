@@ -66,7 +66,9 @@ impl Model {
             }
             Self::Lock => {
                 let is_token = |id| values.as_integer(token_in(values, id).unwrap_or(id)).is_some();
-                answers(history, "acquire").any(is_token) || !history.field("token").is_absent()
+                let tokens = history.field("token");
+                let mut named = (0..history.operations().len()).map(|place| tokens.get(place));
+                answers(history, "acquire").any(is_token) || named.any(is_token)
             }
             Self::Bank => {
                 history.function("transfer").is_some() || answers(history, "read").any(is_map)

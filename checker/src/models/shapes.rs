@@ -79,7 +79,9 @@ fn read_locks(history: &mut Cow<'_, History>, names: &[&str], has_tokens: bool) 
     let written: Vec<_> = rows.functions().map(str::to_string).collect();
     history.to_mut().read_rows(&rows, &written, |values, place, row| {
         let token = Some(tokens.get(place)).filter(|token| *token != ValueId::NIL);
-        let token = token.or_else(|| token_in(values, row.output)).filter(|_| has_tokens);
+        let is_token = row.output != row.input && values.as_integer(row.output).is_some();
+        let token =
+            token.or_else(|| token_in(values, row.output)).filter(|_| has_tokens && !is_token);
         let completion = match (names[row.function() + 1], row.output) {
             ("acquire", ValueId::FALSE) => Completion::Fail,
             (_, ValueId::FALSE) => Completion::Info,

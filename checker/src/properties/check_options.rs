@@ -45,11 +45,16 @@ impl FromStr for CheckOptions {
     fn from_str(json: &str) -> Result<Self, String> {
         let reason = |error: serde_json::Error| error.to_string();
         let mut fields: Map<String, Value> = serde_json::from_str(json).map_err(reason)?;
-        let named: BTreeSet<_> = fields.keys().cloned().collect();
+        let count = fields.len();
+        let named = fields
+            .iter()
+            .filter(|(_, value)| !value.is_null())
+            .map(|(name, _)| name.clone())
+            .collect();
         let compacted = fields.remove("compacted").map_or(Ok(false), serde_json::from_value);
         let compacted = compacted.map_err(|error| format!("compacted: {error}"))?;
         // Only the text shows a field that occurs twice.
-        let released = match named.len() == fields.len() {
+        let released = match count == fields.len() {
             true => serde_json::from_str(json),
             false => serde_json::from_value(fields.into()),
         };

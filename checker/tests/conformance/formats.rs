@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use checker::history::Outcome;
+use checker::history::{Format, History, Outcome, Tuples};
 use serde_json::{Map, Value, json};
 
 use crate::case::{Case, Op, object};
@@ -19,8 +19,10 @@ const EVENT_FORMATS: [(&str, Writer); 3] = [
 ];
 
 /// The formats without lines of the nemesis.
-const CLIENT_FORMATS: [(&str, Writer); 4] = [
+const CLIENT_FORMATS: [(&str, Writer); 6] = [
     ("CSV", |subject, case| csv(&rows(subject, case))),
+    ("CSV, converted to JSON lines", |subject, case| converted(&csv(&rows(subject, case)))),
+    ("CSV without outcomes", |subject, case| csv(&without_outcomes(rows(subject, case)))),
     ("one-line JSON", |subject, case| lines(rows(subject, case))),
     ("Porcupine's operations", |subject, case| {
         json!(case.ops.iter().map(|op| porcupine(subject, op)).collect::<Vec<_>>()).to_string()
@@ -75,6 +77,23 @@ fn rows(subject: &dyn Subject, case: &Case) -> Vec<Line> {
         row
     };
     case.ops.iter().map(row).collect()
+}
+
+/// Leaves out that operations succeeded.
+fn without_outcomes(mut rows: Vec<Line>) -> Vec<Line> {
+    for row in
+        rows.iter_mut().filter(|row| row.get("outcome").is_some_and(|outcome| outcome == "ok"))
+    {
+        row.remove("outcome");
+    }
+    rows
+}
+
+fn converted(text: &str) -> String {
+    let history = History::from_bytes(text.as_bytes(), Tuples::Detect, "history".as_ref()).unwrap();
+    let mut lines = Vec::new();
+    history.write(Format::Json, &mut lines).unwrap();
+    String::from_utf8(lines).unwrap()
 }
 
 /// Writes an operation as Porcupine's `Operation`, which has no outcome but `unknown`.

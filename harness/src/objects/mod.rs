@@ -272,6 +272,10 @@ impl Specification for ObjectFile {
         self.operations.get(f).is_some_and(|rules| rules.changes.is_empty())
     }
 
+    fn checks_result(&self, f: &str) -> Option<bool> {
+        self.operations.get(f).map(Rules::judges_result)
+    }
+
     fn name(&self) -> &str {
         self.name
     }

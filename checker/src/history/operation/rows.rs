@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
+use serde_json::Value;
 
 use super::super::names::{NONE, Names};
 use super::super::{ValueId, Values};
@@ -74,10 +75,35 @@ pub(crate) struct Reading {
     pub(crate) unused: ValueId,
 }
 
+impl Layout {
+    /// Says what to do about an output that may be a result or an outcome.
+    pub(crate) fn ambiguity(&self, output: &Value) -> String {
+        let name = self.output.as_deref().unwrap_or_default();
+        format!(
+            "{output} may be a result or an outcome: name the fields `output` and `outcome`, or say \
+             which it is by `--field output={name}` or `--field outcome={name}`"
+        )
+    }
+}
+
 impl Rows {
     /// Lists the names of the functions as they are written, in the order of their numbers.
     pub(crate) fn functions(&self) -> impl Iterator<Item = &str> {
         self.functions.all()
+    }
+
+    /// Takes back the outcomes that outputs stood for: `is_inferred` says of which rows.
+    pub(crate) fn forget_outcomes(&mut self, is_inferred: impl Fn(usize) -> bool) {
+        for (place, end) in self.infos.extract_if(.., |(place, _)| is_inferred(*place as usize)) {
+            self.all[place as usize].operation.completed = end;
+        }
+        let rows = self.all.iter_mut().enumerate();
+        for (_, row) in
+            rows.filter(|(place, row)| is_inferred(*place) && row.operation.completed != NEVER)
+        {
+            row.has_outcome = false;
+            (row.operation.outcome, row.operation.error) = (Outcome::Ok, NONE);
+        }
     }
 }
 

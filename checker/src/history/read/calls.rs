@@ -45,16 +45,18 @@ impl<'a> Calls<'a> {
     pub(super) fn of_first(entries: &Entries, map: &'a FieldMap) -> Option<Self> {
         let has = |wanted: &str| entries.iter().any(|(name, _)| map.in_event(name) == Some(wanted));
         let has_id = find(entries, map, &IDS).is_some();
+        let is_invocation = entries
+            .iter()
+            .any(|(name, value)| map.in_event(name) == Some("type") && value == "invoke");
+        let is_jepsens = is_invocation && (has("f") || has("process") && !has("op"));
+        if is_jepsens && !map.entries().any(|(meaning, _)| meaning == "id") {
+            return None;
+        }
         let is_call = |(name, value): &&(String, Value)| {
             let meaning = field_name(map.meaning(name).unwrap_or(name));
-            let is_jepsens = map.in_event(name) == Some("type")
-                && value == "invoke"
-                && (has("f") || has("process") && !has("op"));
             let is_call =
                 value.as_str().map_or(has_id && value == false, |word| is_one(&CALLS, word));
-            KINDS.contains(&meaning.as_str())
-                && is_call
-                && (!is_jepsens || map.entries().any(|entry| entry.0 == "id"))
+            is_call && KINDS.contains(&meaning.as_str())
         };
         let has_operation = entries.iter().any(|(name, value)| {
             value.is_object()
@@ -94,10 +96,12 @@ impl<'a> Calls<'a> {
         let kind = entries.iter().position(|(name, _)| *name == self.kind);
         let kind = kind.map(|kind| entries.remove(kind).1).unwrap_or_default();
         let id = find(&entries, self.map, &IDS).map(|id| entries.remove(id).1).unwrap_or_default();
-        let time = self.time(&mut entries, events)?;
-        let record = self.records.of(entries);
         let word = kind.as_str().unwrap_or_default();
-        let line = if kind == false || is_one(&CALLS, word) {
+        let is_call = kind == false || is_one(&CALLS, word);
+        let time =
+            self.time(&mut entries, if is_call { Role::Begin } else { Role::End }, events)?;
+        let record = self.records.of(entries);
+        let line = if is_call {
             let record = self.records.flatten(record, events.layout());
             self.call(record, id, time, place)?
         } else if kind == true || is_one(&RETURNS, word) || status::of_word(word).is_some() {
@@ -110,12 +114,23 @@ impl<'a> Calls<'a> {
         Ok(())
     }
 
-    /// Takes the time of an event.
-    fn time(&mut self, entries: &mut Entries, events: &mut Collector<'_>) -> Result<u64, String> {
+    /// Takes the time of an event: `time`, or the field with this role. Alone, `ret` is an output.
+    fn time(
+        &mut self,
+        entries: &mut Entries,
+        role: Role,
+        events: &mut Collector<'_>,
+    ) -> Result<u64, String> {
         let meaning = |name: &String| moment::without_unit(self.map.meaning(name).unwrap_or(name));
+        for (name, _) in
+            entries.iter_mut().filter(|(name, _)| is_one(&["ret", "return", "returned"], name))
+        {
+            *name = "output".into();
+        }
         let is_time = |(name, _): &(String, Value)| TIMES.contains(&meaning(name).0.as_str());
-        let Some((name, time)) = entries.iter().position(is_time).map(|time| entries.remove(time))
-        else {
+        let has_role = |(name, _): &(String, Value)| Role::of(&meaning(name).0) == Some(role);
+        let place = entries.iter().position(is_time).or_else(|| entries.iter().position(has_role));
+        let Some((name, time)) = place.map(|place| entries.remove(place)) else {
             return Ok(NO_TIME);
         };
         let unit = meaning(&name).1.or_else(|| moment::without_unit(&name).1);
@@ -171,6 +186,7 @@ impl<'a> Calls<'a> {
             }
             (output, _) => output,
         };
+        record.take(Role::Node);
         let event_type = outcome.unwrap_or(EventType::Ok);
         if let (Process::Client(process), true) = (call.process, event_type != EventType::Info) {
             self.processes.end(process);

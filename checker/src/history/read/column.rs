@@ -16,6 +16,8 @@ pub(super) struct Column {
     has_boolean_outcomes: bool,
     /// The scalars in the arguments of changes, and the names in their maps.
     written: FxHashSet<ValueId>,
+    /// The names of each map in these arguments.
+    maps: FxHashSet<Vec<ValueId>>,
     /// Whether each function has a result in some output. If not, its input may be the result.
     has_results: Vec<bool>,
 }
@@ -56,12 +58,18 @@ impl Column {
         self.written.contains(&value)
     }
 
+    /// Whether a change has a map with the same names in its argument.
+    pub(super) fn is_like_written(&self, values: &Values, map: ValueId) -> bool {
+        !self.maps.is_empty() && names(values, map).is_some_and(|names| self.maps.contains(&names))
+    }
+
     /// Whether the input of a read is its result.
     pub(super) fn is_result_in_input(&self, row: &Row) -> bool {
         !self.has_results[row.function()]
     }
 
     fn see_written(&mut self, values: &Values, value: ValueId) {
+        self.maps.extend(names(values, value));
         match values.shape(value) {
             Shape::List(parts) | Shape::Map(parts) => {
                 parts.iter().for_each(|part| self.see_written(values, *part))
@@ -101,12 +109,7 @@ impl Column {
             .word_among_results(values, rows, names)
             .or_else(|| self.second_result(values, rows, names));
         let Some(row) = doubtful else { return Ok(()) };
-        let (output, name) =
-            (values.json(row.output), rows.layout.output.as_deref().unwrap_or_default());
-        let reason = format!(
-            "{output} may be a result or an outcome: name the fields `output` and `outcome`, or say \
-             which it is by `--field output={name}` or `--field outcome={name}`"
-        );
+        let reason = rows.layout.ambiguity(&values.json(row.output));
         Err(Malformed { line: history.line(row.operation.invoked as usize), reason })
     }
 
@@ -163,6 +166,11 @@ impl Column {
 /// Whether a function returns what others wrote, and has no argument.
 pub(super) fn is_read(f: &str) -> bool {
     is_observer(f) && !matches!(f, "acquire" | "poll" | "watch" | "consume")
+}
+
+fn names(values: &Values, map: ValueId) -> Option<Vec<ValueId>> {
+    let Shape::Map(entries) = values.shape(map) else { return None };
+    Some(entries.iter().step_by(2).copied().collect())
 }
 
 fn boolean_reads<'a>(rows: &'a Rows, names: &'a [String]) -> impl Iterator<Item = &'a Row> {

@@ -146,12 +146,15 @@ impl Fields {
         &self.names
     }
 
-    /// Lists the fields without a role: the place of each, and what it means.
-    pub(super) fn others(&self) -> impl Iterator<Item = (usize, &str)> {
+    /// Returns what the user said that a field means, or else its name.
+    pub(super) fn meaning(&self, place: usize) -> &str {
+        self.meanings[place].as_ref().unwrap_or(&self.names[place])
+    }
+
+    /// Lists the meanings of the fields without a role.
+    pub(super) fn others(&self) -> impl Iterator<Item = &str> {
         let places = (0..self.names.len()).filter(|place| self.roles[*place].is_none());
-        places.map(|place| {
-            (place, self.meanings[place].as_ref().unwrap_or(&self.names[place]).as_str())
-        })
+        places.map(|place| self.meaning(place))
     }
 
     /// Whether the user said which field has this role.

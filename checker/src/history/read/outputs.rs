@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use super::super::operation::rows::{Completion, Reading, Row, Rows};
-use super::super::{EventType, History, Malformed, Recorded, ValueId, Values, is_observer};
+use super::super::{
+    EventType, FORBIDDEN, History, Malformed, Outcome, Recorded, ValueId, Values, is_observer,
+};
 use super::column::{Column, is_read};
-use super::wrapper::Wrappers;
+use super::wrapper::{Wrappers, is_acknowledgement, outcome};
 
 /// How a model reads outputs.
 #[derive(Clone, Copy)]
@@ -22,12 +24,24 @@ impl History {
     pub(super) fn read_outputs_by_name(&mut self, rows: Rows) -> Result<(), Malformed> {
         let names: Vec<_> = rows.functions().map(str::to_lowercase).collect();
         Column::of(&self.values, &rows, &names).check(self, &rows, &names)?;
-        self.read_outputs(
-            &rows,
-            &names,
-            &names,
-            Convention { complete: by_name, is_literal: false },
-        );
+        let is_sum = |row: &Row| {
+            is_read(&names[row.function()])
+                && [row.output, row.input]
+                    .iter()
+                    .any(|value| self.values.as_integer(*value).is_some())
+        };
+        let complete = if rows.all.iter().any(is_sum) { of_number } else { by_name };
+        let mut reader =
+            Reader::new(self, &rows, &names, Convention { complete, is_literal: false });
+        self.read_rows(&rows, &names, |values, _, row| {
+            let reading = reader.read(values, &names[row.function()], row);
+            // `convert` writes this reading, and a user-defined model may need the output.
+            let is_lost = reading.completion != Completion::Ok(row.output) && !row.has_error();
+            let is_kept = is_lost
+                && outcome(values, row.output).is_some()
+                && row.operation.outcome == Outcome::Ok;
+            Reading { unused: if is_kept { row.output } else { reading.unused }, ..reading }
+        });
         self.rows = Some(Arc::new(rows));
         Ok(())
     }
@@ -41,8 +55,7 @@ impl History {
         meanings: &[String],
         convention: Convention,
     ) {
-        let column = Column::of(&self.values, rows, meanings);
-        let mut reader = Reader { column, wrappers: Wrappers::default(), convention };
+        let mut reader = Reader::new(self, rows, meanings, convention);
         self.read_rows(rows, names, |values, _, row| {
             reader.read(values, &meanings[row.function()], row)
         });
@@ -56,6 +69,14 @@ struct Reader {
 }
 
 impl Reader {
+    fn new(history: &History, rows: &Rows, meanings: &[String], convention: Convention) -> Self {
+        Self {
+            column: Column::of(&history.values, rows, meanings),
+            wrappers: Wrappers::default(),
+            convention,
+        }
+    }
+
     fn read(&mut self, values: &mut Values, f: &str, row: &Row) -> Reading {
         let is_placeholder =
             is_read(f) && row.input.is_scalar() && !self.column.is_result_in_input(row);
@@ -87,14 +108,16 @@ impl Reader {
         let Some(wrapper) = self.wrappers.parts(values, row.output) else {
             return (Some(row.output), true);
         };
-        let is_value = match wrapper.result {
-            Some((name, _)) => self.column.is_written(name) && (is_observer(f) || f == "echo"),
-            None => false,
-        };
+        let has_written_part = wrapper.result.is_some_and(|(name, _)| self.column.is_written(name));
+        let is_value = (is_read(f) || f == "echo")
+            && (has_written_part || self.column.is_like_written(values, row.output));
+        let is_removal = matches!(f, "dequeue" | "pop" | "peek");
         let output = match wrapper.is_unknown {
             _ if is_value => row.output,
             true => return (None, true),
             _ if wrapper.has_others && self.convention.is_literal => row.output,
+            // Go returns a zero value and `false` from an empty queue.
+            _ if is_removal && wrapper.outcome == ValueId::FALSE => ValueId::NIL,
             _ if is_observer(f) && f != "acquire" => wrapper.of_read(row.output),
             _ => wrapper.of_change(values, row.output),
         };
@@ -113,6 +136,11 @@ fn by_name(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
         "compare-and-set" | "compare_and_set" => of_object(values, "cas", recorded),
         _ => of_set(values, f, recorded),
     }
+}
+
+/// Like [`by_name`], where reads return numbers, so that `add` is not that of a set.
+fn of_number(values: &mut Values, f: &str, recorded: Recorded) -> Completion {
+    if f == "add" { of_object(values, f, recorded) } else { by_name(values, f, recorded) }
 }
 
 /// Reads an output of a set, whose changes say whether they changed it.
@@ -145,11 +173,14 @@ pub(crate) fn of_object(
     match (f, response) {
         ("acquire", ValueId::FALSE) => Completion::Fail,
         ("cas", ValueId::FALSE) => Completion::Mismatch,
+        ("cas", _) if values.as_text(response) == Some(FORBIDDEN) => Completion::Mismatch,
+        // It may be `false`, or the value that was replaced.
+        ("cas", _) if values.as_integer(response) == Some(0) => Completion::Info,
         _ if is_observer(f) || f == "echo" || are_lists || values.same(argument, response) => {
             Completion::Ok(response)
         }
         (_, ValueId::FALSE) => Completion::Info,
-        _ if argument == ValueId::NIL && !super::wrapper::is_acknowledgement(values, response) => {
+        _ if argument == ValueId::NIL && !is_acknowledgement(values, response) => {
             Completion::Ok(response)
         }
         _ => Completion::Ok(ValueId::NIL),

@@ -60,13 +60,10 @@ impl Record {
         })
     }
 
-    /// Takes the fields without a role.
-    pub(super) fn others(mut self) -> Map<String, Value> {
-        let others = self.fields.others().map(|(place, name)| (name, self.values[place].take()));
-        others
-            .filter(|(_, value)| !value.is_null())
-            .map(|(name, value)| (name.into(), value))
-            .collect()
+    /// Returns the fields that were not taken.
+    pub(super) fn others(self) -> Map<String, Value> {
+        let others = self.values.into_iter().enumerate().filter(|(_, value)| !value.is_null());
+        others.map(|(place, value)| (self.fields.meaning(place).into(), value)).collect()
     }
 
     /// Notes which field has the output.
@@ -131,7 +128,7 @@ impl<'a> Records<'a> {
             return record;
         }
         layout.is_nested = true;
-        for (_, name) in inner.others() {
+        for name in inner.others() {
             if !layout.input_fields.contains(name) {
                 layout.input_fields.insert(name.into());
             }

@@ -37,7 +37,8 @@ impl Wrappers {
                 Some(Role::Output) => wrapper.result = Some((name, value)),
                 Some(Role::Input) => _ = wrapper.result.get_or_insert((name, value)),
                 Some(Role::Outcome) if outcome(values, value).is_some() => wrapper.outcome = value,
-                Some(Role::Unknown | Role::Error) => wrapper.is_unknown |= !is_empty(values, value),
+                Some(Role::Unknown) => wrapper.is_unknown |= !is_empty(values, value),
+                Some(Role::Error) => wrapper.is_unknown |= is_error(values, value),
                 None if written.eq_ignore_ascii_case("exists") => {
                     wrapper.is_missing = value == ValueId::FALSE
                 }
@@ -73,6 +74,15 @@ impl Wrapper {
             _ => self.outcome,
         }
     }
+}
+
+/// Whether the error of a response is one. `OK` is none, and a missing key is a result.
+fn is_error(values: &Values, error: ValueId) -> bool {
+    let text = values.as_text(error).unwrap_or_default();
+    let letters: String =
+        text.to_lowercase().chars().filter(|letter| letter.is_alphabetic()).collect();
+    let is_missing = ["nokey", "notfound", "notexist"].iter().any(|word| letters.contains(word));
+    !is_empty(values, error) && !is_missing && status::of_word(text) != Some(EventType::Ok)
 }
 
 /// Reads a boolean or a word as an outcome.

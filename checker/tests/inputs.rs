@@ -339,9 +339,10 @@ fn specification_gets_names_and_results_as_they_are_meant() {
 fn conversion_keeps_fields_and_outputs() {
     let text = table("op,input,output,owner", &["add,5,7,a"]);
     let history = History::from_bytes(text.as_bytes(), Tuples::Detect, "h".as_ref()).unwrap();
-    for (format, expected) in
-        [(Format::Json, r#""output":7,"owner":"a""#), (Format::Edn, r#":output 7, :owner "a""#)]
-    {
+    for (format, expected) in [
+        (Format::Json, r#""owner":"a","recorded_output":7"#),
+        (Format::Edn, r#":owner "a", :recorded_output 7"#),
+    ] {
         let mut written = Vec::new();
         history.write(format, &mut written).unwrap();
         let written = String::from_utf8(written).unwrap();

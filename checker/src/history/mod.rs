@@ -22,6 +22,7 @@ pub(crate) use excerpt::OtherEnd;
 pub(crate) use exchange::{Ending, Exchange, Exchanges};
 pub(crate) use fields::{Field, field_name};
 pub(crate) use number::parse_value;
+use operation::is_change;
 pub(crate) use operation::rows::{Completion, Layout, OUTPUT, Reading, Row, Rows};
 pub(crate) use operation::{FORBIDDEN, Recorded, is_observer};
 pub use operation::{History, Malformed, NEVER, Operation, Outcome, View};

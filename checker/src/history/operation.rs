@@ -100,6 +100,11 @@ pub(crate) fn is_observer(f: &str) -> bool {
     NAMES.contains(&f)
 }
 
+/// Whether an operation is a change whose completion usually repeats its argument.
+pub(super) fn is_change(f: &str) -> bool {
+    ["write", "put", "cas", "append", "add", "remove", "enqueue", "push", "txn"].contains(&f)
+}
+
 /// A history: the operations of clients and the events of the fault injector.
 #[derive(Clone, Debug, Default)]
 pub struct History {

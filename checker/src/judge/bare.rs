@@ -19,7 +19,7 @@ pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Erro
         None => Choice::of(&history, &settings.options),
     };
     // A rival reads outputs in its own way.
-    let unread = (choice.rival.is_some() && history.rows().is_some()).then(|| history.clone());
+    let unread = (choice.rival.is_some() && history.has_outputs()).then(|| history.clone());
     let rejected = |reason| Error::Operation { path: path.into(), reason };
     read_outputs(&mut history, choice.model, settings).map_err(rejected)?;
     let chosen = Settings { options: choice.options, ..settings.clone() };

@@ -47,7 +47,7 @@ pub(crate) fn meant<'a>(
 /// another argument than it began with.
 pub(crate) fn named(history: &History, model: Model) -> Result<Cow<'_, History>, String> {
     let mut history = Cow::Borrowed(history);
-    if history.rows().is_some() {
+    if history.has_outputs() && !model.operations().is_empty() {
         read_outputs(history.to_mut(), model);
     }
     if !model.operations().is_empty() && history.has_whole_floats() {

@@ -7,7 +7,10 @@ use crate::history::{Completion, History, Recorded, ValueId, Values};
 
 /// Converts outputs to completions. A history with two lines for each operation stays as it is.
 pub(crate) fn read_outputs(history: &mut History, model: Model) {
-    let Some(rows) = history.rows().filter(|_| !model.operations().is_empty()) else { return };
+    if model.operations().is_empty() || !history.has_outputs() {
+        return;
+    }
+    let rows = history.take_rows();
     let names: Vec<_> = rows.functions().map(str::to_lowercase).collect();
     let own = |f: &String| meaning(model, f).filter(|_| !model.names(f)).map(|(own, _)| own.into());
     let meanings: Vec<_> = names.iter().map(|f| own(f).unwrap_or_else(|| f.clone())).collect();

@@ -31,8 +31,12 @@ pub(crate) fn unused_fields(history: &History, model: Model) -> Option<String> {
         let is_empty = field.is_empty() || (field == OUTPUT && are_acknowledgements(history));
         !is_empty && !used(model).0.contains(&field.as_str())
     };
-    let fields: Vec<_> =
-        history.field_names().into_iter().filter(is_unused).map(|(_, written)| written).collect();
+    let fields: Vec<_> = history
+        .field_names()
+        .into_iter()
+        .filter(is_unused)
+        .map(|(_, written)| if written == OUTPUT { "output".into() } else { written })
+        .collect();
     let more = match fields.len().saturating_sub(NAMED_MAX) {
         0 => String::new(),
         more => format!(" and {more} more"),

@@ -11,10 +11,8 @@ use std::borrow::Cow;
 
 use self::function::Function;
 use self::probe::{Probe, same_name};
-use crate::history::wrapper::{Wrappers, outcome};
-use crate::history::{
-    EventType, History, Layout, OUTPUT, Outcome, Reading, Row, Rows, ValueId, field_name,
-};
+use crate::history::wrapper::Wrappers;
+use crate::history::{History, Reading, Row, Rows, ValueId, field_name};
 use crate::specification::Specification;
 
 /// Returns a history with the names and results that a specification means. `operations` has the
@@ -24,11 +22,13 @@ pub(crate) fn read_results<'a, S: Specification + ?Sized>(
     specification: &S,
     operations: &[String],
 ) -> Result<Cow<'a, History>, String> {
-    let Some(rows) = history.rows().or_else(|| converted_rows(history, operations).map(Into::into))
-    else {
+    // `convert` writes names in small letters.
+    let is_renamed = |f: &str| same_name(operations, f).is_some_and(|own| own != f);
+    if !history.has_outputs() && !history.functions().any(is_renamed) {
         return Ok(Cow::Borrowed(history));
-    };
+    }
     let mut history = history.clone();
+    let rows = history.take_rows();
     let arguments = arguments(&mut history, &rows);
     let probe = Probe::new(specification, operations, history.values(), &rows, &arguments);
     let (functions, names) = (Function::all(&probe), probe.names);
@@ -47,31 +47,8 @@ pub(crate) fn read_results<'a, S: Specification + ?Sized>(
             functions[row.function()].complete(values, &mut wrappers, &rows.layout, row);
         Reading { argument: arguments[place], completion, unused: ValueId::NIL }
     });
-    history.retain_fields(|name| name != OUTPUT && !arguments_have(&rows, name));
+    history.retain_fields(|name| !arguments_have(&rows, name));
     Ok(Cow::Owned(history))
-}
-
-/// Returns the rows of a history that `convert` made of one-line operations. It has names in small
-/// letters, and some outputs in a field, among them those that it took for outcomes.
-fn converted_rows(history: &History, operations: &[String]) -> Option<Rows> {
-    let outputs = history.field(OUTPUT);
-    let is_renamed = |f: &str| same_name(operations, f).is_some_and(|own| own != f);
-    if outputs.is_absent() && !history.functions().any(is_renamed) {
-        return None;
-    }
-    let output = |place: usize| match outputs.get(place) {
-        ValueId::NIL => (history.recorded()[place].response, true),
-        output => (output, true),
-    };
-    let layout = Layout { output: Some(OUTPUT.into()), ..Layout::default() };
-    let mut rows = history.to_rows(layout, output);
-    rows.forget_outcomes(|place| {
-        let said = outcome(history.values(), outputs.get(place));
-        said.is_some_and(|said| {
-            (said == EventType::Ok) == (history.operations()[place].outcome == Outcome::Ok)
-        })
-    });
-    Some(rows)
 }
 
 /// Returns the argument of each row: its value, or else the other parts of a nested input.

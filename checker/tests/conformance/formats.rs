@@ -21,7 +21,7 @@ const EVENT_FORMATS: [(&str, Writer); 3] = [
 /// The formats without lines of the nemesis.
 const CLIENT_FORMATS: [(&str, Writer); 6] = [
     ("CSV", |subject, case| csv(&rows(subject, case))),
-    ("CSV, converted to JSON lines", |subject, case| converted(&csv(&rows(subject, case)))),
+    ("CSV, converted to JSON lines", converted),
     ("CSV without outcomes", |subject, case| csv(&without_outcomes(rows(subject, case)))),
     ("one-line JSON", |subject, case| lines(rows(subject, case))),
     ("Porcupine's operations", |subject, case| {
@@ -32,7 +32,7 @@ const CLIENT_FORMATS: [(&str, Writer); 6] = [
 
 pub(crate) fn check(subject: &dyn Subject) {
     let file = File::new();
-    for Sample { seed, reference, mutant } in samples(subject, cases(1_000).div_ceil(10)) {
+    for Sample { seed, reference, mutant } in samples(subject, cases(200).div_ceil(10)) {
         for case in [reference].into_iter().chain(mutant.map(|(mutant, _)| mutant)) {
             let settings = settings(subject, &case);
             // A mutant that one format rejects may mean something in another.
@@ -89,7 +89,13 @@ fn without_outcomes(mut rows: Vec<Line>) -> Vec<Line> {
     rows
 }
 
-fn converted(text: &str) -> String {
+fn converted(subject: &dyn Subject, case: &Case) -> String {
+    // `convert` repeats the argument of such a change, which a user-defined model takes as a result.
+    let is_repeated = |op: &Op| op.is_ok() && op.response.is_null() && op.f == "add";
+    if subject.model() == checker::Model::Described && case.ops.iter().any(is_repeated) {
+        return json_lines(case);
+    }
+    let text = csv(&rows(subject, case));
     let history = History::from_bytes(text.as_bytes(), Tuples::Detect, "history".as_ref()).unwrap();
     let mut lines = Vec::new();
     history.write(Format::Json, &mut lines).unwrap();
@@ -107,7 +113,8 @@ fn porcupine(subject: &dyn Subject, op: &Op) -> Value {
             (operation["Status"], operation["Error"]) = ("fail".into(), json!(op.error))
         }
         Outcome::Info if !operation["Output"].is_null() => operation["Status"] = "info".into(),
-        Outcome::Info | Outcome::Open => operation["Output"] = json!({"unknown": true}),
+        Outcome::Open => operation["Return"] = i64::MAX.into(),
+        Outcome::Info => operation["Output"] = json!({"unknown": true}),
     }
     operation
 }

@@ -4,7 +4,6 @@
 //! `contains`. So the history keeps these rows, and each model reads them in its own way.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use serde_json::Value;
@@ -14,7 +13,7 @@ use super::super::{ValueId, Values};
 use super::{FORBIDDEN, History, NEVER, Operation, Outcome, Recorded};
 
 /// The field that keeps an output which is not the value of its completion.
-pub(crate) const OUTPUT: &str = "output";
+pub(crate) const OUTPUT: &str = "recorded_output";
 
 /// The operations of a file, before a model has read their outputs.
 #[derive(Debug)]
@@ -120,11 +119,6 @@ impl Row {
 }
 
 impl History {
-    /// Returns the rows, unless the file has two lines for each operation or a model has read them.
-    pub(crate) fn rows(&self) -> Option<Arc<Rows>> {
-        self.rows.clone()
-    }
-
     /// Takes the operations as rows. `output` returns the output of an operation, by its index, and
     /// whether the file says how it ended.
     pub(crate) fn to_rows(

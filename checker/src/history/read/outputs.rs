@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use super::super::operation::rows::{Completion, Reading, Row, Rows};
+use super::super::operation::rows::{Completion, Layout, OUTPUT, Reading, Row, Rows};
 use super::super::{
-    EventType, FORBIDDEN, History, Malformed, Outcome, Recorded, ValueId, Values, is_observer,
+    EventType, FORBIDDEN, History, Malformed, Outcome, Recorded, ValueId, Values, is_change,
+    is_observer,
 };
 use super::column::{Column, is_read};
 use super::wrapper::{Wrappers, is_acknowledgement, outcome};
@@ -35,15 +36,53 @@ impl History {
             Reader::new(self, &rows, &names, Convention { complete, is_literal: false });
         self.read_rows(&rows, &names, |values, _, row| {
             let reading = reader.read(values, &names[row.function()], row);
-            // `convert` writes this reading, and a user-defined model may need the output.
-            let is_lost = reading.completion != Completion::Ok(row.output) && !row.has_error();
-            let is_kept = is_lost
-                && outcome(values, row.output).is_some()
-                && row.operation.outcome == Outcome::Ok;
+            // `convert` writes this reading, and a model may need the output as it was.
+            let is_repeated = row.output == row.input && is_change(&names[row.function()]);
+            let is_lost = is_repeated || reading.completion != Completion::Ok(row.output);
+            let is_kept = is_lost && row.operation.outcome == Outcome::Ok && !row.has_error();
             Reading { unused: if is_kept { row.output } else { reading.unused }, ..reading }
         });
         self.rows = Some(Arc::new(rows));
         Ok(())
+    }
+
+    /// Whether a model has yet to read outputs: those of rows, or those that `convert` kept.
+    pub(crate) fn has_outputs(&self) -> bool {
+        self.rows.is_some() || !self.field(OUTPUT).is_absent()
+    }
+
+    /// Returns the rows, which no other model reads afterwards. A history that `convert` wrote has
+    /// some outputs in a field, among them those that it took for outcomes.
+    pub(crate) fn take_rows(&mut self) -> Arc<Rows> {
+        if let Some(rows) = self.rows.take() {
+            return rows;
+        }
+        let outputs = self.field(OUTPUT);
+        self.retain_fields(|name| name != OUTPUT);
+        let layout = Layout { output: Some(OUTPUT.into()), ..Layout::default() };
+        let mut rows = self.to_rows(layout, |place| match outputs.get(place) {
+            ValueId::NIL if !outputs.is_absent() && self.repeats_argument(place) => {
+                (ValueId::NIL, true)
+            }
+            ValueId::NIL => (self.recorded[place].response, true),
+            output => (output, true),
+        });
+        rows.forget_outcomes(|place| {
+            let (output, is_ok) =
+                (outputs.get(place), self.operations[place].outcome == Outcome::Ok);
+            output != ValueId::NIL
+                && (!is_ok
+                    || outcome(&self.values, output) == Some(EventType::Ok)
+                        && self.recorded[place].response == ValueId::NIL)
+        });
+        rows.into()
+    }
+
+    /// Whether `convert` gave a completion its argument, for lack of a value.
+    fn repeats_argument(&self, place: usize) -> bool {
+        let (view, Recorded { argument, response }) = (self.view(place), self.recorded[place]);
+        (view.outcome() != Outcome::Ok || is_change(view.f()))
+            && self.values.same(argument, response)
     }
 
     /// Reads the outputs as a model does. Each function gets one of `names`, and is read as the
@@ -97,6 +136,14 @@ impl Reader {
             // An outcome says more than `false`.
             Completion::Info if row.has_outcome && output.is_some() => Completion::Ok(ValueId::NIL),
             other => other,
+        };
+        // Two lines have the result of a read on its completion.
+        let is_result = is_read(f) && argument.is_scalar() && !self.convention.is_literal;
+        let (argument, completion) = match completion {
+            Completion::Ok(ValueId::NIL) if is_result && row.operation.outcome == Outcome::Ok => {
+                (ValueId::NIL, Completion::Ok(argument))
+            }
+            other => (argument, other),
         };
         let is_used = outcome.is_some() || (is_whole && completion != Completion::Ok(ValueId::NIL));
         Reading { argument, completion, unused: if is_used { ValueId::NIL } else { row.output } }

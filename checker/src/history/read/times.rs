@@ -64,7 +64,8 @@ impl Times {
         let had_point = self.are_seconds();
         self.see(name, unit, Role::Begin, value)?;
         self.were_seconds |= !had_point && self.are_seconds();
-        moment::nanoseconds(value, unit.unwrap_or(if self.are_seconds() { SECOND } else { 1 }))
+        let unnamed = if self.are_seconds() { SECOND } else { 1 };
+        moment::nanoseconds(value, unit.unwrap_or(unnamed))
     }
 
     /// Returns by what the times of all earlier operations must be multiplied.

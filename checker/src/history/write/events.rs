@@ -5,7 +5,9 @@ use std::collections::VecDeque;
 use rustc_hash::FxHashMap;
 use serde_json::{Map, Value};
 
-use super::super::{Event, EventType, History, NEVER, Outcome, Process, Recorded, ValueId, View};
+use super::super::{
+    Event, EventType, History, NEVER, Outcome, Process, Recorded, ValueId, View, is_change,
+};
 
 /// An event as it is written.
 pub(super) struct Written {
@@ -137,9 +139,7 @@ fn of_client(history: &History, operation: View<'_>, position: usize, recorded: 
 /// Whether a completion without a value repeats the argument, as other checkers expect. For any
 /// other operation, `null` may be a result.
 fn is_repeated(operation: &View<'_>) -> bool {
-    const CHANGES: [&str; 9] =
-        ["write", "put", "cas", "append", "add", "remove", "enqueue", "push", "txn"];
-    CHANGES.contains(&operation.f()) || super::super::is_observer(operation.f())
+    is_change(operation.f()) || matches!(operation.f(), "read" | "get" | "acquire")
 }
 
 /// Whether a value is a micro-operation such as `["r", key, value]`.

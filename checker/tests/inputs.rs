@@ -251,6 +251,10 @@ fn guess_uses_final_reads_and_options() {
     let lock = edn(&["0 0 acquire :a ok :a", "5 1 acquire :b ok :b"]);
     let stale = edn(&["0 0 write 1 ok 1", "0 0 write 2 ok 2", "0 0 read nil ok 1"]);
     check(&stale, &[r#"{"staleness_max":null}"#], Invalid);
+    // No read comes late enough to be too old.
+    let bound = [r#"{"staleness_max":1000000000}"#];
+    check_rejected(&stale, &bound, "--model register or --model bounded-staleness");
+    check(&edn(&["0 0 write 1 ok 1", "0 0 read nil ok 1"]), &bound, Valid);
     check(&lock, &[r#"{"ttl":2000000000}"#], Valid);
     check(&lock, &[r#"{"ttl":9000000000}"#], Invalid);
 }

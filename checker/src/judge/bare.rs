@@ -6,32 +6,72 @@ use std::path::Path;
 use super::error::Error;
 use super::evaluate::check_history;
 use super::settings::{Analysis, Settings};
-use crate::checks;
 use crate::history::History;
 use crate::models::{self, Choice, Model, Rival};
-use crate::verdict::Verdict;
+use crate::verdict::{CheckReport, Verdict};
 
 /// Reads a history file, chooses its model, and checks it.
 pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {
-    let mut history = History::read_as(path, &settings.read_options())?;
+    let history = History::read_as(path, &settings.read_options())?;
     let choice = match settings.model {
         Some(model) => Choice::given(model, &settings.options),
         None => Choice::of(&history, &settings.options),
     };
-    // A rival reads outputs in its own way.
-    let unread = (choice.rival.is_some() && history.has_outputs()).then(|| history.clone());
-    let rejected = |reason| Error::Operation { path: path.into(), reason };
-    read_outputs(&mut history, choice.model, settings).map_err(rejected)?;
-    let chosen = Settings { options: choice.options, ..settings.clone() };
+    // Another model reads outputs in its own way.
+    let spare = (choice.rival.is_some() || choice.stronger.is_some()).then(|| history.clone());
+    let analysis = check(history, path, &choice, settings)?;
+    let (Some(history), report) = (spare, report(&analysis)) else { return Ok(analysis) };
+    let guessed = choice.model;
+    let reason = match (report.verdict, choice.rival, choice.stronger) {
+        (Verdict::Invalid, Some(Rival { model, options, evidence, flags }), _) => {
+            match check(history, path, &Choice::given(model, &options), settings) {
+                Ok(other) if self::report(&other).verdict != Verdict::Invalid => {
+                    format!(
+                        "The history is not a valid {guessed}, but {evidence}. Choose --model {guessed} or {flags}"
+                    )
+                }
+                _ => return Ok(analysis),
+            }
+        }
+        (Verdict::Unknown, _, Some(model)) => {
+            match check(history, path, &Choice::given(model, &settings.options), settings) {
+                Ok(other) if self::report(&other).verdict == Verdict::Valid => return Ok(other),
+                Ok(other) if self::report(&other).verdict == Verdict::Invalid => format!(
+                    "The history is not a valid {model}, and as {guessed} it is undecided ({}). Choose \
+                 --model {model} or --model {guessed}",
+                    report.detail
+                ),
+                _ => return Ok(analysis),
+            }
+        }
+        _ => return Ok(analysis),
+    };
+    Err(Error::Operation {
+        path: path.into(),
+        reason: format!("the verdict depends on the model. {reason}"),
+    })
+}
+
+/// Checks a history by one model.
+fn check(
+    mut history: History,
+    path: &Path,
+    choice: &Choice,
+    settings: &Settings,
+) -> Result<Analysis, Error> {
+    read_outputs(&mut history, choice.model, settings)
+        .map_err(|reason| Error::Operation { path: path.into(), reason })?;
+    let chosen = Settings { options: choice.options.clone(), ..settings.clone() };
     let judged = check_history(&history, path, choice.model, &chosen)?;
-    if let Some(rival) = choice.rival.filter(|_| judged.judgement.verdict == Verdict::Invalid) {
-        let history = unread.as_ref().unwrap_or(&history);
-        agree(history, choice.model, rival, settings).map_err(rejected)?;
-    }
-    let mut warnings = Vec::from_iter(choice.assumption);
+    let mut warnings = Vec::from_iter(choice.assumption.clone());
     warnings.extend(models::unused_fields(&history, choice.model));
     warnings.extend(models::unused_options(&settings.options, choice.model));
     Ok(Analysis { judged, warnings })
+}
+
+/// Returns the report of the model, which is the first.
+fn report(analysis: &Analysis) -> &CheckReport {
+    &analysis.judged.judgement.checks[0]
 }
 
 fn read_outputs(history: &mut History, model: Model, settings: &Settings) -> Result<(), String> {
@@ -45,22 +85,4 @@ fn read_outputs(history: &mut History, model: Model, settings: &Settings) -> Res
         *history = read;
     }
     Ok(())
-}
-
-/// Checks that a violation of a guessed model does not depend on the guess.
-fn agree(
-    history: &History,
-    guessed: Model,
-    rival: Rival,
-    settings: &Settings,
-) -> Result<(), String> {
-    let Rival { model, options, evidence, flags } = rival;
-    let Ok(prepared) = models::prepare(history, model, &options) else { return Ok(()) };
-    match checks::check_model(&prepared, model, &Settings { options, ..settings.clone() }).verdict {
-        Verdict::Invalid => Ok(()),
-        _ => Err(format!(
-            "the verdict depends on the model. The history is not a valid {guessed}, but {evidence}. \
-             Choose --model {guessed} or {flags}"
-        )),
-    }
 }

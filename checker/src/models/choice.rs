@@ -5,8 +5,8 @@ use std::borrow::Cow;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::Model;
 use super::names::{canonical, own_name};
+use super::{Family, Model};
 use crate::history::{History, Outcome, Recorded, Shape, ValueId, View, field_name};
 use crate::properties::CheckOptions;
 
@@ -20,6 +20,8 @@ pub(crate) struct Choice {
     pub(crate) assumption: Option<String>,
     /// A weaker model to which some evidence points. A violation must be one of it, too.
     pub(crate) rival: Option<Rival>,
+    /// The model of the operations alone, if it is stronger. It counts if this one is undecided.
+    pub(crate) stronger: Option<Model>,
 }
 
 /// Another model that the user may mean.
@@ -61,7 +63,7 @@ impl Model {
 impl Choice {
     /// Takes the model that the user gave.
     pub(crate) fn given(model: Model, options: &CheckOptions) -> Self {
-        Self { model, options: options.clone(), assumption: None, rival: None }
+        Self { model, options: options.clone(), assumption: None, rival: None, stronger: None }
     }
 
     /// Guesses the model.
@@ -72,6 +74,10 @@ impl Choice {
             Model::Counter | Model::Set | Model::SetFull => choice.consider_convergence(history),
             Model::Lock | Model::Mutex => choice.consider_owners(history),
             _ => {}
+        }
+        if matches!(choice.model, Model::BoundedStaleness | Model::Lease) {
+            choice.stronger = Some(Model::of_operations(history))
+                .filter(|model| model.family() == Family::Object);
         }
         choice
     }

@@ -37,8 +37,10 @@ impl History {
         self.read_rows(&rows, &names, |values, _, row| {
             let reading = reader.read(values, &names[row.function()], row);
             // `convert` writes this reading, and a model may need the output as it was.
-            let is_repeated = row.output == row.input && is_change(&names[row.function()]);
-            let is_lost = is_repeated || reading.completion != Completion::Ok(row.output);
+            let f = &names[row.function()];
+            let is_like_argument = (row.output == row.input && is_change(f))
+                || (row.input == ValueId::NIL && !is_observer(f));
+            let is_lost = is_like_argument || reading.completion != Completion::Ok(row.output);
             let is_kept = is_lost && row.operation.outcome == Outcome::Ok && !row.has_error();
             Reading { unused: if is_kept { row.output } else { reading.unused }, ..reading }
         });

@@ -149,6 +149,8 @@ fn source<S: Specification + ?Sized>(
     tried: &[Tried<'_>],
     may_be_in_input: bool,
 ) -> Source {
+    let may_be_in_input =
+        may_be_in_input && !tried.iter().any(|(place, _)| probe.uses_argument(*place));
     let is_read = is_observer(&f.to_lowercase()) || probe.specification.is_reader(f);
     let accepts = |place, result| probe.accepts(place, Some(&probe.values.json(result)));
     let (mut wrappers, mut found) = (Wrappers::default(), None);
@@ -161,7 +163,8 @@ fn source<S: Specification + ?Sized>(
             _ => continue,
         };
         // `null` fits the first state of many objects by chance.
-        let has_no_output = is_read && row.output == ValueId::NIL;
+        let has_no_output =
+            is_read && row.output == ValueId::NIL && probe.rows.layout.output.is_none();
         if !has_no_output && accepts(place, row.output) {
             return Source::Output;
         }

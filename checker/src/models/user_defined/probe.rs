@@ -68,12 +68,26 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
 
     /// Whether a row may have a result in some state near its own.
     pub(super) fn accepts(&self, place: usize, result: Option<&Value>) -> bool {
+        let f = &self.names[self.rows.all[place].function()];
+        self.holds_nearby(place, |state| !self.step(state, f, place, result).is_empty())
+    }
+
+    /// Whether the argument of a row matters, so that it is no result: a `get` of a key.
+    pub(super) fn uses_argument(&self, place: usize) -> bool {
+        let f = &self.names[self.rows.all[place].function()];
+        let argument = self.values.json(self.arguments[place]);
+        self.holds_nearby(place, |state| {
+            [None, Some(&Value::Null), Some(&argument)].into_iter().any(|result| {
+                self.call(state, f, &argument, result) != self.call(state, f, &Value::Null, result)
+            })
+        })
+    }
+
+    fn holds_nearby(&self, place: usize, holds: impl Fn(&S::State) -> bool) -> bool {
         let (row, initial) = (&self.rows.all[place], [self.specification.initial()]);
         let states = self.states.get(&row.operation.key).map_or(&initial[..], Vec::as_slice);
         let position = self.positions.get(place).copied().unwrap_or(states.len() - 1);
-        let mut states =
-            states.iter().take(position + NEARBY + 1).skip(position.saturating_sub(NEARBY));
-        states.any(|state| !self.step(state, &self.names[row.function()], place, result).is_empty())
+        states.iter().take(position + NEARBY + 1).skip(position.saturating_sub(NEARBY)).any(holds)
     }
 
     /// Returns the name that the specification has for each function. One in Rust has no list of
@@ -116,7 +130,7 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
         }
     }
 
-    /// Executes a row. A specification may fail or panic on what it does not expect.
+    /// Executes a row.
     fn step(
         &self,
         state: &S::State,
@@ -124,12 +138,18 @@ impl<'a, S: Specification + ?Sized> Probe<'a, S> {
         place: usize,
         result: Option<&Value>,
     ) -> Vec<S::State> {
-        let call = Call {
-            f,
-            argument: &self.values.json(self.arguments[place]),
-            result,
-            is_refused: false,
-        };
+        self.call(state, f, &self.values.json(self.arguments[place]), result)
+    }
+
+    /// A specification may fail or panic on what it does not expect.
+    fn call(
+        &self,
+        state: &S::State,
+        f: &str,
+        argument: &Value,
+        result: Option<&Value>,
+    ) -> Vec<S::State> {
+        let call = Call { f, argument, result, is_refused: false };
         let step = catch_unwind(AssertUnwindSafe(|| self.specification.try_step(state, &call)));
         step.ok().and_then(Result::ok).unwrap_or_default()
     }

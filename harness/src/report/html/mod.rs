@@ -201,7 +201,7 @@ mod tests {
             std::fs::create_dir(dir.path().join("trace")).unwrap();
             std::fs::write(dir.path().join("trace/n1.1.jsonl"), trace).unwrap();
         }
-        let limits = InputLimits::default();
+        let limits = ReadOptions::default();
         page(dir.path(), Some(&info()), "", &judgement(verdict), &limits).unwrap()
     }
 

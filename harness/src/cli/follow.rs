@@ -277,6 +277,7 @@ mod tests {
     use std::io::Write;
 
     use checker::input::InputLimits;
+    use checker::judge::JudgeOptions;
 
     use super::*;
 
@@ -304,7 +305,7 @@ mod tests {
     #[test]
     fn incomplete_line_is_not_judged() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let mut follower = Follower::open(file.path(), &JudgeOptions::default()).unwrap();
+        let mut follower = Follower::open(file.path(), &Settings::default()).unwrap();
         write(&file, &format!("{}\n\n{}\n{}\n{}", LINES[0], LINES[1], LINES[2], &LINES[3][..40]));
         assert!(follower.catch_up().unwrap().is_none());
         write(&file, &LINES[3][40..]);
@@ -326,7 +327,7 @@ mod tests {
         let run = serde_json::json!({ "judge": { "model": model, "checks": [check] } });
         std::fs::write(place.join("run.json"), run.to_string()).unwrap();
         std::fs::write(place.join("history.jsonl"), lines.join("\n") + "\n").unwrap();
-        let mut follower = Follower::open(place, &JudgeOptions::default()).unwrap();
+        let mut follower = Follower::open(place, &Settings::default()).unwrap();
         // A violation in traces must be seen twice, with a pause in between.
         (0..100).any(|_| {
             std::thread::sleep(Duration::from_millis(2));
@@ -363,13 +364,13 @@ mod tests {
     #[test]
     fn invalid_lines_and_shrinking_files_are_errors() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let mut follower = Follower::open(file.path(), &JudgeOptions::default()).unwrap();
+        let mut follower = Follower::open(file.path(), &Settings::default()).unwrap();
         write(&file, &format!("{}\n{{\"index\":1\n", LINES[0]));
         let error = follower.catch_up().err().unwrap().to_string();
         assert!(error.contains("line 2: not a history event"), "{error}");
         let limits = InputLimits { line_bytes: 100, ..InputLimits::default() };
         let options = JudgeOptions { input_limits: limits, ..JudgeOptions::default() };
-        let mut limited = Follower::open(file.path(), &options).unwrap();
+        let mut limited = Follower::open(file.path(), &options.into()).unwrap();
         write(&file, &"x".repeat(200));
         let error = limited.catch_up().err().unwrap().to_string();
         assert!(error.contains("line 2: not a history event"), "{error}");

@@ -27,10 +27,10 @@ impl Rising {
             return None;
         }
         tokens.split(|token| *token == "and").find_map(|condition| {
-            let (operator, part) = match condition {
-                ["result", operator @ (">" | ">="), part @ ..]
-                | [part @ .., operator @ ("<" | "<="), "result"] => (operator, part),
-                _ => return None,
+            let (["result", operator @ (">" | ">="), part @ ..]
+            | [part @ .., operator @ ("<" | "<="), "result"]) = condition
+            else {
+                return None;
             };
             Some(Self { field: field_of(part)?, allows_equal: operator.ends_with('=') })
         })

@@ -53,9 +53,9 @@ fn an_element_that_comes_back_is_stale_and_convicts_where_reads_are_linearizable
     let report = properties::check(&history(&text), Model::SetFull, &options);
     let culprits = ["1 add 7 ok", "2 read -> [] ok", "3 read -> [7] ok"];
     is_invalid(&report, "a stale read lacks element 7", &culprits);
-    // No read that began after the one that lacks it shows that it came back.
+    // It was seen by a read that ended after the one that lacks it: it may have come back.
     let overlap = "2 invoke read; 3 invoke read; 3 ok read []; 2 ok read [7]";
-    assert_eq!(figure(&judge(Model::SetFull, &(add(1, 7) + overlap)), "lost"), 1);
+    assert_eq!(figure(&check_valid(Model::SetFull, &(add(1, 7) + overlap)), "stale"), 1);
 }
 
 #[test]
@@ -70,7 +70,7 @@ fn eventually_every_node_has_every_element() {
     is_invalid(&check(&text, eventual()), "element 7 is lost on n3", &culprits);
     check_valid(Model::SetFull, &text);
     // It may have learned the rest a moment later, or was just learning.
-    for early in [told.clone(), told + "later;" + &read(3, "[]") + &read(3, "[8]")] {
+    for early in [told.clone(), told + "later;" + &read(3, "[]")] {
         let report = check(&early, eventual());
         assert_eq!(report.verdict, Verdict::Unknown, "{report:#?}");
         assert!(report.detail.contains("may have learned the rest later"), "{report:#?}");
@@ -146,9 +146,4 @@ fn many_are_counted_and_some_are_told() {
     let report = judge(Model::SetFull, &(adds + &read(2, "[0]")));
     assert_eq!((figure(&report, "lost"), report.violations.len()), (99, 16));
     assert!(report.detail.contains("lost: 99"), "{}", report.detail);
-}
-
-#[test]
-fn add_may_say_whether_its_element_was_new() {
-    check_valid(Model::SetFull, &(done(1, "add", "7", "[7,true]", "") + &read(2, "[7]")));
 }

@@ -38,9 +38,6 @@ pub(super) struct QuietTime {
     /// When the last change had ended.
     begin: u64,
     host: Host,
-    /// How long after that the reads begin whose changes show that nodes still learn. A run reads
-    /// again and again, and there all count.
-    settling: u64,
     /// The field `final`, if any read has it.
     marks: Option<Field>,
 }
@@ -77,10 +74,10 @@ impl QuietTime {
         if let Some(phase) = history.phase("final-reads") {
             let first = before_final_reads(history).len();
             let since = operations.get(first).map_or(NEVER, |operation| operation.invoked);
-            return Self { since, begin: phase.time, settling: 0, host, marks: None };
+            return Self { since, begin: phase.time, host, marks: None };
         }
         if history.phase("drive").is_some() {
-            return Self { since: NEVER, begin: 0, settling: 0, host, marks: None };
+            return Self { since: NEVER, begin: 0, host, marks: None };
         }
         let read = history.function("read");
         let changes = operations.iter().zip(history.ends());
@@ -91,7 +88,6 @@ impl QuietTime {
         Self {
             since: last.unwrap_or(0),
             begin: last.map_or(0, |end| history.time(end as usize)),
-            settling: LEARNING_MAX,
             host,
             marks: marks(history),
         }
@@ -139,8 +135,7 @@ impl QuietTime {
             if Some(operation.function) == read && operation.invoked >= self.since {
                 let reader = reader(history.view(place as usize));
                 last.insert(reader, place);
-                let waited = history.time(operation.invoked as usize).saturating_sub(self.begin);
-                if operation.outcome != Outcome::Ok || waited < self.settling {
+                if operation.outcome != Outcome::Ok {
                     continue;
                 }
                 let answer = content(history, operation.value);

@@ -116,8 +116,15 @@ impl<'a> Queue<'a> {
         };
         let [enqueue, dequeue, drain] =
             ["enqueue", "dequeue", "drain"].map(|f| history.function(f));
-        for (place, operation) in object.iter().filter(|(_, it)| Some(it.function) == enqueue) {
-            queue.enqueue(place, operation);
+        let enqueues = || object.iter().filter(|(_, it)| Some(it.function) == enqueue);
+        enqueues().for_each(|(place, operation)| queue.enqueue(place, operation));
+        // Where completions name the elements, an enqueue without a value is not one of null.
+        let is_named_late = |(place, operation): (u32, &Operation)| {
+            history.recorded()[place as usize].argument == ValueId::NIL
+                && operation.value != ValueId::NIL
+        };
+        if enqueues().any(is_named_late) {
+            queue.null_since = NEVER;
         }
         for (place, operation) in object.iter() {
             match Some(operation.function) {

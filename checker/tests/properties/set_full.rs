@@ -147,3 +147,8 @@ fn many_are_counted_and_some_are_told() {
     assert_eq!((figure(&report, "lost"), report.violations.len()), (99, 16));
     assert!(report.detail.contains("lost: 99"), "{}", report.detail);
 }
+
+#[test]
+fn add_may_say_whether_its_element_was_new() {
+    check_valid(Model::SetFull, &(done(1, "add", "7", "[7,true]", "") + &read(2, "[7]")));
+}

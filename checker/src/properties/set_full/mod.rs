@@ -5,7 +5,8 @@
 //! it. An element is *known* once its add was acknowledged, or once a read that returned it has
 //! completed. It is
 //!
-//! * *lost* if a read that began after it was known lacks it, and no read that began later has it;
+//! * *lost* if a read that began after it was known lacks it, and no read that ended after that one
+//!   began has it;
 //! * *stale* if a read that began after it was known lacks it, and a later one has it: wrong only
 //!   where reads are linearizable;
 //! * *never read* if it was acknowledged, but no read began after that.
@@ -14,7 +15,9 @@
 //! element is lost if the last read of any node lacks it, and otherwise at most stale. Reads with
 //! the field `final` must return everything under any options.
 //!
-//! Jepsen's filter for duplicates never matches; here a duplicate is a violation.
+//! Jepsen calls an element lost if the read with the latest invocation lacks it, even if a
+//! concurrent read has it. Here such an element is stale. Jepsen's filter for duplicates never
+//! matches; here a duplicate is a violation.
 //!
 //! Cost: the sweep goes backwards over the reads, with the list of elements that all of them had so
 //! far. A read costs its own size, and each element leaves the list once. So the total is linear in
@@ -98,12 +101,10 @@ struct Element {
     add: u32,
     /// The read that returned it and ended first.
     first_seen: u32,
-    /// The read that returned it and began last.
+    /// The read that returned it and ended last.
     last_seen: u32,
     /// The read that lacks it and began last.
     last_absent: u32,
-    /// The event at which the last read ended that returned it.
-    seen_until: u32,
     /// The last read of a node that must have it and lacks it.
     missing: u32,
     /// The last read of the sweep that returned it.
@@ -117,7 +118,6 @@ const UNKNOWN: Element = Element {
     first_seen: NONE,
     last_seen: NONE,
     last_absent: NONE,
-    seen_until: 0,
     missing: NONE,
     mark: NONE,
 };
@@ -281,10 +281,9 @@ impl<'a> Set<'a> {
             if element.first_seen == NONE || operation.completed < ends(element.first_seen) {
                 element.first_seen = number;
             }
-            if element.last_seen == NONE {
+            if element.last_seen == NONE || operation.completed > ends(element.last_seen) {
                 element.last_seen = number;
             }
-            element.seen_until = element.seen_until.max(operation.completed);
         }
     }
 }
@@ -328,12 +327,12 @@ impl<'a> Set<'a> {
         }
         let known = self.known(element);
         let absent = self.read_at(element.last_absent).map(|read| read.invoked);
-        // A linearizable read that overlaps the one that lacks it may have come later.
-        let seen =
-            if self.linearizable { element.seen_until } else { last.map_or(0, |it| it.invoked) };
         let is_lost = |absent: u32| match self.eventual {
             true => element.missing != NONE,
-            false => seen < absent || (element.missing != NONE && !self.linearizable),
+            false => {
+                last.is_none_or(|last| last.completed < absent)
+                    || (element.missing != NONE && !self.linearizable)
+            }
         };
         match (absent.filter(|absent| *absent > known), last) {
             (Some(absent), _) if is_lost(absent) => Fate::Lost,

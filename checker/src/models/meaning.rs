@@ -74,10 +74,7 @@ fn check_operations(history: &History, model: Model) -> Result<(), String> {
             && model != Model::Described
             && history.values().pair(operation.value).is_none()
         {
-            return Err(format!(
-                "line {}: a cas carries its value as [old, new], or each as [key, old, new]",
-                line()
-            ));
+            return Err(format!("line {}: a cas carries its value as [old, new]", line()));
         }
     }
     Ok(())

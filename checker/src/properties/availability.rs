@@ -22,7 +22,7 @@ use super::last_reads::before_final_reads;
 use super::quantiles::duration;
 use super::{Options, counted, faults_effective};
 use crate::history::{History, NEVER, Operation, Outcome};
-use crate::text::{describe_interval, describe_operation, describe_process, name, seconds};
+use crate::text::{describe_interval, describe_operation, describe_process, seconds};
 use crate::verdict::{CheckReport, FaultReport, Violation};
 
 /// Name of the check.
@@ -40,9 +40,6 @@ pub fn check(history: &History, options: &Options) -> CheckReport {
     if gaps.all.last_success.is_none() {
         limits.doubts.push("no operation succeeded".into());
     }
-    let is_absent = |f: &&String| gaps.by_function.iter().all(|(known, _)| known != f);
-    let absent = options.gap_max_by_operation.keys().filter(is_absent);
-    limits.doubts.extend(absent.map(|f| format!("no {} was invoked, so it has no gap", name(f))));
     for (name, tracker) in gaps.limited() {
         limits.judge_gaps(history, name, tracker);
     }

@@ -67,8 +67,7 @@ fn is_kept(case: &Case, element: &Value) -> bool {
     let (last, is_eventual) = (final_reads(case), case.options["eventual"] == true);
     successes(case, "read").all(|read| {
         let is_known = witnesses.clone().any(|witness| witness.precedes(read));
-        let mut later =
-            successes(case, "read").filter(|other| !other.precedes(read) && has(other));
+        let mut later = successes(case, "read").filter(|other| !other.precedes(read) && has(other));
         let is_final = last.contains(&read) && (is_eventual || read.fields.contains_key("final"));
         let is_caught_up = later.clone().any(|other| other.process == read.process);
         let may_lack = case.options["linearizable"] != true

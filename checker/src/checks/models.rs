@@ -7,7 +7,7 @@ use super::{Check, Error, Output};
 use crate::history::History;
 use crate::linearizability::{self, Limits};
 use crate::models::Model;
-use crate::properties::{CheckOptions, total_queue};
+use crate::properties::{CheckOptions, Options, total_queue};
 use crate::transactions;
 use crate::verdict::{CheckReport, Verdict};
 
@@ -143,6 +143,22 @@ impl Check for Split {
 
     fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
         call(self.so_far, input)
+    }
+}
+
+/// A property that takes a search, and so has limits.
+pub(super) struct Searched {
+    pub(super) at_end: fn(&History, &Options, &Limits) -> CheckReport,
+    pub(super) so_far: fn(&History, &Options, &Limits) -> CheckReport,
+}
+
+impl Check for Searched {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        Ok((self.at_end)(input.prepared, &input.settings.options, &input.limits).into())
+    }
+
+    fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
+        Ok((self.so_far)(input.prepared, &input.settings.options, &input.limits).into())
     }
 }
 

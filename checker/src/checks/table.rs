@@ -1,7 +1,7 @@
 //! The table of all checks.
 
 use super::Check;
-use super::models::{AtEnd, Described, Linearizable, Property, Split, Transactions};
+use super::models::{AtEnd, Described, Linearizable, Property, Searched, Split, Transactions};
 use super::notices::Notices;
 use super::runs::{self, Always, OfRun, Progress};
 use super::traces::{OptionalRule, Rule, StateDigests, WireRule};
@@ -43,7 +43,10 @@ pub(super) static CHECKS: &[(When, &dyn Check)] = &[
     (When::Family(Family::Transactions), &Transactions),
 
     (When::Model(Model::Bank), &Property(|h, o| bank::check(h, o.total, o.negative_balances))),
-    (When::Model(Model::BoundedStaleness), &Property(|h, o| bounded_staleness::check(h, o))),
+    (When::Model(Model::BoundedStaleness), &Searched {
+        at_end: bounded_staleness::check_within,
+        so_far: bounded_staleness::check_within,
+    }),
     (When::Model(Model::CounterBounds), &Property(|h, _| counter_bounds::check(h))),
     (When::Model(Model::Echo), &Property(|h, _| echo::check(h))),
     (When::Model(Model::LongFork), &Property(|h, _| long_fork::check(h))),
@@ -55,9 +58,9 @@ pub(super) static CHECKS: &[(When, &dyn Check)] = &[
         at_end: |h, o| delivery::check(h, o.delivery, o.redelivers_within),
         so_far: adapters::delivery_so_far,
     }),
-    (When::Model(Model::Lease), &Split {
-        at_end: |h, o| lease::check(h, o),
-        so_far: |h, o| lease::check_so_far(h, o),
+    (When::Model(Model::Lease), &Searched {
+        at_end: lease::check_within,
+        so_far: lease::check_so_far,
     }),
     (When::Model(Model::SetFull), &Split {
         at_end: adapters::set_full,

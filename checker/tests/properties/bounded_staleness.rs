@@ -155,3 +155,20 @@ fn register_with_an_initial_value_never_was_null() {
     let report = &analyze(file.path(), &settings).unwrap().judged.judgement.checks[0];
     assert_eq!(report.violations[0].summary, "a read returned null, which nobody had written");
 }
+
+#[test]
+fn keys_that_remain_at_the_time_limit_are_unknown() {
+    let mut settings = Settings::default();
+    settings.base.model = Some(Model::BoundedStaleness);
+    settings.options = r#"{"staleness_max":1000}"#.parse().unwrap();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let text = "client,op,key,value,start_ms,end_ms\n0,write,x,1,0,1\n0,read,x,1,2,3\n\
+                0,write,y,1,4,5\n0,read,y,1,6,7\n";
+    std::fs::write(file.path(), text).unwrap();
+    let check = |it: &Settings| analyze(file.path(), it).unwrap().judged.judgement.checks.remove(0);
+    assert_eq!(check(&settings).verdict, Verdict::Valid);
+    settings.base.limits.time = std::time::Duration::ZERO;
+    let report = check(&settings);
+    assert_eq!(report.verdict, Verdict::Unknown);
+    assert!(report.detail.contains("raise --time-limit (and 1 doubt"), "{}", report.detail);
+}

@@ -1,5 +1,7 @@
 //! Leases: one holder at a time, and tokens that grow.
 
+use std::time::Duration;
+
 use checker::judge::{Settings, analyze};
 use checker::models::Model;
 use checker::properties::{self, Options};
@@ -224,6 +226,12 @@ fn process_without_an_owner_may_act_for_another_one() {
 
 /// Checks operations of 10 ms each, given as `second f argument response fields`.
 fn check_lines(options: &str, operations: &[&str]) -> Result<Verdict, String> {
+    let mut settings = Settings::default();
+    settings.options = options.parse().unwrap();
+    Ok(report_lines(settings, operations)?.verdict)
+}
+
+fn report_lines(mut settings: Settings, operations: &[&str]) -> Result<CheckReport, String> {
     let mut text = String::new();
     for (process, operation) in operations.iter().enumerate() {
         let words: Vec<_> = operation.split(' ').collect();
@@ -238,10 +246,9 @@ fn check_lines(options: &str, operations: &[&str]) -> Result<Verdict, String> {
     }
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
-    let mut settings = Settings::default();
-    (settings.base.model, settings.options) = (Some(Model::Lease), options.parse().unwrap());
+    settings.base.model = Some(Model::Lease);
     let analysis = analyze(file.path(), &settings).map_err(|error| error.to_string())?;
-    Ok(analysis.judged.judgement.checks[0].verdict)
+    Ok(analysis.judged.judgement.checks[0].clone())
 }
 
 const TEN_SECONDS: &str = r#"{"ttl":10000000000}"#;
@@ -298,4 +305,90 @@ fn release_by_neither_owner_nor_token_is_not_guessed() {
     let report = judge(100, &text);
     assert_eq!(report.verdict, Verdict::Unknown);
     assert!(report.detail.contains("line 3: no `acquire` has \"lock-7\""), "{}", report.detail);
+}
+
+#[test]
+fn name_in_a_map_is_the_lock_only_if_nothing_else_is() {
+    let check = |map: &str, fields: &str| {
+        let lock =
+            |(second, name)| format!("{second} lock {} true{fields}", map.replace('N', name));
+        let operations = [(0, "w1"), (1, "w2"), (20, "w1")].map(lock);
+        check_lines(TEN_SECONDS, &operations.each_ref().map(String::as_str)).unwrap()
+    };
+    assert_eq!(check(r#"{"name":"N"}"#, r#" "key":"L""#), Verdict::Invalid);
+    assert_eq!(check(r#"{"key":"N"}"#, r#" "lock":"L""#), Verdict::Invalid);
+    assert_eq!(check(r#"{"key":"N","resource":"L"}"#, ""), Verdict::Invalid);
+    assert_eq!(check(r#"{"key":"L","name":"N"}"#, ""), Verdict::Invalid);
+    assert_eq!(check(r#"{"name":"L"}"#, r#" "key":"L""#), Verdict::Invalid);
+    assert_eq!(check(r#"{"name":"L"}"#, ""), Verdict::Invalid);
+    assert_eq!(check(r#"{"name":"N"}"#, ""), Verdict::Unknown);
+}
+
+#[test]
+fn key_in_a_response_is_a_handle_of_its_holder() {
+    for request in ["null", r#"{"name":"L"}"#] {
+        let lock = |process| {
+            let response = format!(r#"{{"key":"L/{process}","revision":{process}}}"#);
+            done(process, "acquire", request, &response, "")
+        };
+        assert_eq!(judge(100, &(lock(1) + &lock(2))).verdict, Verdict::Invalid, "{request}");
+        for handle in [r#"{"key":"L/1"}"#, r#""L/1""#] {
+            check_valid(100, &(lock(1) + &done(1, "release", handle, handle, "") + &lock(2)));
+        }
+    }
+}
+
+#[test]
+fn token_that_no_response_has_may_be_that_of_a_lost_one() {
+    let check = |outcome| {
+        let first = acquire(1, "a", "1") + &done(1, "release", "1", "1", "");
+        let lost = format!("2 invoke acquire \"b\"; 2 {outcome} acquire \"b\";");
+        let renewals = done(3, "renew", "2", "2", "").repeat(2);
+        judge(10, &(first + &lost + &renewals + &wait(20) + &acquire(4, "c", "3")))
+    };
+    assert!(check("info").detail.contains("undecided: line 7: no response has this token"));
+    assert_eq!(check("fail").verdict, Verdict::Invalid);
+}
+
+#[test]
+fn process_without_an_owner_may_renew_for_a_lost_acquisition() {
+    let anonymous = |process, f| done(process, f, "null", "null", "");
+    let lost = anonymous(1, "acquire") + "2 invoke acquire null; 2 info acquire null;";
+    let report = judge(10, &(lost + &anonymous(1, "release") + &anonymous(3, "renew")));
+    assert_eq!(report.verdict, Verdict::Unknown);
+    assert!(report.detail.contains("never asked for the lease"), "{}", report.detail);
+}
+
+#[test]
+fn history_may_begin_while_the_lease_is_held() {
+    let (held, next) = (renew(1, "a").repeat(2), acquire(2, "b", "2"));
+    check_valid(100, &(held.clone() + &release(1, "a") + &next));
+    let anonymous = |f| done(1, f, "null", "null", "");
+    check_valid(100, &(anonymous("renew").repeat(2) + &anonymous("release") + &next));
+    for text in [
+        held.clone() + &next,
+        held.clone() + &wait(200) + &renew(3, "c"),
+        release(1, "a") + &held,
+        next + &wait(200) + &held,
+    ] {
+        assert_eq!(judge(100, &text).verdict, Verdict::Invalid, "{text}");
+    }
+}
+
+#[test]
+fn search_ends_at_the_limits_of_the_check() {
+    let check = |time, memory_bytes, operations: &[&str]| {
+        let mut settings = Settings::default();
+        settings.options = TEN_SECONDS.parse().unwrap();
+        (settings.base.limits.time, settings.base.limits.memory_bytes) = (time, memory_bytes);
+        report_lines(settings, operations).unwrap()
+    };
+    let turns: Vec<_> = (0..300).map(|turn| format!("{} lock {turn} true", 20 * turn)).collect();
+    let turns: Vec<_> = turns.iter().map(String::as_str).collect();
+    let hour = Duration::from_secs(3600);
+    assert_eq!(check(hour, 1 << 20, &turns).verdict, Verdict::Valid);
+    assert!(check(hour, 1 << 10, &turns).detail.contains("raise --memory-limit"));
+    assert!(check(Duration::ZERO, 1 << 20, &turns).detail.contains("raise --time-limit"));
+    let overlap = check(Duration::ZERO, 1 << 20, &["0 lock 1 1", "1 lock 2 2"]);
+    assert_eq!(overlap.verdict, Verdict::Invalid);
 }

@@ -3,10 +3,12 @@
 //! A [`Machine`] offers its most promising step first, so a correct history rarely needs a second
 //! try and takes linear time. Only dead ends are remembered, and only they count against the limit.
 
+mod budget;
 mod links;
 
 use rustc_hash::FxHashSet;
 
+pub(super) use self::budget::Budget;
 pub(super) use self::links::Links;
 use crate::linearizability::{Core, minimize};
 
@@ -58,7 +60,7 @@ pub(super) trait Problem {
     type Item: Clone;
 
     /// Searches an order of operations, which are sorted by invocation.
-    fn search(&self, items: &[Self::Item], work_max: u64) -> Search;
+    fn search(&self, items: &[Self::Item], work_max: u64, budget: &Budget) -> Search;
     /// Returns the completion of an operation that can be part of a contradiction.
     fn witness(&self, item: &Self::Item) -> Option<u32>;
     /// Returns the witnesses, given by index, with everything that could explain them. So the
@@ -66,7 +68,7 @@ pub(super) trait Problem {
     fn closure(&self, items: &[Self::Item], witnesses: &[u32]) -> Option<Vec<Self::Item>>;
 
     /// Decides in another way, if there is one, after the search gave up.
-    fn fall_back(&self, _items: &[Self::Item]) -> Option<Conclusion<Self::Item>> {
+    fn fall_back(&self, _items: &[Self::Item], _: &Budget) -> Option<Conclusion<Self::Item>> {
         None
     }
 }
@@ -77,34 +79,48 @@ const WORK_MAX: (u64, u64) = (3_000_000, 50);
 const PART_WORK_MAX: (u64, u64) = (100_000, 2);
 /// The work that remembering a dead end counts as. It limits the memory.
 const WORK_PER_DEAD_END: u64 = 32;
+/// How often a search looks at its budget, in steps.
+const STEPS_PER_LOOK: u64 = 256;
 /// The most witnesses among which a contradiction is looked for.
 const NEAREST_MAX: usize = 32_768;
 /// The most witnesses of a contradiction that is made minimal.
 const WITNESSES_MAX: usize = 1024;
 
 /// Searches an order of all operations, or else a few that contradict each other.
-pub(super) fn conclude<P: Problem>(problem: &P, items: &[P::Item]) -> Conclusion<P::Item> {
-    let found = problem.search(items, WORK_MAX.0 + WORK_MAX.1 * items.len() as u64);
+pub(super) fn conclude<P: Problem>(
+    problem: &P,
+    items: &[P::Item],
+    budget: &Budget,
+) -> Conclusion<P::Item> {
+    budget.free_memory();
+    let found = problem.search(items, WORK_MAX.0 + WORK_MAX.1 * items.len() as u64, budget);
     let (Search::Impossible(event) | Search::GaveUp(event)) = found else {
         return Conclusion::Explained;
     };
     let has_given_up = found == Search::GaveUp(event);
-    if has_given_up && let Some(conclusion) = problem.fall_back(items) {
+    if has_given_up
+        && !budget.is_late()
+        && let Some(conclusion) = problem.fall_back(items, budget)
+    {
         return conclusion;
     }
-    match contradiction_near(problem, items, event) {
-        Some(part) => Conclusion::Contradiction(smallest(problem, part)),
+    match contradiction_near(problem, items, event, budget) {
+        Some(part) => Conclusion::Contradiction(smallest(problem, part, budget)),
         None if has_given_up => Conclusion::Unknown(event),
         None => Conclusion::Contradiction(items.to_vec()),
     }
 }
 
 /// Runs a machine until it has explained everything, tried everything, or done too much work.
-pub(super) fn search<M: Machine>(mut machine: M, work_max: u64) -> Search {
+pub(super) fn search<M: Machine>(mut machine: M, work_max: u64, budget: &Budget) -> Search {
     let mut path: Vec<(M::Step, M::Undo)> = Vec::new();
     let mut dead_ends = DeadEnds::default();
-    let (mut furthest, mut tried, mut work) = (0, None, 0);
+    let (mut furthest, mut tried, mut work, mut steps) = (0, None, 0, 0);
     while let Some(deadline) = machine.deadline() {
+        if steps % STEPS_PER_LOOK == 0 && !budget.allows(size_of_val(&*path) + dead_ends.bytes()) {
+            return Search::GaveUp(furthest.max(deadline));
+        }
+        steps += 1;
         let mut free = 0;
         let cost = if deadline > dead_ends.latest { &mut free } else { &mut work };
         furthest = furthest.max(deadline);
@@ -158,6 +174,10 @@ struct DeadEnds {
 }
 
 impl DeadEnds {
+    fn bytes(&self) -> usize {
+        self.fingerprints.capacity() * size_of::<u128>()
+    }
+
     fn contains(&self, machine: &impl Machine, deadline: u32, work: &mut u64) -> bool {
         deadline <= self.latest && self.fingerprints.contains(&machine.fingerprint(work))
     }
@@ -182,16 +202,17 @@ fn contradiction_near<P: Problem>(
     problem: &P,
     items: &[P::Item],
     event: u32,
+    budget: &Budget,
 ) -> Option<Vec<P::Item>> {
     let mut all = witnesses(problem, items);
     all.sort_by_cached_key(|at| problem.witness(&items[*at as usize]).map(|e| e.abs_diff(event)));
     all.truncate(NEAREST_MAX);
     let counts = std::iter::successors(Some(2), |count| Some(4 * count));
     let mut counts = counts.take_while(|count| count / 4 < all.len());
-    counts.find_map(|count| contradiction(problem, items, &all[..count.min(all.len())]))
+    counts.find_map(|count| contradiction(problem, items, &all[..count.min(all.len())], budget))
 }
 
-fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>) -> Vec<P::Item> {
+fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>, budget: &Budget) -> Vec<P::Item> {
     let witnesses = witnesses(problem, &part);
     if witnesses.len() > WITNESSES_MAX {
         return part;
@@ -199,7 +220,7 @@ fn smallest<P: Problem>(problem: &P, part: Vec<P::Item>) -> Vec<P::Item> {
     // The latest go first, so that the earliest contradiction remains.
     let witnesses = witnesses.into_iter().rev().collect();
     let impossible = |witnesses: Vec<u32>| {
-        Some(Core { part: contradiction(problem, &part, &witnesses)?, witnesses })
+        Some(Core { part: contradiction(problem, &part, &witnesses, budget)?, witnesses })
     };
     minimize(Core { witnesses, part: part.clone() }, impossible).part
 }
@@ -212,8 +233,12 @@ fn contradiction<P: Problem>(
     problem: &P,
     items: &[P::Item],
     witnesses: &[u32],
+    budget: &Budget,
 ) -> Option<Vec<P::Item>> {
+    if budget.is_late() {
+        return None;
+    }
     let part = problem.closure(items, witnesses)?;
     let work_max = PART_WORK_MAX.0 + PART_WORK_MAX.1 * part.len() as u64;
-    matches!(problem.search(&part, work_max), Search::Impossible(_)).then_some(part)
+    matches!(problem.search(&part, work_max, budget), Search::Impossible(_)).then_some(part)
 }

@@ -1,25 +1,22 @@
 //! Hands the accesses to a register to the check of linearizability, whose search copes better with
 //! few values and many clients.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
 
-use super::super::backtracking::Conclusion;
+use super::super::backtracking::{Budget, Conclusion};
 use super::accesses::{Access, INITIAL, Kind};
 use crate::certificate::Proof;
 use crate::history::{Event, EventType, FORBIDDEN, HistoryBuilder, NEVER, Process};
-use crate::linearizability::{Limits, check_with_proofs};
+use crate::linearizability::check_with_proofs;
 use crate::models::Model;
 use crate::verdict::Verdict;
-
-const LIMITS: Limits = Limits { time: Duration::from_secs(10), memory_bytes: 512 << 20 };
 
 /// Checks the accesses as if each read had been invoked at the event `begin`. Returns nothing at a
 /// limit.
 pub(super) fn linearize(
     accesses: &[Access],
     begin: fn(&Access) -> u32,
+    budget: &Budget,
 ) -> Option<Conclusion<Access>> {
     let events = events(accesses, begin);
     let mut builder = HistoryBuilder::default();
@@ -27,7 +24,7 @@ pub(super) fn linearize(
         builder.push(event(index, *at, accesses[*at as usize].kind, *is_completion)).ok()?;
     }
     let history = builder.history();
-    let (report, proofs) = check_with_proofs(history, Model::CasRegister, &LIMITS);
+    let (report, proofs) = check_with_proofs(history, Model::CasRegister, &budget.left());
     if report.verdict == Verdict::Valid {
         return Some(Conclusion::Explained);
     }

@@ -19,14 +19,14 @@ use serde_json::json;
 
 use self::register::{Found, Register, Staleness, Value};
 use self::versions::Bounds;
-use super::backtracking::{Conclusion, conclude};
+use super::backtracking::{Budget, Conclusion, conclude};
 use super::counted;
 use super::findings::Findings;
 use super::options::Options;
 use super::quantiles::{Quantiles, duration};
 use crate::history::History;
-use crate::linearizability::{Object, Objects};
-use crate::text::{key_name, seconds};
+use crate::linearizability::{Limits, Object, Objects};
+use crate::text::key_name;
 use crate::verdict::CheckReport;
 
 /// Name of the check.
@@ -35,6 +35,13 @@ pub const NAME: &str = "bounded-staleness";
 /// Checks every register of a history. Without a limit in the options, only values that nobody
 /// wrote are violations.
 pub fn check(history: &History, options: &Options) -> CheckReport {
+    check_within(history, options, &Limits::default())
+}
+
+/// Checks all registers within one time limit. Each read is compared with the limits of staleness
+/// even after that.
+pub(crate) fn check_within(history: &History, options: &Options, limits: &Limits) -> CheckReport {
+    let budget = Budget::start(limits);
     let (objects, times) = (Objects::of(history), history.times());
     let mut totals = Totals::default();
     for object in (0..objects.len()).map(|number| objects.get(number)) {
@@ -43,7 +50,7 @@ pub fn check(history: &History, options: &Options) -> CheckReport {
         register.reads().for_each(|found| totals.judge(&register, &found, options));
         drop(register);
         if totals.wrong_reads == wrong_reads {
-            totals.check_order(history, &object, &times, options);
+            totals.check_order(history, &object, &times, options, &budget);
         }
     }
     totals.report(options)
@@ -121,23 +128,27 @@ impl Totals {
         object: &Object<'_>,
         times: &[u64],
         options: &Options,
+        budget: &Budget,
     ) {
         let Some(limits) = limits(options) else { return };
         let behind = options.versions_behind_max.map(|it| u32::try_from(it).unwrap_or(u32::MAX));
         let bounds =
             Bounds { limits_age: options.staleness_max.is_some(), versions_behind_max: behind };
-        match conclude(&bounds, &accesses::read(history, object, times, options.staleness_max)) {
+        let accesses = accesses::read(history, object, times, options.staleness_max);
+        match conclude(&bounds, &accesses, budget) {
             Conclusion::Explained => {}
             Conclusion::Contradiction(part) => {
                 self.findings
                     .add("no order of the writes", || order::explain(history, &part, &limits));
             }
-            Conclusion::Unknown(event) => self.doubts.push(format!(
-                "the search for an order of the writes to {} reached its limit at {}: write each \
-                 value once, or use fewer clients for each key",
-                key_name(history.values(), object.key, "the register"),
-                seconds(times[event as usize])
-            )),
+            Conclusion::Unknown(event) => {
+                let key = key_name(history.values(), object.key, "the register");
+                let remedy = "write each value once, or use fewer clients for each key";
+                let limit = budget.describe_limit(times[event as usize], remedy);
+                self.doubts.push(format!(
+                    "the search for an order of the writes to {key} reached {limit}"
+                ));
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::super::backtracking::{Conclusion, Problem, Search, search};
+use super::super::backtracking::{Budget, Conclusion, Problem, Search, search};
 use super::super::findings::violation;
 use super::accesses::{Access, INITIAL, Kind};
 use super::linearize::linearize;
@@ -20,8 +20,8 @@ const SENTENCES_MAX: usize = 16;
 impl Problem for Bounds {
     type Item = Access;
 
-    fn search(&self, accesses: &[Access], work_max: u64) -> Search {
-        search(Primary::new(accesses, *self), work_max)
+    fn search(&self, accesses: &[Access], work_max: u64, budget: &Budget) -> Search {
+        search(Primary::new(accesses, *self), work_max, budget)
     }
 
     fn witness(&self, access: &Access) -> Option<u32> {
@@ -47,15 +47,15 @@ impl Problem for Bounds {
 
     /// A history is within a limit of the age exactly if it is linearizable with earlier reads. It
     /// is within all limits if it is linearizable as it is.
-    fn fall_back(&self, accesses: &[Access]) -> Option<Conclusion<Access>> {
+    fn fall_back(&self, accesses: &[Access], budget: &Budget) -> Option<Conclusion<Access>> {
         if self.limits_age {
-            let found = linearize(accesses, |access| access.earliest)?;
+            let found = linearize(accesses, |access| access.earliest, budget)?;
             if self.versions_behind_max.is_none() || !matches!(found, Conclusion::Explained) {
                 return Some(found);
             }
         }
         let is_exact = self.versions_behind_max == Some(0);
-        let found = linearize(accesses, |access| access.invoked);
+        let found = linearize(accesses, |access| access.invoked, budget);
         found.filter(|found| is_exact || matches!(found, Conclusion::Explained))
     }
 }

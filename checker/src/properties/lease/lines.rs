@@ -29,6 +29,15 @@ pub(super) enum Ending {
     Unknown,
 }
 
+/// How a map is read that may name the lock, if nothing else does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reading {
+    /// `key` or `name` in a request names the lock, and a response does not.
+    Likely,
+    /// They name the owner, and a response may name the lock.
+    Other,
+}
+
 /// An operation as it was recorded. What it does not have is nil.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Line {
@@ -41,6 +50,8 @@ pub(super) struct Line {
     pub(super) owner: ValueId,
     pub(super) token: ValueId,
     pub(super) lock: ValueId,
+    /// Whether the lock depends on the [`Reading`].
+    pub(super) is_lock_guessed: bool,
     /// A number in a list or a map that was returned without a token. It may be one, or an id.
     pub(super) unnamed_number: ValueId,
     pub(super) ttl: Option<Ttl>,
@@ -52,6 +63,9 @@ pub(super) enum Role {
     Owner,
     Token,
     Lock,
+    /// `key` and `name` in a map: the lock, the owner, or a handle that each holder gets.
+    Key,
+    Name,
     Ttl(Option<Unit>),
     /// Whether the request succeeded. Only in a response.
     Success,
@@ -77,8 +91,8 @@ pub(super) const FIELDS: [(&str, Role); 15] = [
 ];
 
 /// Reads the operations that may matter: all but the acquisitions and writes that had no effect.
-pub(super) fn read(history: &History) -> Result<Vec<Line>, String> {
-    let mut reader = Reader::new(history);
+pub(super) fn read(history: &History, reading: Reading) -> Result<Vec<Line>, String> {
+    let mut reader = Reader::new(history, reading);
     let mut lines = Vec::new();
     for (place, operation) in (0..).zip(history.operations()) {
         let line = reader.line(place, operation).map_err(|cause| at(history, place, &cause))?;
@@ -125,6 +139,7 @@ struct Parts {
     token: ValueId,
     lock: ValueId,
     ttl: Option<(ValueId, Option<Unit>)>,
+    is_lock_guessed: bool,
     is_refusal: bool,
     /// A value without a role, and how many there are.
     rest: ValueId,
@@ -138,7 +153,7 @@ impl Parts {
             _ if value == ValueId::NIL => {}
             Some(Role::Owner) => self.owner = first([self.owner, value]),
             Some(Role::Token) => self.token = first([self.token, value]),
-            Some(Role::Lock) => self.lock = first([self.lock, value]),
+            Some(Role::Lock | Role::Key | Role::Name) => self.lock = first([self.lock, value]),
             Some(Role::Ttl(unit)) => self.ttl = self.ttl.or(Some((value, unit))),
             Some(Role::Success) => self.is_refusal |= value == ValueId::FALSE,
             None => (self.rest, self.unread) = (value, self.unread + 1),
@@ -154,10 +169,13 @@ struct Reader<'a> {
     roles: FxHashMap<ValueId, Option<Role>>,
     structures: Elements<'a>,
     forbidden: Option<u8>,
+    reading: Reading,
+    /// The names that only responses to acquisitions gave, and the locks that they stand for.
+    handles: FxHashMap<ValueId, ValueId>,
 }
 
 impl<'a> Reader<'a> {
-    fn new(history: &'a History) -> Self {
+    fn new(history: &'a History, reading: Reading) -> Self {
         let actions = history.by_function(None, |f| match f {
             "acquire" => Some(Action::Acquire),
             "renew" => Some(Action::Renew),
@@ -175,6 +193,8 @@ impl<'a> Reader<'a> {
             roles: FxHashMap::default(),
             structures: Elements::new(history.values(), 0),
             forbidden: history.error(FORBIDDEN),
+            reading,
+            handles: FxHashMap::default(),
         }
     }
 
@@ -182,10 +202,10 @@ impl<'a> Reader<'a> {
         let Some(action) = self.actions[operation.function as usize] else { return Ok(None) };
         let Recorded { argument, response } = self.history.recorded()[place as usize];
         let is_ok = operation.outcome == Outcome::Ok;
-        let asked = self.parts(argument);
-        // The response to a request that failed may describe the lease of another owner.
-        let got = if is_ok { self.parts(response) } else { Parts::default() };
         let extra = self.extra(place);
+        let asked = self.request(action, argument, operation.key, &extra);
+        // The response to a request that failed may describe the lease of another owner.
+        let got = if is_ok { self.parts(response, |role, _| role) } else { Parts::default() };
         let owner = first([asked.owner, extra.owner, got.owner]);
         if asked.unread > 1 && owner == ValueId::NIL && action != Action::Write {
             return Err("its value has several keys that may be the owner: call one `owner`".into());
@@ -202,6 +222,17 @@ impl<'a> Reader<'a> {
         let is_false = response == ValueId::FALSE && !is_data;
         let is_expired = action == Action::Renew && ttl.is_some_and(Ttl::is_over);
         let is_refusal = got.is_refusal || is_false || is_expired;
+        let mut lock = first([asked.lock, extra.lock]);
+        let is_handle = action == Action::Acquire
+            && !is_refusal
+            && ![ValueId::NIL, operation.key, lock, owner, asked.rest].contains(&got.lock);
+        let may_be_lock = is_handle && first([operation.key, lock]) == ValueId::NIL;
+        if may_be_lock && self.reading == Reading::Other {
+            lock = got.lock;
+        }
+        if is_handle {
+            self.handles.insert(got.lock, lock);
+        }
         Ok(Some(Line {
             place,
             action,
@@ -210,7 +241,8 @@ impl<'a> Reader<'a> {
             response: self.name(first([got.token, got.rest])),
             owner: self.name(owner),
             token: self.name(token),
-            lock: self.name(first([asked.lock, extra.lock, got.lock])),
+            lock: self.name(lock),
+            is_lock_guessed: asked.is_lock_guessed || may_be_lock,
             unnamed_number: match is_ok && token == ValueId::NIL && action == Action::Acquire {
                 true => self.unnamed_number(argument, response),
                 false => ValueId::NIL,
@@ -237,12 +269,53 @@ impl<'a> Reader<'a> {
         parts
     }
 
-    fn parts(&mut self, value: ValueId) -> Parts {
+    /// Reads an argument. Its `key` or `name` is the lock only if nothing else names one.
+    fn request(&mut self, action: Action, value: ValueId, key: ValueId, extra: &Parts) -> Parts {
+        if action == Action::Write {
+            return self.parts(value, |role, _| role);
+        }
+        let [owner, lock, inner_key, name] =
+            [Role::Owner, Role::Lock, Role::Key, Role::Name].map(|role| self.entry(value, role));
+        let plain = if is_counted(self.values, value) { ValueId::NIL } else { value };
+        let handle =
+            [plain, lock, inner_key, name].into_iter().find(|it| self.handles.contains_key(it));
+        if let Some(handle) = handle.filter(|_| action != Action::Acquire) {
+            let parts = self.parts(value, |role, _| role);
+            let rest = if value == handle { ValueId::NIL } else { parts.rest };
+            return Parts { lock: self.handles[&handle], rest, ..parts };
+        }
+        let (certain, likely) = ([key, extra.lock, lock], first([inner_key, name]));
+        let is_named = first(certain) != ValueId::NIL;
+        let is_lock_guessed =
+            !is_named && likely != ValueId::NIL && first([owner, extra.owner]) == ValueId::NIL;
+        let is_lock = !is_named && (!is_lock_guessed || self.reading == Reading::Likely);
+        let parts = self.parts(value, |role, value| match role {
+            Some(Role::Key | Role::Name) => {
+                role.filter(|_| certain.contains(&value) || is_lock && value == likely)
+            }
+            _ => role,
+        });
+        Parts { lock: if is_lock { likely } else { lock }, is_lock_guessed, ..parts }
+    }
+
+    /// Returns the value that has a role in a map, or nil.
+    fn entry(&mut self, map: ValueId, role: Role) -> ValueId {
+        let Shape::Map(entries) = self.values.shape(map) else { return ValueId::NIL };
+        let entry = entries.chunks_exact(2).find(|entry| self.role(entry[0]) == Some(role));
+        entry.map_or(ValueId::NIL, |entry| entry[1])
+    }
+
+    /// `choose` may change the role of each value of a map.
+    fn parts(
+        &mut self,
+        value: ValueId,
+        choose: impl Fn(Option<Role>, ValueId) -> Option<Role>,
+    ) -> Parts {
         let whole = Parts { rest: value, ..Parts::default() };
         let Shape::Map(entries) = self.values.shape(value) else { return whole };
         let mut parts = Parts::default();
         for entry in entries.chunks_exact(2) {
-            parts.add(self.role(entry[0]), entry[1]);
+            parts.add(choose(self.role(entry[0]), entry[1]), entry[1]);
         }
         match parts.unread {
             // Such as the host and the process that together are an owner.
@@ -270,7 +343,8 @@ impl<'a> Reader<'a> {
     fn role(&mut self, key: ValueId) -> Option<Role> {
         *self.roles.entry(key).or_insert_with(|| {
             match field_name(&self.values.words(key)).as_str() {
-                "key" | "name" => Some(Role::Lock),
+                "key" => Some(Role::Key),
+                "name" => Some(Role::Name),
                 "revision" => Some(Role::Token),
                 "ok" | "success" | "succeeded" | "acquired" | "granted" | "locked" | "renewed"
                 | "released" | "accepted" => Some(Role::Success),

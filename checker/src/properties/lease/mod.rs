@@ -22,16 +22,18 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use self::explain::Explainer;
+use self::lines::Reading;
 use self::order::Order;
 use self::requests::{Effect, Lease, Locks};
 use self::server::Call;
 use self::tokens::Ranking;
+use super::backtracking::Budget;
 use super::counted;
 use super::findings::Findings;
 use super::growing::COMPARABLE;
 use super::options::Options;
 use crate::history::{History, ValueId};
-use crate::text::seconds;
+use crate::linearizability::Limits;
 use crate::verdict::{CheckReport, Verdict};
 
 /// Name of the check.
@@ -44,36 +46,73 @@ const STALE_WRITE: &str = "write with an old token";
 
 /// Checks every lease of a history. The options have the time to live, unless the history has it.
 pub fn check(history: &History, options: &Options) -> CheckReport {
-    run(history, options, false)
+    check_within(history, options, &Limits::default())
+}
+
+/// Checks all leases within one time limit. Pairs of operations are compared even after that.
+pub(crate) fn check_within(history: &History, options: &Options, limits: &Limits) -> CheckReport {
+    Run { history, options, budget: Budget::start(limits), goes_on: false }.report()
 }
 
 /// Checks a history that is still being recorded.
-pub(crate) fn check_so_far(history: &History, options: &Options) -> CheckReport {
-    run(history, options, true)
+pub(crate) fn check_so_far(history: &History, options: &Options, limits: &Limits) -> CheckReport {
+    Run { history, options, budget: Budget::start(limits), goes_on: true }.report()
 }
 
-fn run(history: &History, options: &Options, goes_on: bool) -> CheckReport {
-    let totals = || {
-        let mut locks = Locks::read(history, options)?;
+struct Run<'a> {
+    history: &'a History,
+    options: &'a Options,
+    budget: Budget,
+    goes_on: bool,
+}
+
+impl Run<'_> {
+    /// A verdict must not depend on a guess about what names the lock.
+    fn report(&self) -> CheckReport {
+        let unknown = |reason: String| CheckReport::new(NAME, Verdict::Unknown, reason);
+        let (report, guess) = match self.check(Reading::Likely) {
+            Ok(found) => found,
+            Err(reason) => return unknown(reason),
+        };
+        let Some(place) = guess else { return report };
+        let other = self.check(Reading::Other).map_or(Verdict::Unknown, |(it, _)| it.verdict);
+        let is_unsure = match (report.verdict, other) {
+            (Verdict::Valid, Verdict::Invalid) | (Verdict::Invalid, Verdict::Valid) => true,
+            (Verdict::Valid, Verdict::Unknown) => self.budget.left().time.is_zero(),
+            _ => false,
+        };
+        if !is_unsure {
+            return report;
+        }
+        let reason = "the verdict depends on whether a name in this operation is that of the lock: \
+                      give the request a `lock` and an `owner`";
+        CheckReport { figures: report.figures, ..unknown(lines::at(self.history, place, reason)) }
+    }
+
+    /// Also returns the first operation whose lock depends on the reading.
+    fn check(&self, reading: Reading) -> Result<(CheckReport, Option<u32>), String> {
+        let history = self.history;
+        let mut locks = Locks::read(history, self.options, reading)?;
         tokens::validate_writes(history, &locks.lines)?;
-        let mut totals = Totals::new(history);
+        let guesses = locks.lines.iter().flatten().filter(|line| line.is_lock_guessed);
+        let guess = guesses.map(|line| line.place).min();
+        let mut totals = Totals::new(history, &self.budget);
         totals.doubts.extend(tokens::doubt_writes(history, &locks.lines));
         let writes_are_data = !totals.doubts.is_empty();
         for lines in std::mem::take(&mut locks.lines) {
-            let mut lease = locks.lease(&lines, &totals.times, goes_on)?;
+            let mut lease = locks.lease(&lines, &totals.times, self.goes_on)?;
             drop(lines);
             lease.writes.retain(|line| !writes_are_data || line.token != ValueId::NIL);
             totals.add(&lease);
         }
-        Ok(totals)
-    };
-    let unreadable = |reason: String| CheckReport::new(NAME, Verdict::Unknown, reason);
-    totals().map_or_else(unreadable, |totals| totals.report(options))
+        Ok((totals.report(self.options), guess))
+    }
 }
 
 /// What all leases showed.
 struct Totals<'a> {
     history: &'a History,
+    budget: &'a Budget,
     times: Vec<u64>,
     findings: Findings,
     doubts: Vec<String>,
@@ -85,10 +124,20 @@ struct Totals<'a> {
 }
 
 impl<'a> Totals<'a> {
-    fn new(history: &'a History) -> Self {
+    fn new(history: &'a History, budget: &'a Budget) -> Self {
         let (findings, doubts, acquired, expired, lacks_ttl, changed_hands) = Default::default();
         let times = history.times();
-        Self { history, times, findings, doubts, acquired, expired, lacks_ttl, changed_hands }
+        Self {
+            history,
+            budget,
+            times,
+            findings,
+            doubts,
+            acquired,
+            expired,
+            lacks_ttl,
+            changed_hands,
+        }
     }
 
     fn add(&mut self, lease: &Lease) {
@@ -114,11 +163,7 @@ impl<'a> Totals<'a> {
         let mut holders = lease.requests.iter().filter(|it| it.effect.grants()).map(|it| it.owner);
         self.changed_hands |= holders.next().is_some_and(|first| holders.any(|it| it != first));
         self.doubts.extend(tokens::doubt_unnamed(self.history, lease));
-        self.doubts.extend(lease.orphan.map(|place| {
-            let reason = "this process never asked for the lease, and may act for another one: \
-                          give all operations their owner";
-            lines::at(self.history, place, reason)
-        }));
+        self.doubts.extend(lease.orphan.map(|(place, why)| lines::at(self.history, place, why)));
     }
 
     /// Returns the rank of the token of each request, or 0.
@@ -158,7 +203,7 @@ impl<'a> Totals<'a> {
     }
 
     fn check_order(&mut self, explain: &Explainer<'_>, ranks: &[u32]) {
-        match order::find(explain.lease, ranks, &self.times) {
+        match order::find(explain.lease, ranks, &self.times, self.budget) {
             Order::Exists => {}
             Order::ContradictsTokens(calls) => self.add_contradiction(explain, &calls, true),
             Order::Impossible(calls) => self.add_contradiction(explain, &calls, false),
@@ -167,11 +212,12 @@ impl<'a> Totals<'a> {
                  only for a reentrant lock: record the outermost `acquire` and `release` alone"
                     .into(),
             ),
-            Order::Unknown(event) => self.doubts.push(format!(
-                "the search for an order of the requests reached its limit at {}: give each \
-                 acquisition an owner of its own",
-                seconds(self.times[event as usize])
-            )),
+            Order::Unknown(event) => {
+                let remedy = "give each acquisition an owner of its own";
+                let limit = self.budget.describe_limit(self.times[event as usize], remedy);
+                self.doubts
+                    .push(format!("the search for an order of the requests reached {limit}"));
+            }
         }
     }
 
@@ -231,7 +277,7 @@ mod tests {
         ];
         let history = history(&(0..).zip(events).collect::<Vec<_>>());
         let options = Options { ttl: Some(100), ..Options::default() };
-        assert_eq!(check_so_far(&history, &options).verdict, Verdict::Valid);
+        assert_eq!(check_so_far(&history, &options, &Limits::default()).verdict, Verdict::Valid);
         assert_eq!(check(&history, &options).verdict, Verdict::Invalid);
     }
 }

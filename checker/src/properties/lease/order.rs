@@ -2,7 +2,9 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::super::backtracking::{Conclusion, Problem, Search, conclude, first_event_from, search};
+use super::super::backtracking::{
+    Budget, Conclusion, Problem, Search, conclude, first_event_from, search,
+};
 use super::requests::{Effect, Lease, Request};
 use super::server::{Call, Server};
 use crate::history::{NEVER, ValueId};
@@ -24,15 +26,15 @@ pub(super) enum Order {
 }
 
 /// Searches an order. `ranks` has the rank of the token of each request, or 0.
-pub(super) fn find(lease: &Lease, ranks: &[u32], times: &[u64]) -> Order {
+pub(super) fn find(lease: &Lease, ranks: &[u32], times: &[u64], budget: &Budget) -> Order {
     let call = |(request, rank): (&Request, &u32)| {
         let expires = first_event_from(times, request.invoked as usize, request.expiry);
         Call { request: *request, rank: *rank, expires, is_required: true }
     };
     let mut calls: Vec<_> = lease.requests.iter().zip(ranks).map(call).collect();
-    let mut found = conclude(&Leases, &calls);
+    let mut found = conclude(&Leases, &calls, budget);
     if matches!(found, Conclusion::Contradiction(_)) && weaken_nested(&mut calls) {
-        found = conclude(&Leases, &calls);
+        found = conclude(&Leases, &calls, budget);
         if matches!(found, Conclusion::Explained) {
             return Order::NeedsReentrancy;
         }
@@ -40,14 +42,29 @@ pub(super) fn find(lease: &Lease, ranks: &[u32], times: &[u64]) -> Order {
     match found {
         Conclusion::Explained => Order::Exists,
         Conclusion::Unknown(event) => Order::Unknown(event),
-        Conclusion::Contradiction(part) if is_about_tokens(&part) => Order::ContradictsTokens(part),
+        Conclusion::Contradiction(part) if is_about_tokens(&part, budget) => {
+            Order::ContradictsTokens(part)
+        }
         Conclusion::Contradiction(part) => Order::Impossible(part),
     }
 }
 
-fn is_about_tokens(calls: &[Call]) -> bool {
+/// A history may begin while the lease is held. Lists the owners that renew it before any grant has
+/// completed, or else nobody.
+fn first_holders(calls: &[Call]) -> Vec<Option<u32>> {
+    let grants = calls.iter().map(|call| &call.request).filter(|it| it.effect.grants());
+    let first = grants.clone().map(|request| request.completed).min().unwrap_or(NEVER);
+    let early = grants.take_while(|request| request.invoked < first);
+    let renewals = early.filter(|it| it.effect == Effect::Renewed && it.token == ValueId::NIL);
+    let mut owners: Vec<_> = renewals.map(|request| Some(request.owner)).collect();
+    owners.sort_unstable();
+    owners.dedup();
+    if owners.is_empty() { vec![None] } else { owners }
+}
+
+fn is_about_tokens(calls: &[Call], budget: &Budget) -> bool {
     let unranked: Vec<_> = calls.iter().map(|call| Call { rank: 0, ..*call }).collect();
-    Leases.search(&unranked, WORK_MAX) == Search::Explained
+    Leases.search(&unranked, WORK_MAX, budget) == Search::Explained
 }
 
 /// Lets a release keep the lease if its holder had acquired it more than once. Returns whether
@@ -78,8 +95,15 @@ struct Leases;
 impl Problem for Leases {
     type Item = Call;
 
-    fn search(&self, calls: &[Call], work_max: u64) -> Search {
-        search(Server::new(calls), work_max)
+    fn search(&self, calls: &[Call], work_max: u64, budget: &Budget) -> Search {
+        let mut furthest = 0;
+        for holder in first_holders(calls) {
+            match search(Server::new(calls, holder), work_max, budget) {
+                Search::Impossible(event) => furthest = event.max(furthest),
+                found => return found,
+            }
+        }
+        Search::Impossible(furthest)
     }
 
     fn witness(&self, call: &Call) -> Option<u32> {

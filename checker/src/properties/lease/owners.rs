@@ -35,6 +35,8 @@ pub(super) struct Owners<'a> {
     names: FxHashSet<ValueId>,
     /// Whether an argument that is both a name and a token means the token.
     prefers_tokens: bool,
+    /// Whether an argument that no `acquire` has may be a token.
+    may_use_tokens: bool,
     /// Who got each token, and the token with which that lease began.
     by_token: FxHashMap<ValueId, (Owner, ValueId)>,
     /// The last owner of each process, which an operation without an argument means.
@@ -57,7 +59,8 @@ impl<'a> Owners<'a> {
             prefers_tokens = by_token.known > by_name.known || by_token.own == by_token.all;
         }
         let (by_token, last) = Default::default();
-        Ok(Self { history, names, prefers_tokens, by_token, last })
+        let may_use_tokens = prefers_tokens || by_name.known == 0;
+        Ok(Self { history, names, prefers_tokens, may_use_tokens, by_token, last })
     }
 
     /// Returns the owner of the next operation, and the token of the lease that it is about. That
@@ -80,6 +83,19 @@ impl<'a> Owners<'a> {
             }
         }
         (owner, token)
+    }
+
+    /// Whether an operation may name its lease by a token that no response has shown so far.
+    pub(super) fn has_unseen_token(&self, line: &Line) -> bool {
+        let is_token =
+            self.may_use_tokens && (self.prefers_tokens || !self.names.contains(&line.argument));
+        is_token
+            && line.owner == ValueId::NIL
+            && line.argument != ValueId::NIL
+            && [line.argument, line.token].iter().all(|token| {
+                // A renewal shows a token too, but not who got it.
+                self.by_token.get(token).is_none_or(|(_, first)| *first == ValueId::NIL)
+            })
     }
 
     fn referred(&self, line: &Line, process: u32) -> (Owner, ValueId) {

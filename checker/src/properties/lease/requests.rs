@@ -5,11 +5,16 @@ use std::cell::OnceCell;
 use rustc_hash::FxHashMap;
 
 use super::super::options::Options;
-use super::lines::{self, Action, Ending, Line, at};
+use super::lines::{self, Action, Ending, Line, Reading, at};
 use super::locks;
 use super::owners::{Owner, Owners, take_tokens};
 use super::ttl::{Lengths, Ttl};
 use crate::history::{History, NEVER, Operation, Outcome, ValueId};
+
+const NEVER_ASKED: &str = "this process never asked for the lease, and may act for another one: \
+                           give all operations their owner";
+const UNSEEN_TOKEN: &str = "no response has this token, which an `acquire` of unknown outcome may \
+                            have got: give all operations a field `owner`";
 
 /// What a request is known to have done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -72,8 +77,8 @@ pub(super) struct Lease {
     pub(super) unnamed_numbers: Vec<(u32, ValueId)>,
     /// Whether the time to live of a grant is unknown. It counts as 0.
     pub(super) lacks_ttl: bool,
-    /// A renewal or a release without an owner, whose process may have acted for another one.
-    pub(super) orphan: Option<u32>,
+    /// A renewal or a release whose owner is not known, and why.
+    pub(super) orphan: Option<(u32, &'static str)>,
 }
 
 /// A history whose lines can be read.
@@ -87,8 +92,12 @@ pub(super) struct Locks<'a> {
 
 impl<'a> Locks<'a> {
     /// Fails with line, cause and remedy.
-    pub(super) fn read(history: &'a History, options: &Options) -> Result<Self, String> {
-        let mut lines = lines::read(history)?;
+    pub(super) fn read(
+        history: &'a History,
+        options: &Options,
+        reading: Reading,
+    ) -> Result<Self, String> {
+        let mut lines = lines::read(history, reading)?;
         let granting =
             lines.iter().filter(|line| matches!(line.ending, Ending::Ok | Ending::Unknown));
         let recorded = granting.filter_map(|line| Some((line.place, line.ttl?)));
@@ -159,6 +168,9 @@ struct Builder<'a> {
     lengths: Vec<u64>,
     /// The last request that may have granted the lease, until its owner gives it up.
     claim: Option<usize>,
+    /// Whether a request so far may have granted the lease, and one of unknown outcome acquired it.
+    has_begun: bool,
+    has_lost_grant: bool,
 }
 
 impl<'a> Builder<'a> {
@@ -168,8 +180,8 @@ impl<'a> Builder<'a> {
         let unnamed_numbers = unnamed.map(|line| (line.place, line.unnamed_number)).collect();
         let lease = Lease { name, unnamed_numbers, ..Lease::default() };
         let owners = Owners::new(locks.history, lines)?;
-        let (numbers, ttls, lengths, claim) = Default::default();
-        Ok(Self { locks, lease, owners, numbers, ttls, lengths, claim })
+        let (numbers, ttls, lengths, claim, has_begun, has_lost_grant) = Default::default();
+        Ok(Self { locks, lease, owners, numbers, ttls, lengths, claim, has_begun, has_lost_grant })
     }
 
     fn add(&mut self, line: &Line, effect: Effect) {
@@ -178,13 +190,17 @@ impl<'a> Builder<'a> {
             self.locks.history.operations()[line.place as usize];
         let (place, owner) = (line.place, self.number(name));
         let mut request = Request { place, effect, owner, token, invoked, completed, expiry: 0 };
-        if let Some(claimant) = self.claimant(&request, name) {
-            self.lease.orphan.get_or_insert(place);
+        if let Some(reason) = self.doubt_owner(line, &request, name) {
             if effect == Effect::Renewed {
+                self.lease.orphan.get_or_insert((place, reason));
                 return;
+            } else if let Some(claimant) = self.claimant(&request) {
+                self.lease.orphan.get_or_insert((place, reason));
+                (request.owner, request.effect) = (claimant, Effect::Abandoned);
             }
-            (request.owner, request.effect) = (claimant, Effect::Abandoned);
         }
+        self.has_begun |= effect.grants() || effect == Effect::MaybeAcquired;
+        self.has_lost_grant |= effect == Effect::MaybeAcquired;
         let length = self.length(line, &request);
         self.claim
             .take_if(|at| effect.gives_up() && self.lease.requests[*at].owner == request.owner);
@@ -195,19 +211,29 @@ impl<'a> Builder<'a> {
         self.lease.requests.push(request);
     }
 
-    /// A process that never asked for a lease and names no owner may act for the last holder: as a
-    /// thread that renews in the background, or after an unknown outcome. Returns that holder,
-    /// unless it makes no difference.
-    fn claimant(&self, request: &Request, name: Owner) -> Option<u32> {
-        let (Owner::Process(process), at) = (name, self.claim?) else { return None };
+    /// Says why a renewal or a release may act for another owner: as a thread that renews in the
+    /// background, or as a client that looked its lease up after an unknown outcome. The first
+    /// renewal of a history that begins with one acts for its own.
+    fn doubt_owner(&self, line: &Line, request: &Request, name: Owner) -> Option<&'static str> {
+        let is_claimant =
+            self.claim.is_some_and(|at| self.lease.requests[at].owner == request.owner);
+        match name {
+            _ if !line.refers_back() || !self.has_begun || is_claimant => None,
+            Owner::Process(process) => {
+                (!self.locks.has_asked(process, request.place)).then_some(NEVER_ASKED)
+            }
+            Owner::Named(_) => {
+                (self.has_lost_grant && self.owners.has_unseen_token(line)).then_some(UNSEEN_TOKEN)
+            }
+        }
+    }
+
+    /// Returns the last holder, if a request would end its lease early by acting for it.
+    fn claimant(&self, request: &Request) -> Option<u32> {
+        let at = self.claim.filter(|_| request.effect == Effect::Released)?;
         let (claim, time) =
             (&self.lease.requests[at], |event| self.locks.history.time(event as usize));
-        let matters = match request.effect {
-            _ if self.locks.has_asked(process, request.place) => false,
-            Effect::Released => time(request.invoked) - time(claim.invoked) < self.lengths[at],
-            effect => effect == Effect::Renewed,
-        };
-        matters.then_some(claim.owner)
+        (time(request.invoked) - time(claim.invoked) < self.lengths[at]).then_some(claim.owner)
     }
 
     /// A renewal without a time to live has the last one of its owner.

@@ -69,7 +69,8 @@ pub(super) struct Server<'a> {
 }
 
 impl<'a> Server<'a> {
-    pub(super) fn new(calls: &'a [Call]) -> Self {
+    /// `holder` has the lease at first, and may lose it at any time.
+    pub(super) fn new(calls: &'a [Call], holder: Option<u32>) -> Self {
         let call = |at: &u32| &calls[*at as usize];
         let known = (0..calls.len() as u32).filter(|at| call(at).request.completed != NEVER);
         let mut required: Vec<_> = known.clone().filter(|at| call(at).is_required).collect();
@@ -78,7 +79,7 @@ impl<'a> Server<'a> {
         fenced.sort_by_key(|at| call(at).rank);
         Self {
             calls,
-            state: State::default(),
+            state: State { holder, ..State::default() },
             by_invocation: Links::new(calls.len(), known),
             by_completion: Links::new(calls.len(), required),
             by_rank: Links::new(calls.len(), fenced),

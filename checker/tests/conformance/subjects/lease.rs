@@ -35,6 +35,14 @@ impl Subject for Style {
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let requests: Option<Vec<_>> = case.ops.iter().map(|op| request(*self, case, op)).collect();
         let is_valid = oracle::is_valid(&requests?);
+        // Values that all equal their tokens do not look like names of locks.
+        let mut acquires = case.ops.iter().filter(|op| op.f == "acquire" && !is_refused(op));
+        let first = acquires.clone().next().map(|op| &op.argument);
+        if acquires.clone().any(|op| Some(&op.argument) != first)
+            && acquires.all(|op| op.fields.get("token") == Some(&op.argument))
+        {
+            return None;
+        }
         // Tokens that all equal their owners look like responses without a token.
         let mut grants = case.ops.iter().filter(|op| granted(*self, op).is_some()).peekable();
         let repeats = grants.peek().is_some() && grants.all(|op| op.response == op.argument);
@@ -76,13 +84,16 @@ fn is_refused(op: &Op) -> bool {
 fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
     let issuer = |token: u64| {
         let is_issuer = |it: &&Op| granted(style, it) == Some(token) && it.start < op.start;
-        case.ops.iter().rfind(is_issuer)
+        case.ops.iter().filter(|it| lock(style, it) == lock(style, op)).rfind(is_issuer)
     };
     let named = match style {
         Style::ByToken | Style::Fenced => op.argument.as_u64(),
         _ => op.fields.get("token").and_then(Value::as_u64),
     };
+    let is_lost = |it: &Op| it.f == "acquire" && it.is_indeterminate() && it.start < op.start;
+    let may_be_looked_up = |token| issuer(token).is_none() && case.ops.iter().any(is_lost);
     let owner = match (style, op.f.as_str()) {
+        (Style::ByToken, "renew") if op.is_ok() && may_be_looked_up(named?) => return None,
         (Style::ByToken, "renew" | "release") => {
             issuer(named?).map_or_else(|| json!(["unknown", named]), |it| json!(it.process))
         }
@@ -102,7 +113,7 @@ fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
     let ttl = ttl.or_else(|| case.options["ttl"].as_u64())?;
     Some(Request {
         f: op.f.clone(),
-        lock: if style == Style::Fields { op.argument.clone() } else { op.key.clone() },
+        lock: lock(style, op).clone(),
         owner,
         token,
         promised_until: op.start + ttl - case.options["drift"].as_u64()?,
@@ -111,6 +122,10 @@ fn request(style: Style, case: &Case, op: &Op) -> Option<Request> {
         is_ok: op.is_ok() && !is_refused(op),
         is_refused: is_refused(op),
     })
+}
+
+fn lock(style: Style, op: &Op) -> &Value {
+    if style == Style::Fields { &op.argument } else { &op.key }
 }
 
 fn owner(style: Style, op: &Op) -> Value {

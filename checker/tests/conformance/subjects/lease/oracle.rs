@@ -35,7 +35,12 @@ pub(super) fn is_valid(requests: &[Request]) -> bool {
     };
     locks.into_iter().all(|lock| {
         let own = requests.iter().filter(|it| it.lock == *lock && !has_no_effect(it));
-        has_order(&own.collect::<Vec<_>>(), Service::default())
+        let own: Vec<_> = own.collect();
+        // The history may begin while a lease is held.
+        let renewers = own.iter().filter(|it| it.f == "renew").map(|it| Some(&it.owner));
+        renewers
+            .chain([None])
+            .any(|holder| has_order(&own, Service { holder, ..Service::default() }))
     })
 }
 

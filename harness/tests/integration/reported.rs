@@ -43,7 +43,7 @@ fn stale_read_is_accused_and_not_a_correct_one() {
         Place::new().output(&["check", path.to_str().unwrap(), "--model", "register", "--json"]);
     let verdict: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     let summary = verdict["checks"][0]["violations"][0]["summary"].as_str().unwrap();
-    assert!(summary.contains("read 4"), "{summary}");
+    assert!(summary.contains("read -> 4"), "{summary}");
 }
 
 #[test]
@@ -85,7 +85,8 @@ fn following_does_not_report_what_a_field_explains() {
         let fields = format!(r#""process":{process},"type":"{kind}","f":"{f}","owner":"{owner}""#);
         format!("{{\"index\":{index},\"time\":{index},{fields}}}\n")
     };
-    let operations = [(0, "acquire", "a"), (1, "release", "a"), (2, "acquire", "b")];
+    let operations =
+        [(0, "acquire", "a"), (1, "acquire", "a"), (1, "release", "a"), (2, "acquire", "b")];
     let lines = (0..).zip(operations).map(|(number, (process, f, owner))| {
         line(2 * number, process, "invoke", f, owner)
             + &line(2 * number + 1, process, "ok", f, owner)

@@ -392,3 +392,13 @@ fn search_ends_at_the_limits_of_the_check() {
     let overlap = check(Duration::ZERO, 1 << 20, &["0 lock 1 1", "1 lock 2 2"]);
     assert_eq!(overlap.verdict, Verdict::Invalid);
 }
+
+#[test]
+fn renewal_shows_that_a_value_which_equals_its_token_names_the_lock() {
+    let operations = [
+        r#"0 lock 1 1 "owner":"a","token":1"#,
+        r#"1 lock 2 2 "owner":"b","token":2"#,
+        r#"2 keepalive 3 3 "owner":"c","token":9"#,
+    ];
+    assert_eq!(check_lines(TEN_SECONDS, &operations), Ok(Verdict::Unknown));
+}

@@ -29,13 +29,17 @@ pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
     groups
 }
 
-/// Whether an `acquire` has an owner, and something else as its argument.
+/// Whether an `acquire` has an owner, and something else as its argument. If that equals its token,
+/// another operation has to show that it is not the token.
 fn arguments_are_no_owners(lines: &[Line]) -> bool {
-    let mut acquires = lines.iter().filter(|line| line.action == Action::Acquire);
-    acquires.any(|line| {
-        line.owner != ValueId::NIL
-            && ![ValueId::NIL, line.owner, line.token].contains(&line.argument)
-    })
+    let others = lines.iter().filter(|line| {
+        line.owner != ValueId::NIL && ![ValueId::NIL, line.owner].contains(&line.argument)
+    });
+    let is_no_token = |line: &Line| {
+        let has_token = line.refers_back() && line.token != ValueId::NIL;
+        (line.action == Action::Acquire || has_token) && line.argument != line.token
+    };
+    others.clone().any(|line| line.action == Action::Acquire) && others.clone().any(is_no_token)
 }
 
 /// Reads the argument of each `acquire` as the name of its lock, unless something else names it.

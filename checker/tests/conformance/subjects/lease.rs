@@ -35,12 +35,7 @@ impl Subject for Style {
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let requests: Option<Vec<_>> = case.ops.iter().map(|op| request(*self, case, op)).collect();
         let is_valid = oracle::is_valid(&requests?);
-        // Values that all equal their tokens do not look like names of locks.
-        let mut acquires = case.ops.iter().filter(|op| op.f == "acquire" && !is_refused(op));
-        let first = acquires.clone().next().map(|op| &op.argument);
-        if acquires.clone().any(|op| Some(&op.argument) != first)
-            && acquires.all(|op| op.fields.get("token") == Some(&op.argument))
-        {
+        if hides_locks(case) {
             return None;
         }
         // Tokens that all equal their owners look like responses without a token.
@@ -162,4 +157,16 @@ fn is_ambiguous(style: Style, case: &Case, op: &Op) -> bool {
 fn is_stranger(case: &Case, op: &Op) -> bool {
     let mut acquires = case.ops.iter().filter(|it| it.f == "acquire" && it.start < op.start);
     op.is_ok() && acquires.clone().next().is_some() && acquires.all(|it| it.process != op.process)
+}
+
+/// Whether the names of several locks all equal their tokens, and so look like those.
+fn hides_locks(case: &Case) -> bool {
+    let may_grant = |op: &&Op| op.f == "acquire" && op.outcome != Outcome::Fail;
+    let is_token = |op: &Op| op.fields.get("token") == Some(&op.argument);
+    let mut values = case.ops.iter().filter(|op| op.f != "acquire" || may_grant(op));
+    let has_two = values.next().is_some_and(|it| values.any(|op| op.argument != it.argument));
+    let mut acquires = case.ops.iter().filter(may_grant).peekable();
+    let mut others = case.ops.iter().filter(|op| op.f != "acquire" && op.outcome != Outcome::Fail);
+    let shows_locks = others.any(|op| op.fields.contains_key("token") && !is_token(op));
+    has_two && !shows_locks && acquires.peek().is_some() && acquires.all(is_token)
 }

@@ -5,6 +5,7 @@
 //! each ack is about. `copies` finds the messages that came too often, and `missing` those that no
 //! consumer settled, although `drain` shows that the broker no longer has them.
 
+mod arguments;
 mod copies;
 mod cumulative;
 mod drain;
@@ -15,6 +16,7 @@ mod replies;
 mod sharing;
 pub(crate) mod syntax;
 mod traffic;
+mod tuples;
 mod unsettled;
 mod words;
 

@@ -202,6 +202,10 @@ fn drained(guarantee: &str, text: &str) -> Result<CheckReport, String> {
             lines += &format!("{line}\n");
         }
     }
+    of_lines(guarantee, &lines)
+}
+
+fn of_lines(guarantee: &str, lines: &str) -> Result<CheckReport, String> {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), lines).unwrap();
     let mut settings = Settings::default();
@@ -300,4 +304,63 @@ fn forgotten_deliveries_are_found_among_many_acks_without_tags() {
         let report = judge(Guarantee::AtLeastOnce, &(text + "later;" + &receive(3, "null")));
         assert_eq!(report.verdict, Verdict::Invalid, "{}", report.detail);
     }
+}
+
+#[test]
+fn reply_may_have_its_flags_in_a_map() {
+    let check = |text: &str, words| {
+        let got = "1 publish 7; 1 publish 8; 2 receive [1,7]; 2 receive [2,8];";
+        expect("exactly-once", &(got.to_string() + text), words);
+    };
+    check(r#"2 ack {"tag":2,"multiple":true}"#, "valid");
+    check(r#"2 ack {"deliveryTag":2,"multiple":false}"#, "7 was not delivered again");
+    check(r#"2 nack {"tag":2,"multiple":true,"requeue":false}"#, "valid");
+    check(r#"2 ack {"tag":2,"multiple":true}; 3 receive [3,7]"#, "again after its ack");
+    for reply in ["ack [2,true]", "nack [2,false]", r#"ack {"n":2,"multiple":true}"#] {
+        check(&format!("2 {reply}"), "has flags that cannot be read");
+    }
+}
+
+#[test]
+fn blank_response_is_an_empty_queue_unless_it_was_published() {
+    for blank in ["[null,null,null]", "[null,null]", "false", r#""""#, "{}", r#""empty""#] {
+        let check = |text: &str, words| expect("at-most-once", &text.replace('#', blank), words);
+        check("1 publish 7; 2 receive 7; 2 receive #", "valid");
+        check("1 publish+batch=false #; 2 receive #; 2 receive #", "delivered 2 times");
+    }
+}
+
+#[test]
+fn delivery_in_another_form_than_tag_and_message_is_rejected() {
+    let check = |got: &str, words| {
+        expect("at-least-once", &format!(r#"1 publish "a"; 2 receive {got}; 2 ack 1"#), words);
+    };
+    for got in [r#"[1,"a",false]"#, r#"["a",1]"#, r#"[[1,"a",false]]"#, r#"[["a",1]]"#] {
+        check(got, "which has a message beside other values");
+    }
+    check(r#"[1,"b"]"#, "unexpected message");
+    expect("at-least-once", "1 publish 1; 2 receive [1,9]; 2 ack 1", "unexpected message 9");
+}
+
+#[test]
+fn ack_that_counts_no_message_has_no_effect() {
+    let check = |[first, second]: [u8; 2]| {
+        let operations = [
+            json!(["publish", "a", true]),
+            json!(["receive", null, [1, "a"]]),
+            json!(["ack", 1, first]),
+            json!(["receive", null, [1, "a"]]),
+            json!(["ack", 1, second]),
+        ];
+        let row = |(time, it): (usize, &Value)| {
+            let (start, end) = (2 * time, 2 * time + 1);
+            let row = json!({"client": 1, "op": it[0], "input": it[1], "output": it[2],
+                "start_ms": start, "end_ms": end});
+            format!("{row}\n")
+        };
+        of_lines("exactly-once", &operations.iter().enumerate().map(row).collect::<String>())
+    };
+    assert_eq!(check([0, 1]).unwrap().verdict, Verdict::Valid);
+    assert_eq!(check([1, 0]).unwrap().verdict, Verdict::Invalid);
+    assert!(check([0, 0]).unwrap_err().contains("every ack returned 0"));
 }

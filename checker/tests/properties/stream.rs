@@ -437,3 +437,89 @@ fn output_of_a_send_on_one_line_may_have_its_offset() {
         assert_eq!(verdict(output), Verdict::Valid, "{output}");
     }
 }
+
+/// Checks operations on one line each, `process f input output [field=value]`, one after another.
+/// Returns `valid`, the first violation, the doubt or the error.
+fn of_rows(text: &str, options: &str) -> String {
+    let row = |(start, row): (usize, &str)| {
+        let words: Vec<_> = row.split_whitespace().collect();
+        let [client, op, input, output] = words[..4] else { panic!("{row}") };
+        let field = words.get(4).and_then(|field| field.split_once('='));
+        let field = field.map_or(String::new(), |(name, value)| format!(r#","{name}":{value}"#));
+        let times = format!(r#""start_ms":{start}1,"end_ms":{start}5"#).replace(":0", ":");
+        format!(
+            r#"{{"client":{client},"op":"{op}","input":{input},"output":{output},{times}{field}}}"#
+        )
+    };
+    let rows: Vec<_> = text.split(';').enumerate().map(row).collect();
+    match of_file(&rows.join("\n"), options) {
+        Ok(report) if report.verdict == Verdict::Valid => "valid".into(),
+        Ok(report) => report.violations.first().map_or(report.detail, |it| it.summary.clone()),
+        Err(error) => error,
+    }
+}
+
+#[track_caller]
+fn expect(text: &str, words: &str) {
+    let found = of_rows(text, r#"{"linearizable":true}"#);
+    assert!(found.contains(words), "{text}: {found}");
+}
+
+#[test]
+fn poll_that_returns_null_is_empty() {
+    for from in ["null", "0"] {
+        expect(&format!("0 send 7 0; 1 poll {from} null; 1 poll {from} [[0,7]]"), "stale poll");
+        expect(&format!("1 poll {from} null; 0 send 7 0; 1 poll {from} [[0,7]]"), "valid");
+    }
+    expect("0 send 7 0; 1 poll 0 null", "no entry was polled");
+}
+
+#[test]
+fn offsets_may_be_ids_or_fields() {
+    expect(r#"0 send 7 {"id":"1-0"}; 1 poll null [["1-0",7]]"#, "valid");
+    expect(r#"0 send 7 {"id":"1-0"}; 1 poll null [["2-0",7]]"#, "duplicate");
+    expect(r#"0 send 7 {"id":1}; 1 poll null [[1,7]]"#, "valid");
+    expect(r#"0 send 7 {"id":1}; 1 poll null [[2,7]]"#, "line 1: the ID that this send returned");
+    expect("0 send 7 null offset=1; 1 poll null [[1,7]]", "valid");
+    expect("0 send 7 null offset=1; 1 poll null [[2,7]]", "duplicate");
+    let once = "0 send 7 0; 1 poll null [[0,7]] offset=0";
+    expect(once, "valid");
+    expect(&format!("{once}; 1 poll null [[0,7]] offset=0"), "line 2: a field of this poll");
+    expect(r#"0 send {"seq":5} {"seq":5}; 1 poll 0 [[0,{"seq":5}]]"#, "valid");
+    expect("0 send 7 -1; 0 send 8 -1; 1 poll 0 [[0,7],[1,8]]", "valid");
+}
+
+#[test]
+fn duplicate_adds_no_entry_and_acknowledges_an_earlier_one() {
+    let again = r#"0 send 8 2; 0 send 7 {"seq":1,"duplicate":true}"#;
+    for first in ["1", "false"] {
+        let sent = format!("0 send 7 {first}; {again}");
+        expect(&format!("{sent}; 1 poll 0 [[1,7],[2,8]]"), "valid");
+        expect(&format!("{sent}; 1 poll 0 [[2,8]]"), "lost write: 7");
+        expect(&format!("{sent}; 1 poll 0 [[1,7],[2,8],[3,7]]"), "duplicate");
+    }
+    expect(r#"0 send 7 {"seq":1,"duplicate":true}; 1 poll 0 [[1,7]]"#, "valid");
+    expect(r#"0 send 7 1; 0 send 8 {"seq":1,"duplicate":true}; 1 poll 0 [[1,7]]"#, "valid");
+}
+
+#[test]
+fn delete_that_found_nothing_adds_no_entry() {
+    let text = r#"0 put 7 5; 0 delete null {"deleted":#,"revision":5}; 1 watch 5 [[5,7]]"#;
+    expect(&text.replace('#', "0"), "valid");
+    expect(&text.replace('#', r#""0""#), "valid");
+    expect(&text.replace('#', "2"), "line 2: this operation deleted 2 keys");
+}
+
+#[test]
+fn partitions_batches_and_envelopes_are_rejected() {
+    let returned = r#"0 send 7 {"partition":0,"offset":0}; 0 send 8 {"partition":#,"offset":1}"#;
+    let fields = "0 send 7 0 partition=0; 0 send 8 1 partition=#";
+    for sent in [returned, fields] {
+        let text = format!("{sent}; 1 poll 0 [[0,7],[1,8]]");
+        expect(&text.replace('#', "0"), "valid");
+        expect(&text.replace('#', "1"), "line 2: this operation has the partition 1");
+    }
+    expect("0 send [7,8,9] 0; 1 poll 0 [[0,7],[1,8],[2,9]]", "line 1: no poll returned [7,8,9]");
+    expect(r#"0 send 7 0; 1 poll 0 [[0,{"value":7}]]"#, "line 2: no send has");
+    expect("0 send [7,8] 0; 0 send 7 1; 1 poll 0 [[1,7]]", "lost write");
+}

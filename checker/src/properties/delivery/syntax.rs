@@ -1,5 +1,7 @@
 //! How the lines of a history are read as operations of a message broker.
 
+use super::Guarantee;
+use super::traffic::acks_return_only_zero;
 use crate::history::{Completion, History, Outcome, Recorded, Shape, ValueId, Values};
 use crate::models::syntax::Syntax;
 use crate::properties::CheckOptions;
@@ -24,6 +26,8 @@ const FLAGS: [&str; 3] = ["multiple", "requeue", "batch"];
 fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
     FLAGS.iter().try_for_each(|name| validate_flag(history, name))?;
     reject_envelopes(history)?;
+    super::tuples::validate(history)?;
+    reject_unclear_zeros(history, options)?;
     super::validate_layout(history, options.delivery, options.redelivers_within)
 }
 
@@ -36,6 +40,24 @@ fn validate_flag(history: &History, name: &str) -> Result<(), String> {
     let Some(place) = (0..history.operations().len()).find(is_odd) else { return Ok(()) };
     let value = describe_value(&history.values().json(field.get(place)));
     Err(format!("line {}: `{name}` is {value}; write true or false", history.view(place).line()))
+}
+
+/// Rejects a violation that rests on acks whose output may be a status or a count.
+fn reject_unclear_zeros(history: &History, options: &CheckOptions) -> Result<(), String> {
+    let after_ack = || {
+        let report = super::check_so_far(history, options.delivery);
+        report.figures.get("after_ack").is_some_and(|count| *count != 0)
+    };
+    let is_unclear =
+        options.delivery == Guarantee::ExactlyOnce && acks_return_only_zero(history) && after_ack();
+    let Some(ack) = history.views().find(|view| is_unclear && view.f() == "ack") else {
+        return Ok(());
+    };
+    Err(format!(
+        "line {}: every ack returned 0, which may mean success or that nothing was acknowledged, \
+         and the verdict depends on it; record true for success, and the others as failed",
+        ack.line()
+    ))
 }
 
 /// Rejects maps that are received where none is published: they wrap a message, and which of their
@@ -66,7 +88,7 @@ fn reject_envelopes(history: &History) -> Result<(), String> {
 /// Whether a value is a map, or a list that ends with one. A tag, which comes first, may be a map.
 fn has_map(values: &Values, value: ValueId) -> bool {
     match values.shape(value) {
-        Shape::Map(_) => true,
+        Shape::Map(fields) => !fields.is_empty(),
         Shape::List([.., last]) => has_map(values, *last),
         _ => false,
     }

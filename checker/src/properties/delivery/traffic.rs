@@ -3,7 +3,8 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::elements::Elements;
-use crate::history::{Field, History, NEVER, Operation, Outcome, ValueId, View};
+use super::arguments::{Arguments, flag, is_blank};
+use crate::history::{Field, History, NEVER, OUTPUT, Operation, Outcome, ValueId, View};
 
 /// What the lists of a history mean. The default is what the harness records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -142,6 +143,17 @@ impl<'a> Traffic<'a> {
     }
 }
 
+/// Whether there are acks, and all have the output 0. Then it is a status, as in C. Among other
+/// outputs it counts the messages that were acknowledged, as in Redis.
+pub(super) fn acks_return_only_zero(history: &History) -> bool {
+    let (ack, outputs) = (history.function("ack"), history.field(OUTPUT));
+    let operations = history.operations().iter().enumerate();
+    let mut acks = operations
+        .filter(|(_, it)| Some(it.function) == ack && it.outcome == Outcome::Ok)
+        .peekable();
+    acks.peek().is_some() && acks.all(|(place, _)| Some(outputs.get(place)) == ValueId::integer(0))
+}
+
 struct Reader<'a> {
     traffic: Traffic<'a>,
     layout: Layout,
@@ -152,6 +164,8 @@ struct Reader<'a> {
     messages: FxHashMap<(u32, ValueId), u32>,
     /// Whether a message is a list or a map. Comparing those is slow.
     has_structures: bool,
+    /// The messages that look like an empty queue, in JSON.
+    blanks: FxHashSet<String>,
     /// The pairs that were published as batches.
     pairs: FxHashSet<ValueId>,
     /// Whether any `receive` has a message in its completion.
@@ -184,6 +198,7 @@ impl<'a> Reader<'a> {
             queues: FxHashMap::default(),
             messages: FxHashMap::default(),
             has_structures: false,
+            blanks: FxHashSet::default(),
             pairs: FxHashSet::default(),
             has_responses: false,
             has_flat_pairs: false,
@@ -214,6 +229,8 @@ impl<'a> Reader<'a> {
             return;
         }
         self.has_structures |= !value.is_scalar();
+        let values = self.traffic.history.values();
+        self.blanks.extend(is_blank(values, value).then(|| values.json(value).to_string()));
         let number = self.message(queue, value);
         let message = &mut self.traffic.messages[number as usize];
         if message.publish.is_none() || (message.attempts == 0 && outcome != Outcome::Fail) {
@@ -261,12 +278,23 @@ impl<'a> Reader<'a> {
 
     fn deliver_all(&mut self, place: u32, queue: u32, response: ValueId) {
         match self.list(response) {
+            _ if self.is_nothing(response) => {}
             Some(list) if self.is_received_batch(place, queue, response, list) => {
                 list.iter().for_each(|value| self.deliver(place, queue, *value));
             }
-            _ if response == ValueId::NIL => {}
             _ => self.deliver(place, queue, response),
         }
+    }
+
+    /// Whether a response says that the queue is empty. A message of another queue does not.
+    fn is_nothing(&self, response: ValueId) -> bool {
+        let parts = self.list(response).unwrap_or_default();
+        let values = self.traffic.history.values();
+        is_blank(values, response)
+            && !parts
+                .iter()
+                .chain([&response])
+                .any(|it| self.blanks.contains(&values.json(*it).to_string()))
     }
 
     fn is_received_batch(
@@ -339,21 +367,36 @@ impl<'a> Reader<'a> {
         let [ack, nack] = ["ack", "nack"].map(|f| history.function(f));
         let (multiple, requeue) = (history.field("multiple"), history.field("requeue"));
         let names = self.list_names();
+        let (outputs, has_counts) = (history.field(OUTPUT), !acks_return_only_zero(history));
         for (place, operation) in (0..).zip(history.operations()) {
-            let discards = requeue.get(place) != ValueId::NIL && !requeue.is_set(place);
+            if ![ack, nack].contains(&Some(operation.function)) {
+                continue;
+            }
+            let arguments = self.arguments(operation.value, &names);
+            let discards = flag(requeue.get(place)).or(flag(arguments.requeue)) == Some(false);
+            let found_none = has_counts && Some(outputs.get(place)) == ValueId::integer(0);
             let kind = match Some(operation.function) {
                 _ if operation.outcome == Outcome::Fail => continue,
+                function if function == ack && found_none => continue,
                 function if function == ack => ReplyKind::Ack,
-                function if function == nack && discards => ReplyKind::Discard,
-                function if function == nack => ReplyKind::Requeue,
-                _ => continue,
+                _ if discards => ReplyKind::Discard,
+                _ => ReplyKind::Requeue,
             };
-            let (queue, is_cumulative) = (self.queue(operation.key), multiple.is_set(place));
-            let (place, name) = (place as u32, operation.value);
+            let is_cumulative = multiple.is_set(place) || flag(arguments.multiple) == Some(true);
+            let (place, queue, name) = (place as u32, self.queue(operation.key), arguments.tag);
             self.reply_all(
                 Reply { place, queue, name, is_tag: false, kind, is_cumulative },
                 &names,
             );
+        }
+    }
+
+    /// Reads the value of a reply. Anything but a map of arguments names a delivery as it is.
+    fn arguments(&mut self, value: ValueId, names: &FxHashSet<ValueId>) -> Arguments {
+        let arguments = Arguments::of(self.traffic.history.values(), value);
+        match arguments.tag == ValueId::NIL || self.is_among(value, names) {
+            true => Arguments { tag: value, ..Arguments::default() },
+            false => arguments,
         }
     }
 

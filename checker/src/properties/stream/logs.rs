@@ -3,8 +3,11 @@
 use rustc_hash::FxHashMap;
 
 use super::entries::{Entries, Identity, Interner};
+use super::offset::Offset;
 use super::positions::{Batch, Consumer, Position};
-use super::steps::{Call, Role, Step, start};
+use super::receipt::Receipt;
+use super::retries::{Attempt, Originals};
+use super::steps::{Call, Hints, Role, Step, start};
 use crate::history::{Field, History, Outcome, Shape, ValueId, Values};
 use crate::properties::elements::Elements;
 
@@ -38,12 +41,14 @@ pub(super) struct Send {
     pub(super) value: u32,
     /// The entry, if the send did not fail and got an offset.
     pub(super) entry: Option<u32>,
+    /// Whether the server said that it had the entry already.
+    pub(super) is_duplicate: bool,
 }
 
 impl<'a> Logs<'a> {
-    pub(super) fn of(history: &'a History, has_revisions: bool) -> Self {
+    pub(super) fn of(history: &'a History, has_revisions: bool, hints: Hints) -> Self {
         let mut reader = Reader::new(history, has_revisions);
-        Call::all(history).for_each(|call| reader.take(call));
+        Call::all(history, hints).for_each(|call| reader.take(call));
         reader.finish()
     }
 
@@ -101,6 +106,8 @@ struct Reader<'a> {
     ends: Vec<u32>,
     has_revisions: bool,
     has_steps: bool,
+    /// Whether the results of polls are recorded, so that null is an empty one.
+    has_results: bool,
     doubts: Vec<String>,
     consumers: FxHashMap<u32, Consumer>,
     seeks: Field,
@@ -121,6 +128,9 @@ impl<'a> Reader<'a> {
             ends: history.ends(),
             has_revisions,
             has_steps: false,
+            has_results: Call::all(history, Hints::Ignored)
+                .flat_map(Call::steps)
+                .any(|step| matches!(step, Step::Poll { entries, .. } if entries != ValueId::NIL)),
             doubts: Vec::new(),
             consumers: FxHashMap::default(),
             seeks: history.field("seek_to_beginning"),
@@ -136,7 +146,7 @@ impl<'a> Reader<'a> {
         let mut has_polled = false;
         for step in call.steps() {
             match step {
-                Step::Send { key, value, offset } => self.send(call, key, value, offset),
+                Step::Send { key, value, receipt } => self.send(call, key, value, receipt),
                 Step::Poll { key, from, entries } => self.poll(call, key, from, entries),
                 Step::PollAll { entries } => self.poll_all(call, entries),
             }
@@ -173,10 +183,11 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn send(&mut self, call: Call<'a>, key: ValueId, value: ValueId, offset: ValueId) {
+    fn send(&mut self, call: Call<'a>, key: ValueId, value: ValueId, receipt: Receipt) {
         let log = self.keys.number(self.history.values(), key);
         let value = self.values.number(value) as u32;
-        self.sends.push(Send { place: call.place, log, value, entry: None });
+        let Receipt { offset, is_duplicate, .. } = receipt;
+        self.sends.push(Send { place: call.place, log, value, entry: None, is_duplicate });
         self.offsets.push(offset);
     }
 
@@ -186,7 +197,15 @@ impl<'a> Reader<'a> {
         if let Some(position) = start(values, from) {
             self.consumer(call).seek(log, position, call.place);
         }
-        let is_read = entries != ValueId::NIL && self.batch(call, log, entries);
+        let is_read = match entries {
+            ValueId::NIL if self.has_results && call.returned_null() => {
+                let consumer = self.consumers.entry(call.operation.process).or_default();
+                consumer.take(call.place, log, 0..0, &mut self.batches);
+                true
+            }
+            ValueId::NIL => false,
+            _ => self.batch(call, log, entries),
+        };
         // A failed poll may have moved the consumer, and no transaction takes that back.
         if !is_read || !call.is_ok() {
             self.reset(call);
@@ -266,6 +285,45 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// Kafka returns a negative offset if it does not know the real one.
+    fn forget_negative_offsets(&mut self) {
+        let values = self.history.values();
+        if !self.entries.all.iter().any(|polled| polled.offset.is_negative()) {
+            let is_negative =
+                |id: &&mut ValueId| Offset::of(values, **id).is_some_and(Offset::is_negative);
+            self.offsets.iter_mut().filter(is_negative).for_each(|id| *id = ValueId::NIL);
+        }
+    }
+
+    /// Removes the duplicates whose entries other sends explain.
+    fn remove_duplicates(&mut self) {
+        if !self.sends.iter().any(|send| send.is_duplicate) {
+            return;
+        }
+        let history = self.history;
+        let attempt = |(send, offset): &(Send, ValueId)| {
+            let outcome = history.operations()[send.place as usize].outcome;
+            let offset = Offset::of(history.values(), *offset).filter(|_| outcome == Outcome::Ok);
+            (outcome != Outcome::Fail).then_some(Attempt {
+                log: send.log,
+                value: send.value,
+                offset,
+            })
+        };
+        let mut sends: Vec<_> = self.sends.drain(..).zip(self.offsets.drain(..)).collect();
+        let mut originals = Originals::new(&self.entries.all);
+        let others = sends.iter().filter(|(send, _)| !send.is_duplicate);
+        others.filter_map(attempt).for_each(|other| originals.add(other));
+        sends.retain(|send| match attempt(send).filter(|_| send.0.is_duplicate) {
+            Some(duplicate) if originals.explain(duplicate) => false,
+            kept => {
+                kept.into_iter().for_each(|duplicate| originals.add(duplicate));
+                true
+            }
+        });
+        (self.sends, self.offsets) = sends.into_iter().unzip();
+    }
+
     /// Adds the entries of the sends that got an offset. Acknowledged ones come first, because the
     /// others may not exist.
     fn add_sent(&mut self) {
@@ -294,6 +352,8 @@ impl<'a> Reader<'a> {
         let mut consumers: Vec<_> = self.consumers.drain().collect();
         consumers.sort_unstable_by_key(|(process, _)| *process);
         consumers.iter_mut().for_each(|(_, consumer)| consumer.reset(&mut self.batches));
+        self.forget_negative_offsets();
+        self.remove_duplicates();
         self.add_sent();
         let Self { keys, values, mut sends, batches, mut polled, ends, doubts, .. } = self;
         let (entries, renumbered) = self.entries.sort(keys.names.len() as u32);

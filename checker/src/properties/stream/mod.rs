@@ -23,9 +23,12 @@ pub(crate) mod options;
 mod origins;
 mod positions;
 mod producers;
+mod receipt;
+mod retries;
 mod senders;
 mod steps;
 pub(crate) mod syntax;
+mod unclear;
 mod unplaced;
 
 use serde_json::json;
@@ -34,6 +37,7 @@ use self::analysis::Analysis;
 use self::logs::Logs;
 use self::options::StreamOptions;
 use self::senders::{Rules, Senders};
+use self::steps::Hints;
 use super::counted;
 use super::findings::Findings;
 use crate::history::{History, Outcome};
@@ -50,18 +54,29 @@ pub fn check(history: &History, linearizable: bool) -> CheckReport {
 
 /// Like [`check`], with all options.
 pub(crate) fn check_with(history: &History, options: &StreamOptions) -> CheckReport {
-    report(history, *options, true)
+    report(history, *options, true, Hints::Ignored)
 }
 
 /// Checks a history that is still being recorded. What nobody has polled may still be polled.
 pub(super) fn check_so_far(history: &History, options: StreamOptions) -> CheckReport {
-    report(history, options, false)
+    report(history, options, false, Hints::Ignored)
+}
+
+/// Whether the verdict depends on values that may or may not be offsets.
+fn depends_on_hints(history: &History, options: StreamOptions) -> bool {
+    let verdict = |hints| report(history, options, true, hints).verdict;
+    verdict(Hints::Ignored) != verdict(Hints::Read)
 }
 
 /// Violations follow from what is certain. A pass needs a send for every entry, which may take
 /// guesses.
-fn report(history: &History, options: StreamOptions, is_complete: bool) -> CheckReport {
-    let logs = Logs::of(history, has_revisions(history, is_complete));
+fn report(
+    history: &History,
+    options: StreamOptions,
+    is_complete: bool,
+    hints: Hints,
+) -> CheckReport {
+    let logs = Logs::of(history, has_revisions(history, is_complete), hints);
     let analyze = |guesses| {
         let rules = Rules { at_least_once: options.at_least_once, guesses };
         let senders = Senders::of(history, &logs, rules);

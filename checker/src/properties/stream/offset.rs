@@ -41,6 +41,10 @@ impl Offset {
         self.is_id
     }
 
+    pub(super) fn is_negative(self) -> bool {
+        !self.is_natural
+    }
+
     /// Whether no entry can have a smaller offset.
     pub(super) fn is_first(self) -> bool {
         !self.is_natural || (self.number, self.sequence) == (0, 0)

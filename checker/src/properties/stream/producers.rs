@@ -15,7 +15,8 @@ impl Analysis<'_> {
         let mut last: FxHashMap<(u32, u32), (u32, u32)> = FxHashMap::default();
         for (number, send) in (0..).zip(&self.logs.sends) {
             let Some(entry) = self.senders.entry(number) else { continue };
-            if self.view(send.place).is_initial() {
+            // The entry of a duplicate was added by an earlier attempt.
+            if send.is_duplicate || self.view(send.place).is_initial() {
                 continue;
             }
             let (own, process) = ((send.place, entry), self.operation(send.place).process);

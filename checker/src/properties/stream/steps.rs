@@ -6,7 +6,8 @@
 
 use super::offset::Offset;
 use super::positions::Position;
-use crate::history::{History, Operation, Outcome, Recorded, ValueId, Values};
+use super::receipt::Receipt;
+use crate::history::{Field, History, Operation, Outcome, Recorded, ValueId, Values};
 
 /// What an operation does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +39,7 @@ pub(super) enum Step {
     Send {
         key: ValueId,
         value: ValueId,
-        offset: ValueId,
+        receipt: Receipt,
     },
     /// A poll of one log.
     Poll {
@@ -52,6 +53,14 @@ pub(super) enum Step {
     },
 }
 
+/// Whether to take for offsets what may be something else: the `id` that a send returned, and a
+/// field of a poll, which may say where it began or where it ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Hints {
+    Ignored,
+    Read,
+}
+
 /// An operation with the values of its two lines.
 #[derive(Clone, Copy)]
 pub(super) struct Call<'a> {
@@ -61,16 +70,31 @@ pub(super) struct Call<'a> {
     pub(super) role: Role,
     pub(super) argument: ValueId,
     response: ValueId,
+    hints: Hints,
+    /// The offset in a field of its own.
+    field: ValueId,
+    is_duplicate: bool,
 }
 
 impl<'a> Call<'a> {
     /// Lists the operations of a history.
-    pub(super) fn all(history: &'a History) -> impl Iterator<Item = Self> {
+    pub(super) fn all(history: &'a History, hints: Hints) -> impl Iterator<Item = Self> {
         let (roles, values) = (history.by_function(Role::Other, Role::of), history.values());
+        let offsets = ["offset", "revision"].map(|name| history.field(name));
+        let starts = ["from", "start_offset", "start_revision"].map(|name| history.field(name));
+        let duplicate = history.field("duplicate");
         let operations = (0..).zip(history.operations()).zip(history.recorded());
         operations.map(move |((place, operation), &Recorded { argument, response })| {
             let role = roles[operation.function as usize];
-            Self { place, values, operation, role, argument, response }
+            let field = match role {
+                Role::Send if operation.outcome != Outcome::Fail => first_of(&offsets, place),
+                Role::Poll if hints == Hints::Read => {
+                    first_of(starts.iter().chain(&offsets), place)
+                }
+                _ => ValueId::NIL,
+            };
+            let is_duplicate = duplicate.is_set(place as usize);
+            Self { place, values, operation, role, argument, response, hints, field, is_duplicate }
         })
     }
 
@@ -106,10 +130,15 @@ impl<'a> Call<'a> {
         steps.iter().all(is_step).then_some(steps)
     }
 
+    /// Whether the operation succeeded with the result null.
+    pub(super) fn returned_null(self) -> bool {
+        self.is_ok() && self.response == ValueId::NIL
+    }
+
     fn keyed(self) -> Option<Step> {
         let key = self.operation.key;
         match self.role {
-            Role::Send => Some(self.send(key, self.argument, self.response)),
+            Role::Send => Some(self.with_fields(self.send(key, self.argument, self.response))),
             Role::Poll => Some(self.poll(key)),
             _ => None,
         }
@@ -123,7 +152,7 @@ impl<'a> Call<'a> {
         let entries = if is_echo { ValueId::NIL } else { self.response };
         let is_in_argument = is_result && self.is_ok() && entries == ValueId::NIL;
         let entries = if is_in_argument { self.argument } else { entries };
-        Step::Poll { key, from, entries }
+        Step::Poll { key, from: if from == ValueId::NIL { self.field } else { from }, entries }
     }
 
     fn step(self, begun: ValueId, ended: Option<ValueId>) -> Step {
@@ -133,7 +162,7 @@ impl<'a> Call<'a> {
             ([_, key, value], [_, _, result]) => match self.values.pair(*result) {
                 // An operation on one line may have its offsets in its only value.
                 Some((offset, value)) if self.is_ok() && self.is_offset_or_null(offset) => {
-                    Step::Send { key: *key, value, offset }
+                    Step::Send { key: *key, value, receipt: Receipt::of(self.values, offset) }
                 }
                 _ => self.send(*key, *value, *result),
             },
@@ -148,12 +177,28 @@ impl<'a> Call<'a> {
         let named = self.values.pair(result).map_or(result, |(_, sent)| sent);
         let value = if value == ValueId::NIL && self.is_ok() { named } else { value };
         let placed = self.values.pair(result).filter(|(_, sent)| self.values.same(*sent, value));
-        Step::Send { key, value, offset: placed.map_or(ValueId::NIL, |(offset, _)| offset) }
+        Step::Send { key, value, receipt: Receipt::of(self.values, placed.unwrap_or_default().0) }
+    }
+
+    /// Adds to the only send of an operation what its fields say.
+    fn with_fields(self, mut step: Step) -> Step {
+        if let Step::Send { receipt, .. } = &mut step {
+            let id = if self.hints == Hints::Read { receipt.id } else { ValueId::NIL };
+            let mut offsets = [receipt.offset, self.field, id].into_iter();
+            receipt.offset = offsets.find(|it| *it != ValueId::NIL).unwrap_or_default();
+            receipt.is_duplicate |= self.is_duplicate;
+        }
+        step
     }
 
     fn is_offset_or_null(self, id: ValueId) -> bool {
         id == ValueId::NIL || Offset::of(self.values, id).is_some()
     }
+}
+
+fn first_of<'a>(fields: impl IntoIterator<Item = &'a Field>, place: u32) -> ValueId {
+    let mut values = fields.into_iter().map(|field| field.get(place as usize));
+    values.find(|value| *value != ValueId::NIL).unwrap_or_default()
 }
 
 /// Reads where a poll is to begin, if the client names that. Redis and Kafka have words for the

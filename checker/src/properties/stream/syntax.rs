@@ -1,9 +1,12 @@
 //! How the lines of a history are read as operations of a stream.
 
 use super::offset::Offset;
-use super::steps::{Call, Role, Step, start};
-use crate::history::{Completion, History, Recorded, Shape, ValueId, Values};
+use super::receipt::Receipt;
+use super::steps::{Call, Hints, Role, Step, start};
+use super::unclear::{self, Objection};
+use crate::history::{Completion, History, Recorded, ValueId, Values};
 use crate::models::syntax::Syntax;
+use crate::properties::CheckOptions;
 use crate::text::describe_value;
 
 /// What the model reads.
@@ -14,24 +17,54 @@ pub(crate) const SYNTAX: Syntax = Syntax {
         // Jepsen's clients start again after these.
         ("assign", &["crash", "debug-topic-partitions"]),
     ],
-    fields: &["seek_to_beginning", "rebalance_log", "final"],
+    fields: &["seek_to_beginning", "rebalance_log", "final", "offset", "revision", "duplicate"],
     options: &["linearizable", "delivery", "compacted"],
-    validate: |history, _| validate(history),
+    validate,
     complete,
 };
 
 const OFFSETS: &str = "an offset is a whole number, also as a string, or an ID such as \"1700-0\"";
 
-fn validate(history: &History) -> Result<(), String> {
+fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
+    let objection = unreadable(history)
+        .or_else(|| unclear::several_logs(history))
+        .or_else(|| unclear::values_in_parts(history))
+        .or_else(|| {
+            first_hint(history).filter(|_| super::depends_on_hints(history, options.stream()))
+        });
+    let Some((place, reason)) = objection else { return Ok(()) };
+    Err(format!("line {}: {reason}", history.view(place as usize).line()))
+}
+
+fn unreadable(history: &History) -> Option<Objection> {
     let values = history.values();
-    for call in Call::all(history) {
-        let error = unreadable_transaction(values, call)
-            .or_else(|| call.steps().find_map(|step| unreadable_offset(values, step)));
-        if let Some(error) = error {
-            return Err(format!("line {}: {error}", history.view(call.place as usize).line()));
-        }
-    }
-    Ok(())
+    Call::all(history, Hints::Ignored).find_map(|call| {
+        let reason = unreadable_transaction(values, call)
+            .or_else(|| call.steps().find_map(|step| unreadable_step(values, call, step)))?;
+        Some((call.place, reason))
+    })
+}
+
+/// Finds the first value that may or may not be an offset.
+fn first_hint(history: &History) -> Option<Objection> {
+    let steps = |hints| {
+        let calls = Call::all(history, hints).filter(|call| !call.has_steps());
+        calls.flat_map(|call| call.steps().map(move |step| (call.place, step)))
+    };
+    steps(Hints::Ignored).zip(steps(Hints::Read)).find_map(|((place, plain), (_, hinted))| {
+        let reason = match (plain, hinted) {
+            (Step::Send { receipt: a, .. }, Step::Send { receipt: b, .. }) if a != b => {
+                "the ID that this send returned may be its offset, and the verdict depends on it; \
+                 name it `offset`, or leave it out"
+            }
+            (Step::Poll { from: a, .. }, Step::Poll { from: b, .. }) if a != b => {
+                "a field of this poll may be the offset at which it begins, and the verdict depends \
+                 on it; record that offset as the input of the poll, or leave the field out"
+            }
+            _ => return None,
+        };
+        Some((place, reason.into()))
+    })
 }
 
 fn unreadable_transaction(values: &Values, call: Call<'_>) -> Option<String> {
@@ -46,14 +79,25 @@ fn unreadable_transaction(values: &Values, call: Call<'_>) -> Option<String> {
     })
 }
 
-fn unreadable_offset(values: &Values, step: Step) -> Option<String> {
+fn unreadable_step(values: &Values, call: Call<'_>, step: Step) -> Option<String> {
     let shown = |id| describe_value(&values.json(id));
     match step {
-        Step::Send { offset: ValueId::NIL, .. } | Step::Poll { from: ValueId::NIL, .. } => None,
-        Step::Send { offset, .. } if Offset::of(values, offset).is_none() => Some(format!(
-            "this send got the offset {}; {OFFSETS}, or null if it is not known",
-            shown(offset)
-        )),
+        Step::Send { receipt: Receipt { deleted: Some(count @ 2..), .. }, .. } => {
+            Some(format!("this operation deleted {count} keys; record a delete for each of them"))
+        }
+        Step::Send { receipt: Receipt { deleted: Some(0), .. }, .. } if call.is_ok() => {
+            Some("this delete found nothing; record it as failed".into())
+        }
+        Step::Send { receipt: Receipt { offset: ValueId::NIL, .. }, .. }
+        | Step::Poll { from: ValueId::NIL, .. } => None,
+        Step::Send { receipt: Receipt { offset, .. }, .. }
+            if Offset::of(values, offset).is_none() =>
+        {
+            Some(format!(
+                "this send got the offset {}; {OFFSETS}, or null if it is not known",
+                shown(offset)
+            ))
+        }
         Step::Poll { from, .. } if start(values, from).is_none() => Some(format!(
             "this poll begins at {}; {OFFSETS}, or null to continue behind the last poll",
             shown(from)
@@ -65,8 +109,8 @@ fn unreadable_offset(values: &Values, step: Step) -> Option<String> {
 /// The output of a send has its offset, with or without the value. Any other output of a change
 /// only says whether it succeeded.
 fn complete(values: &mut Values, f: &str, Recorded { argument, response }: Recorded) -> Completion {
-    if let Some(offset) = offset_in(values, response).filter(|_| f == "send") {
-        return Completion::Ok(values.push_list(&[offset, argument]));
+    if let Some(completion) = (f == "send").then(|| of_send(values, argument, response)).flatten() {
+        return completion;
     }
     match response {
         _ if matches!(f, "poll" | "committed") || values.list(response).is_some() => {
@@ -78,14 +122,19 @@ fn complete(values: &mut Values, f: &str, Recorded { argument, response }: Recor
     }
 }
 
-/// Finds the offset in `7`, in `{"offset": 7}`, or in etcd's `{"header": {"revision": "7"}}`.
-fn offset_in(values: &Values, output: ValueId) -> Option<ValueId> {
-    const NAMES: [&str; 5] = ["offset", "revision", "sequence", "seq", "header"];
-    let Shape::Map(fields) = values.shape(output) else {
-        return Offset::of(values, output).map(|_| output);
+/// Reads an offset, or a map about the entry. A map that says more than the offset takes its place.
+fn of_send(values: &mut Values, argument: ValueId, response: ValueId) -> Option<Completion> {
+    let receipt = Receipt::of(values, response);
+    let says_more = receipt != Receipt { offset: receipt.offset, ..Receipt::default() };
+    if !response.is_scalar() && values.same(argument, response) {
+        return None;
+    }
+    if receipt.deleted == Some(0) {
+        return Some(Completion::Fail);
+    }
+    let offset = match says_more {
+        true => response,
+        false => Offset::of(values, receipt.offset).map(|_| receipt.offset)?,
     };
-    NAMES.iter().find_map(|name| {
-        let is_named = |key| values.as_text(key).is_some_and(|key| key.eq_ignore_ascii_case(name));
-        offset_in(values, fields.chunks_exact(2).find(|field| is_named(field[0]))?[1])
-    })
+    Some(Completion::Ok(values.push_list(&[offset, argument])))
 }

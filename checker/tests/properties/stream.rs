@@ -234,7 +234,7 @@ fn entries_of_an_aborted_transaction_may_not_be_polled() {
 }
 
 #[test]
-fn consumer_may_jump_after_an_assignment_and_whenever_it_is_subscribed() {
+fn consumer_may_jump_if_it_lost_its_assignment_and_whenever_it_is_subscribed() {
     let polls = |between: &[&str]| {
         let first = ["2 info txn [[:poll] [:send 0 4]]", "3 invoke poll [[:poll]]"];
         let got = ["3 ok poll [[:poll {0 [[0 1]]}]]"];
@@ -242,8 +242,9 @@ fn consumer_may_jump_after_an_assignment_and_whenever_it_is_subscribed() {
         of_jepsen(&[&KAFKA[..], &first, &got, between, &last].concat())
     };
     assert_eq!(figure(&polls(&[]), "skipped"), 1);
-    for f in ["assign", "subscribe"] {
-        let [begin, end] = ["invoke", "ok"].map(|kind| format!("3 {kind} {f} [0]"));
+    assert_eq!(figure(&polls(&["3 invoke assign [0 5]", "3 ok assign [0 5]"]), "skipped"), 1);
+    for call in ["assign [5]", "crash nil", "subscribe [0]"] {
+        let [begin, end] = ["invoke", "ok"].map(|kind| format!("3 {kind} {call}"));
         assert_eq!(polls(&[&begin, &end]).verdict, Verdict::Valid);
     }
     let subscribed = ["3 invoke subscribe [0]", "3 ok subscribe [0]"];

@@ -165,8 +165,16 @@ impl<'a> Reader<'a> {
     fn assign(&mut self, call: Call<'a>) {
         let values = self.history.values();
         let consumer = self.consumers.entry(call.operation.process).or_default();
-        consumer.is_subscribed = call.role == Role::Subscribe;
+        let was_subscribed =
+            std::mem::replace(&mut consumer.is_subscribed, call.role == Role::Subscribe);
         let seeks = !consumer.is_subscribed && self.seeks.is_set(call.place as usize);
+        // Jepsen's clients keep their position in the logs that they are assigned again.
+        if self.has_steps && call.role == Role::Assign && call.is_ok() && !seeks && !was_subscribed
+        {
+            let keys = values.list(call.argument).unwrap_or_default().iter();
+            let kept: Vec<_> = keys.filter_map(|key| self.keys.get(values, *key)).collect();
+            return consumer.reassign(&kept, &mut self.batches);
+        }
         // A seek with a key of its own leaves the other logs alone.
         if !seeks || call.operation.key == ValueId::NIL {
             consumer.reset(&mut self.batches);

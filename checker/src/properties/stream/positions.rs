@@ -74,6 +74,14 @@ impl Consumer {
         self.undo.clear();
     }
 
+    /// Lets the consumer continue anywhere, except in these logs.
+    pub(super) fn reassign(&mut self, kept: &[u32], batches: &mut Vec<Batch>) {
+        let cursors = kept.iter().filter_map(|log| Some((*log, *self.cursors.get(log)?)));
+        let cursors: Vec<_> = cursors.collect();
+        self.reset(batches);
+        cursors.into_iter().for_each(|(log, it)| self.seek(log, it.position, it.cause));
+    }
+
     /// Moves the consumer to the beginning of all logs.
     pub(super) fn rewind(&mut self, cause: u32) {
         self.rewound_by = Some(cause);

@@ -212,6 +212,12 @@ impl<'a> Search<'a> {
                 *consumer = Consumer::default();
                 keys.iter().for_each(|key| consumer.positions[*key] = Some(vec![0]));
             }
+            Step::Reassign(keys) => {
+                let before = std::mem::take(consumer).positions;
+                for key in keys {
+                    consumer.positions[*key] = before[*key].clone().filter(|it| it.len() == 1);
+                }
+            }
             Step::Poll { key, from, entries } => {
                 let known = from.map(|from| vec![from]).or_else(|| consumer.positions[*key].take());
                 let mut positions = known.unwrap_or_else(|| (0..=self.last + 16).collect());

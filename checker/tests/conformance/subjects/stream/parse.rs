@@ -32,6 +32,8 @@ pub(super) enum Step<'a> {
     LostPoll,
     /// With the keys in which the consumer seeks to the beginning.
     Assign(Vec<usize>),
+    /// An assignment without a seek, with the keys in which the consumer stays where it is.
+    Reassign(Vec<usize>),
     Subscribe,
     Commit(usize, u32),
     Committed(usize, u32),
@@ -42,8 +44,12 @@ pub(super) fn request<'a>(kind: &Stream, op: &'a Op) -> Option<Request<'a>> {
         "subscribe" => vec![Step::Subscribe],
         "assign" => {
             let mut keys = op.argument.as_array()?.iter().map(key).collect::<Option<Vec<_>>>()?;
-            keys.retain(|_| op.fields.contains_key("seek_to_beginning"));
-            vec![Step::Assign(keys)]
+            if op.fields.contains_key("seek_to_beginning") {
+                vec![Step::Assign(keys)]
+            } else {
+                keys.retain(|_| kind.has_steps && op.is_ok());
+                vec![Step::Reassign(keys)]
+            }
         }
         _ if kind.has_steps => steps(kind, op)?,
         "committed" if op.response.is_null() => vec![],

@@ -209,7 +209,9 @@ impl Server<'_> {
         let f = self.random.pick(&["assign", "assign", "seek", "seek", "subscribe"]);
         let keys = KEYS[..self.random.pick(&[1, 2, 2])].to_vec();
         if slot.is_executed {
-            self.forget(slot.process);
+            let keeps = f == "assign" && !self.state.subscribed.contains(&slot.process);
+            let kept = if keeps { keys.len() } else { 0 };
+            self.state.positions.retain(|(other, key), _| *other != slot.process || *key < kept);
             self.state.subscribed.retain(|process| *process != slot.process);
             self.state.subscribed.extend((f == "subscribe").then_some(slot.process));
             let sought = (0..keys.len()).filter(|_| f == "seek");

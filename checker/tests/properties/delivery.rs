@@ -324,10 +324,22 @@ fn reply_may_have_its_flags_in_a_map() {
 #[test]
 fn blank_response_is_an_empty_queue_unless_it_was_published() {
     for blank in ["[null,null,null]", "[null,null]", "false", r#""""#, "{}", r#""empty""#] {
-        let check = |text: &str, words| expect("at-most-once", &text.replace('#', blank), words);
-        check("1 publish 7; 2 receive 7; 2 receive #", "valid");
-        check("1 publish+batch=false #; 2 receive #; 2 receive #", "delivered 2 times");
+        let verdict = |message: &str| {
+            let operations = [("publish", message), ("receive", message), ("receive", blank)];
+            let lines = operations.map(|(f, value)| {
+                let argument = if f == "publish" { value } else { "null" };
+                [("invoke", argument), ("ok", value)].map(|(kind, value)| {
+                    format!(
+                        r#"{{"process":1,"type":"{kind}","f":"{f}","value":{value},"batch":false}}"#
+                    )
+                })
+            });
+            of_lines("at-most-once", &lines.concat().join("\n")).unwrap().verdict
+        };
+        assert_eq!([verdict("7"), verdict(blank)], [Verdict::Valid, Verdict::Invalid], "{blank}");
     }
+    // This client returns null from an empty queue.
+    expect("at-most-once", "1 publish 7; 2 receive 7; 2 receive false", "unexpected message");
 }
 
 #[test]

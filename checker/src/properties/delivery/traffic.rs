@@ -118,6 +118,11 @@ impl<'a> Traffic<'a> {
             operation.outcome == Outcome::Ok
                 && history.recorded()[place as usize].response != ValueId::NIL
         });
+        reader.has_plain_empties = named("receive").any(|(place, operation)| {
+            let response = history.recorded()[place as usize].response;
+            operation.outcome == Outcome::Ok
+                && (response == ValueId::NIL || history.values().list(response) == Some(&[]))
+        });
         named("receive").for_each(|(place, operation)| reader.receive(place, operation));
         reader.replies();
         reader.traffic.odd_values += if reader.has_flat_pairs { reader.flat_batches } else { 0 };
@@ -170,6 +175,8 @@ struct Reader<'a> {
     pairs: FxHashSet<ValueId>,
     /// Whether any `receive` has a message in its completion.
     has_responses: bool,
+    /// Whether any returned null or `[]`. Then `false` and `""` are messages.
+    has_plain_empties: bool,
     /// Whether any `receive` returned `[tag, message]`.
     has_flat_pairs: bool,
     /// Whether any returned two equal values.
@@ -201,6 +208,7 @@ impl<'a> Reader<'a> {
             blanks: FxHashSet::default(),
             pairs: FxHashSet::default(),
             has_responses: false,
+            has_plain_empties: false,
             has_flat_pairs: false,
             has_twins: false,
             flat_batches: 0,
@@ -290,7 +298,9 @@ impl<'a> Reader<'a> {
     fn is_nothing(&self, response: ValueId) -> bool {
         let parts = self.list(response).unwrap_or_default();
         let values = self.traffic.history.values();
-        is_blank(values, response)
+        let is_null = response == ValueId::NIL
+            || self.list(response).is_some_and(|list| list.iter().all(|it| *it == ValueId::NIL));
+        (is_null || (!self.has_plain_empties && is_blank(values, response)))
             && !parts
                 .iter()
                 .chain([&response])

@@ -383,7 +383,8 @@ impl<'a> Reader<'a> {
                 continue;
             }
             let arguments = self.arguments(operation.value, &names);
-            let discards = flag(requeue.get(place)).or(flag(arguments.requeue)) == Some(false);
+            let discards =
+                flag(requeue.get(place)).or_else(|| flag(arguments.requeue)) == Some(false);
             let found_none = has_counts && Some(outputs.get(place)) == ValueId::integer(0);
             let kind = match Some(operation.function) {
                 _ if operation.outcome == Outcome::Fail => continue,

@@ -1,4 +1,4 @@
-//! Finds lists that are neither a batch nor `[tag, message]`, and that would be read as one of them.
+//! Finds lists that are neither a batch nor `[tag, message]`, but would be read as one.
 
 use rustc_hash::FxHashSet;
 
@@ -74,7 +74,7 @@ impl<'a> Names<'a> {
         let view = self.history.view(*place);
         Err(format!(
             "line {}: this receive returned {}, which has a message beside other values; record \
-             [tag, message] or a list of such pairs, or add the field `batch` to a list of messages",
+             [tag, message] or a list of such pairs, or add the field `batch` to a batch",
             view.line(),
             describe_value(&view.value())
         ))

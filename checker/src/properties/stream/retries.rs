@@ -1,4 +1,4 @@
-//! Sends that the server recognized as duplicates. They add no entry, and acknowledge an earlier one.
+//! Sends that the server calls duplicates. They add no entry, and acknowledge an earlier one.
 
 use rustc_hash::FxHashSet;
 
@@ -35,7 +35,7 @@ impl Originals {
         self.acknowledged.extend(offset.map(|offset| (log, value, offset)));
     }
 
-    /// Whether a duplicate says nothing new. Otherwise it stands for a send whose response was lost.
+    /// Whether a duplicate says nothing new. Otherwise it stands for an unconfirmed send.
     pub(super) fn explain(&self, Attempt { log, value, offset }: Attempt) -> bool {
         let Some(offset) = offset else { return self.values.contains(&(log, value)) };
         let entry = (log, value, offset);

@@ -58,7 +58,7 @@ fn first_hint(history: &History) -> Option<Objection> {
                  name it `offset`, or leave it out"
             }
             (Step::Poll { from: a, .. }, Step::Poll { from: b, .. }) if a != b => {
-                "a field of this poll may be the offset at which it begins, and the verdict depends \
+                "a field of this poll may be the offset where it begins, and the verdict depends \
                  on it; record that offset as the input of the poll, or leave the field out"
             }
             _ => return None,

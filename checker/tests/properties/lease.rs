@@ -402,3 +402,78 @@ fn renewal_shows_that_a_value_which_equals_its_token_names_the_lock() {
     ];
     assert_eq!(check_lines(TEN_SECONDS, &operations), Ok(Verdict::Unknown));
 }
+
+#[test]
+fn violation_that_depends_on_a_possible_refusal_is_unknown() {
+    for [first, refusal, second] in [
+        ["1", "0", "1"],
+        ["0", "1", "0"],
+        ["7", "0", "8"],
+        ["7", "-1", "8"],
+        ["7", "null", "8"],
+        ["200", "409", "200"],
+        [r#""OK""#, "null", r#""OK""#],
+        [r#""granted""#, r#""busy""#, r#""granted""#],
+        [r#""mine""#, r#""theirs""#, r#""mine""#],
+        [r#"{"token":1}"#, r#"{"token":null}"#, r#"{"token":2}"#],
+        [r#"{"token":1}"#, r#"{"error":"held"}"#, r#"{"token":2}"#],
+        [r#"{"status":"acquired"}"#, r#"{"status":"denied"}"#, r#"{"status":"acquired"}"#],
+    ] {
+        let asked = acquire(1, "a", first) + &acquire(2, "b", refusal);
+        let report = judge(100, &(asked + &release(1, "a") + &acquire(2, "b", second)));
+        assert_eq!(report.verdict, Verdict::Unknown, "{refusal}: {report:#?}");
+        assert!(report.detail.contains("record a refusal as `false`"), "{}", report.detail);
+    }
+}
+
+#[test]
+fn renewal_and_write_may_be_refused_in_other_words() {
+    for (f, argument, [a, b]) in [("renew", "\"a\"", ["true"; 2]), ("write", "41", ["41", "42"])] {
+        let turns = acquire(1, "a", a) + &wait(20) + &acquire(2, "b", b);
+        let turns = turns + &done(2, "write", "42", "true", "");
+        let check = |response| judge(10, &(turns.clone() + &done(1, f, argument, response, "")));
+        for refusal in ["0", "null", r#""expired""#, r#""rejected""#] {
+            assert_eq!(check(refusal).verdict, Verdict::Unknown, "{f} {refusal}");
+        }
+        assert_eq!([check("1").verdict, check("true").verdict], [Verdict::Invalid; 2]);
+    }
+}
+
+#[test]
+fn violation_stays_whatever_a_possible_refusal_means() {
+    let text = acquire(1, "a", "1") + &acquire(2, "b", "0") + &acquire(3, "c", "1");
+    for text in [text, acquire(1, "a", "0") + &acquire(2, "b", "1")] {
+        assert_eq!(judge(100, &text).verdict, Verdict::Invalid, "{text}");
+    }
+}
+
+#[test]
+fn value_with_which_several_processes_acquire_may_be_the_lock() {
+    let lock = |process, name| acquire(process, name, "true");
+    let both = lock(1, "x") + &lock(2, "x") + &release(1, "x") + &release(2, "x") + &lock(1, "y");
+    let apart = lock(1, "x") + &lock(2, "y") + &release(1, "x") + &release(2, "y") + &lock(2, "x");
+    for report in [judge(100, &both), judge(100, &apart)] {
+        assert_eq!(report.verdict, Verdict::Unknown);
+        assert!(report.detail.contains("a `lock` and an `owner`"), "{}", report.detail);
+    }
+}
+
+#[test]
+fn nested_number_may_be_a_token() {
+    let header = |revision| format!(r#"{{"header":{{"id":"9","revision":"{revision}"}}}}"#);
+    let check = |next| {
+        let first = acquire(1, "a", &header(41)) + &release(1, "a");
+        judge(100, &(first + &acquire(2, "b", &header(next)))).verdict
+    };
+    assert_eq!([check(40), check(42)], [Verdict::Unknown, Verdict::Valid]);
+}
+
+#[test]
+fn number_and_its_text_are_the_same_owner() {
+    let operations = [
+        r#"0 lock null true "owner":1"#,
+        r#"1 unlock null true "owner":"1""#,
+        r#"2 lock null true "owner":2"#,
+    ];
+    assert_eq!(check_lines(TEN_SECONDS, &operations), Ok(Verdict::Valid));
+}

@@ -29,12 +29,12 @@ pub(super) enum Ending {
     Unknown,
 }
 
-/// How a map is read that may name the lock, if nothing else does.
+/// How a value is read that may name the lock, if nothing else does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reading {
     /// `key` or `name` in a request names the lock, and a response does not.
     Likely,
-    /// They name the owner, and a response may name the lock.
+    /// They name the owner, and a response or a plain argument may name the lock.
     Other,
 }
 
@@ -172,6 +172,8 @@ struct Reader<'a> {
     reading: Reading,
     /// The names that only responses to acquisitions gave, and the locks that they stand for.
     handles: FxHashMap<ValueId, ValueId>,
+    /// How each integer was first written: as a number or as a text.
+    integers: FxHashMap<i64, ValueId>,
 }
 
 impl<'a> Reader<'a> {
@@ -195,6 +197,7 @@ impl<'a> Reader<'a> {
             forbidden: history.error(FORBIDDEN),
             reading,
             handles: FxHashMap::default(),
+            integers: FxHashMap::default(),
         }
     }
 
@@ -327,17 +330,27 @@ impl<'a> Reader<'a> {
 
     fn unnamed_number(&mut self, argument: ValueId, response: ValueId) -> ValueId {
         let values = self.values;
-        let is_number = |value: &ValueId| is_counted(values, *value);
-        let number = match values.shape(response) {
-            _ if values.same(argument, response) => None,
-            Shape::List(elements) => elements.iter().copied().find(is_number),
-            Shape::Map(entries) => {
-                let unread = entries.chunks_exact(2).filter(|it| self.role(it[0]).is_none());
-                unread.map(|entry| entry[1]).find(is_number)
-            }
-            _ => None,
-        };
-        number.unwrap_or_default()
+        if response.is_scalar() || values.same(argument, response) {
+            return ValueId::NIL;
+        }
+        let token = self.number_in(response, false);
+        token.or_else(|| self.number_in(response, true)).unwrap_or_default()
+    }
+
+    /// Finds a number at any depth, as in etcd's `header`. Unless `any` will do, it is one that has
+    /// the name of a token.
+    fn number_in(&mut self, value: ValueId, any: bool) -> Option<ValueId> {
+        let values = self.values;
+        match values.shape(value) {
+            Shape::List(elements) => elements.iter().find_map(|it| self.number_in(*it, any)),
+            Shape::Map(entries) => entries.chunks_exact(2).find_map(|it| match self.role(it[0]) {
+                Some(Role::Token) => self.number_in(it[1], true),
+                Some(Role::Lock) | None if !it[1].is_scalar() => self.number_in(it[1], any),
+                Some(_) => None,
+                None => self.number_in(it[1], any),
+            }),
+            _ => (any && is_counted(values, value)).then_some(value),
+        }
     }
 
     fn role(&mut self, key: ValueId) -> Option<Role> {
@@ -353,10 +366,15 @@ impl<'a> Reader<'a> {
         })
     }
 
-    /// Returns the same id for equal lists and maps.
+    /// Returns the same id for equal lists and maps, and for 1 and "1".
     fn name(&mut self, value: ValueId) -> ValueId {
         if value.is_scalar() {
-            return value;
+            let integer = match self.values.shape(value) {
+                Shape::Integer(integer) => Some(integer),
+                Shape::Text(text) => text.parse().ok().filter(|it: &i64| it.to_string() == text),
+                _ => None,
+            };
+            return integer.map_or(value, |it| *self.integers.entry(it).or_insert(value));
         }
         let number = self.structures.number(value);
         self.structures.id(number)

@@ -2,7 +2,8 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::lines::{Action, Line, first};
+use super::super::growing::is_counted;
+use super::lines::{Action, Ending, Line, Reading, first};
 use crate::history::{History, ValueId};
 
 /// Groups lines by lock. Afterwards no argument names a lock.
@@ -27,6 +28,48 @@ pub(super) fn group(history: &History, mut lines: Vec<Line>) -> Vec<Vec<Line>> {
         groups[number].push(line);
     }
     groups
+}
+
+/// A plain argument is likely the owner. If several processes acquire with the same one and nothing
+/// else names a lock or an owner, it may be the lock.
+pub(super) fn guess_from_arguments(history: &History, lines: &mut [Line], reading: Reading) {
+    let key = |line: &Line| history.operations()[line.place as usize].key;
+    let is_named = |line: &Line| first([key(line), line.lock, line.owner]) != ValueId::NIL;
+    if lines.iter().any(|line| line.is_lock_guessed || is_named(line)) {
+        return;
+    }
+    let Some(shared) = shared_argument(history, lines) else { return };
+    lines[shared].is_lock_guessed = true;
+    if reading == Reading::Other {
+        let acquires = lines.iter().filter(|line| line.action == Action::Acquire);
+        let names: FxHashSet<_> = acquires.map(|line| line.argument).collect();
+        let is_named = |it: &&mut Line| it.action != Action::Write && names.contains(&it.argument);
+        for line in lines.iter_mut().filter(is_named) {
+            line.lock = std::mem::take(&mut line.argument);
+        }
+    }
+}
+
+/// Finds a grant with the argument of an earlier one to another process, unless it shows the same
+/// owner: it has the same token, or that process crashed.
+fn shared_argument(history: &History, lines: &[Line]) -> Option<usize> {
+    let process = |line: &Line| history.operations()[line.place as usize].process;
+    let (mut last, mut crashed) = (FxHashMap::default(), FxHashSet::default());
+    lines.iter().position(|line| {
+        if line.ending == Ending::Unknown {
+            crashed.insert(process(line));
+        }
+        if !line.is_grant() || line.argument == ValueId::NIL {
+            return false;
+        }
+        last.insert(line.argument, line).is_some_and(|before| {
+            let has_token =
+                line.response != line.argument && is_counted(history.values(), line.response);
+            process(before) != process(line)
+                && !crashed.contains(&process(before))
+                && !(has_token && before.response == line.response)
+        })
+    })
 }
 
 /// Whether an `acquire` has an owner, and something else as its argument. If that equals its token,

@@ -11,6 +11,7 @@ mod lines;
 mod locks;
 mod order;
 mod owners;
+mod refusals;
 mod requests;
 mod server;
 pub(crate) mod syntax;
@@ -22,7 +23,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use self::explain::Explainer;
-use self::lines::Reading;
+use self::lines::{Line, Reading};
 use self::order::Order;
 use self::requests::{Effect, Lease, Locks};
 use self::server::Call;
@@ -43,6 +44,9 @@ const TWO_HOLDERS: &str = "two holders";
 const TOKEN_NOT_GROWN: &str = "token that did not grow";
 const REVIVED: &str = "renewal of a lost lease";
 const STALE_WRITE: &str = "write with an old token";
+
+const MAY_BE_REFUSAL: &str = "the verdict depends on whether responses like this one mean success: \
+                              record a refusal as `false`, and a success as `true` or its token";
 
 /// Checks every lease of a history. The options have the time to live, unless the history has it.
 pub fn check(history: &History, options: &Options) -> CheckReport {
@@ -66,18 +70,30 @@ struct Run<'a> {
     goes_on: bool,
 }
 
+/// The result of one [`Reading`].
+struct Found {
+    report: CheckReport,
+    /// The first operation whose lock depends on the reading.
+    guess: Option<u32>,
+    /// Whether the verdict is unknown because responses may be refusals.
+    is_ambiguous: bool,
+}
+
 impl Run<'_> {
     /// A verdict must not depend on a guess about what names the lock.
     fn report(&self) -> CheckReport {
         let unknown = |reason: String| CheckReport::new(NAME, Verdict::Unknown, reason);
-        let (report, guess) = match self.check(Reading::Likely) {
+        let Found { report, guess, .. } = match self.check(Reading::Likely) {
             Ok(found) => found,
             Err(reason) => return unknown(reason),
         };
         let Some(place) = guess else { return report };
-        let other = self.check(Reading::Other).map_or(Verdict::Unknown, |(it, _)| it.verdict);
-        let is_unsure = match (report.verdict, other) {
+        let Ok(Found { report: other, is_ambiguous, .. }) = self.check(Reading::Other) else {
+            return report;
+        };
+        let is_unsure = match (report.verdict, other.verdict) {
             (Verdict::Valid, Verdict::Invalid) | (Verdict::Invalid, Verdict::Valid) => true,
+            (Verdict::Valid | Verdict::Invalid, _) if is_ambiguous => true,
             (Verdict::Valid, Verdict::Unknown) => self.budget.left().time.is_zero(),
             _ => false,
         };
@@ -86,16 +102,38 @@ impl Run<'_> {
         }
         let reason = "the verdict depends on whether a name in this operation is that of the lock: \
                       give the request a `lock` and an `owner`";
-        CheckReport { figures: report.figures, ..unknown(lines::at(self.history, place, reason)) }
+        self.undecided(report, place, reason)
     }
 
-    /// Also returns the first operation whose lock depends on the reading.
-    fn check(&self, reading: Reading) -> Result<(CheckReport, Option<u32>), String> {
+    /// Nor must it depend on a guess about which responses are refusals.
+    fn check(&self, reading: Reading) -> Result<Found, String> {
+        let mut lines = lines::read(self.history, reading)?;
+        locks::guess_from_arguments(self.history, &mut lines, reading);
+        let guess = lines.iter().find(|line| line.is_lock_guessed).map(|line| line.place);
+        let found = |report, is_ambiguous| Ok(Found { report, guess, is_ambiguous });
+        let mut reread = lines.clone();
+        let refusal = refusals::reread(self.history, &mut reread).map(|place| (place, reread));
+        let report = self.check_lines(lines)?;
+        let Some((place, reread)) = refusal else { return found(report, false) };
+        let other = self.check_lines(reread).ok().filter(|it| it.verdict == Verdict::Invalid);
+        match (report.verdict, other) {
+            (Verdict::Invalid, Some(other)) => found(other, false),
+            (Verdict::Invalid, None) | (Verdict::Valid, Some(_)) => {
+                found(self.undecided(report, place, MAY_BE_REFUSAL), true)
+            }
+            _ => found(report, false),
+        }
+    }
+
+    fn undecided(&self, report: CheckReport, place: u32, reason: &str) -> CheckReport {
+        let reason = lines::at(self.history, place, reason);
+        CheckReport { figures: report.figures, ..CheckReport::new(NAME, Verdict::Unknown, reason) }
+    }
+
+    fn check_lines(&self, lines: Vec<Line>) -> Result<CheckReport, String> {
         let history = self.history;
-        let mut locks = Locks::read(history, self.options, reading)?;
+        let mut locks = Locks::new(history, self.options, lines)?;
         tokens::validate_writes(history, &locks.lines)?;
-        let guesses = locks.lines.iter().flatten().filter(|line| line.is_lock_guessed);
-        let guess = guesses.map(|line| line.place).min();
         let mut totals = Totals::new(history, &self.budget);
         totals.doubts.extend(tokens::doubt_writes(history, &locks.lines));
         let writes_are_data = !totals.doubts.is_empty();
@@ -105,7 +143,7 @@ impl Run<'_> {
             lease.writes.retain(|line| !writes_are_data || line.token != ValueId::NIL);
             totals.add(&lease);
         }
-        Ok((totals.report(self.options), guess))
+        Ok(totals.report(self.options))
     }
 }
 

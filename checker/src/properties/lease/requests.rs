@@ -5,7 +5,7 @@ use std::cell::OnceCell;
 use rustc_hash::FxHashMap;
 
 use super::super::options::Options;
-use super::lines::{self, Action, Ending, Line, Reading, at};
+use super::lines::{Action, Ending, Line, at};
 use super::locks;
 use super::owners::{Owner, Owners, take_tokens};
 use super::ttl::{Lengths, Ttl};
@@ -92,12 +92,11 @@ pub(super) struct Locks<'a> {
 
 impl<'a> Locks<'a> {
     /// Fails with line, cause and remedy.
-    pub(super) fn read(
+    pub(super) fn new(
         history: &'a History,
         options: &Options,
-        reading: Reading,
+        mut lines: Vec<Line>,
     ) -> Result<Self, String> {
-        let mut lines = lines::read(history, reading)?;
         let granting =
             lines.iter().filter(|line| matches!(line.ending, Ending::Ok | Ending::Unknown));
         let recorded = granting.filter_map(|line| Some((line.place, line.ttl?)));

@@ -1,6 +1,6 @@
 //! How the lines of a history are read as operations of a lease.
 
-use super::lines::{FIELDS, Reading};
+use super::lines::{self, FIELDS, Reading};
 use super::owners::Owners;
 use super::requests::Locks;
 use super::tokens::validate_writes;
@@ -35,7 +35,7 @@ const FIELD_NAMES: [&str; FIELDS.len()] = {
 };
 
 fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
-    let locks = Locks::read(history, options, Reading::Likely)?;
+    let locks = Locks::new(history, options, lines::read(history, Reading::Likely)?)?;
     validate_writes(history, &locks.lines)?;
     locks.lines.iter().try_for_each(|lines| Owners::new(history, lines).map(drop))
 }

@@ -35,7 +35,7 @@ impl Subject for Style {
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let requests: Option<Vec<_>> = case.ops.iter().map(|op| request(*self, case, op)).collect();
         let is_valid = oracle::is_valid(&requests?);
-        if hides_locks(case) {
+        if hides_locks(case) || !is_valid && hides_refusal(*self, case) {
             return None;
         }
         // Tokens that all equal their owners look like responses without a token.
@@ -157,6 +157,13 @@ fn is_ambiguous(style: Style, case: &Case, op: &Op) -> bool {
 fn is_stranger(case: &Case, op: &Op) -> bool {
     let mut acquires = case.ops.iter().filter(|it| it.f == "acquire" && it.start < op.start);
     op.is_ok() && acquires.clone().next().is_some() && acquires.all(|it| it.process != op.process)
+}
+
+/// Whether a client got null or 0 in place of a token, which is how many services refuse.
+fn hides_refusal(style: Style, case: &Case) -> bool {
+    let is_empty = |op: &Op| op.response.is_null() || op.response == 0;
+    matches!(style, Style::NumberedOwners | Style::ByToken)
+        && case.ops.iter().any(|op| op.f == "acquire" && op.is_ok() && is_empty(op))
 }
 
 /// Whether the names of several locks all equal their tokens, and so look like those.

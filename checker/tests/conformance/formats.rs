@@ -90,7 +90,8 @@ fn without_outcomes(mut rows: Vec<Line>) -> Vec<Line> {
 }
 
 fn converted(subject: &dyn Subject, case: &Case) -> String {
-    // `convert` repeats the argument of such a change, which a user-defined model takes as a result.
+    // `convert` repeats the argument of such a change, which a user-defined model takes as its
+    // result.
     let is_repeated = |op: &Op| op.is_ok() && op.response.is_null() && op.f == "add";
     if subject.model() == checker::Model::Described && case.ops.iter().any(is_repeated) {
         return json_lines(case);

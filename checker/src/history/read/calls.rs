@@ -56,7 +56,9 @@ impl<'a> Calls<'a> {
             let meaning = field_name(map.meaning(name).unwrap_or(name));
             let is_call =
                 value.as_str().map_or(has_id && value == false, |word| is_one(&CALLS, word));
-            is_call && KINDS.contains(&meaning.as_str())
+            let is_misspelt =
+                name == "type" && has("f") && has("process") && !has_id && value != "call";
+            is_call && !is_misspelt && KINDS.contains(&meaning.as_str())
         };
         let has_operation = entries.iter().any(|(name, value)| {
             value.is_object()

@@ -477,3 +477,20 @@ fn number_and_its_text_are_the_same_owner() {
     ];
     assert_eq!(check_lines(TEN_SECONDS, &operations), Ok(Verdict::Valid));
 }
+
+#[test]
+fn output_true_is_a_success_where_null_may_be_a_refusal() {
+    let check = |output| {
+        let line = |client, output| {
+            let times = format!(r#""start_ms":{client}0,"end_ms":{client}5"#);
+            format!(r#"{{"client":{client},"op":"acquire","output":{output},{times}}}"#)
+        };
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(file.path(), [line(1, "7"), line(2, output)].join("\n")).unwrap();
+        let mut settings = Settings::default();
+        (settings.options, settings.base.model) =
+            (TEN_SECONDS.parse().unwrap(), Some(Model::Lease));
+        analyze(file.path(), &settings).unwrap().judged.judgement.checks[0].verdict
+    };
+    assert_eq!([check("true"), check("null")], [Verdict::Invalid, Verdict::Unknown]);
+}

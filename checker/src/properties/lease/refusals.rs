@@ -4,8 +4,8 @@
 use rustc_hash::FxHashMap;
 
 use super::super::growing::is_counted;
-use super::lines::{Action, Ending, Line};
-use crate::history::{History, Operation, Recorded, Shape, ValueId, Values, field_name};
+use super::lines::{Action, Ending, Line, first};
+use crate::history::{History, OUTPUT, Operation, Recorded, Shape, ValueId, Values, field_name};
 
 const SUCCESS_WORDS: &str = "ok true yes success successful succeeded granted acquired locked \
                              renewed extended refreshed accepted written stored applied done";
@@ -68,7 +68,7 @@ impl Kind {
                 Err(_) if is_counted(values, id) => Self::Number,
                 Err(_) => Self::of_text(text).unwrap_or(Self::Text(id)),
             },
-            Shape::List([first, ..]) => Self::of(values, *first),
+            Shape::List([head, ..]) => Self::of(values, *head),
             Shape::Map(entries) => Self::of_map(values, entries),
         }
     }
@@ -124,7 +124,13 @@ impl Responses {
     fn of(history: &History, lines: &[Line], action: Action, grants_say_yes: bool) -> Self {
         let values = history.values();
         let own = (0..lines.len()).filter(|at| lines[*at].action == action && lines[*at].is_ok());
-        let recorded = |at: usize| history.recorded()[lines[at].place as usize];
+        // An output that only acknowledges is kept in a field, and differs from null.
+        let outputs = history.field(OUTPUT);
+        let recorded = |at: usize| {
+            let place = lines[at].place as usize;
+            let Recorded { argument, response } = history.recorded()[place];
+            Recorded { argument, response: first([response, outputs.get(place)]) }
+        };
         let repeats = |at: usize| {
             let Recorded { argument, response } = recorded(at);
             argument != ValueId::NIL && values.same(argument, response)

@@ -63,7 +63,9 @@ impl Subject for Style {
 
     fn output(&self, op: &Op) -> Value {
         let is_token = *self == Self::NumberedOwners && op.f == "acquire" && op.is_ok();
-        if op.response == op.argument && !is_token && !is_refused(op) {
+        // Beside `true`, null may be a refusal.
+        let has_booleans = *self == Self::NoTokens;
+        if op.response == op.argument && !is_token && !has_booleans && !is_refused(op) {
             Value::Null
         } else {
             op.response.clone()

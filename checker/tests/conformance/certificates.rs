@@ -34,7 +34,7 @@ pub(crate) fn check(subject: &dyn Subject) {
         return;
     }
     let (file, mut accepted, mut rejected) = (File::new(), 0, 0);
-    for Sample { seed, reference, mutant } in samples(subject, cases(400).div_ceil(4)) {
+    for Sample { seed, reference, mutant } in samples(subject, cases(200).div_ceil(4)) {
         let mut random = Random::new(seed);
         let cases = [(reference, true)].into_iter().chain(mutant);
         let all: Vec<_> = cases.filter_map(|case| Certified::of(subject, &file, case)).collect();

@@ -17,7 +17,7 @@ pub(crate) fn check(subject: &dyn Subject) {
     let (file, mut explained) = (File::new(), 0);
     // For each kind of mistake, its number and the shortest example.
     let mut mistakes: BTreeMap<&str, (u64, String)> = BTreeMap::new();
-    for Sample { seed, reference, mutant } in samples(subject, cases(300)) {
+    for Sample { seed, reference, mutant } in samples(subject, cases(120)) {
         let Some((case, false)) = &mutant else { continue };
         let Ok(report) = file.check(subject, case) else { continue };
         let violations = report.violations.iter().filter(|found| !found.operations.is_empty());

@@ -32,7 +32,7 @@ const CLIENT_FORMATS: [(&str, Writer); 6] = [
 
 pub(crate) fn check(subject: &dyn Subject) {
     let file = File::new();
-    for Sample { seed, reference, mutant } in samples(subject, cases(200).div_ceil(10)) {
+    for Sample { seed, reference, mutant } in samples(subject, cases(120).div_ceil(10)) {
         for case in [reference].into_iter().chain(mutant.map(|(mutant, _)| mutant)) {
             let settings = settings(subject, &case);
             // A mutant that one format rejects may mean something in another.

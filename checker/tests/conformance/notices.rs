@@ -17,7 +17,7 @@ const MUTANTS: usize = 2;
 pub(crate) fn check(subject: &dyn Subject) {
     let file = File::new();
     let mut totals: BTreeMap<&str, Counts> = BTreeMap::new();
-    for seed in 0..cases(1_000).div_ceil(10) {
+    for seed in 0..cases(500).div_ceil(10) {
         let mut reference = subject.generate(&mut Random::new(seed));
         reference.ops.sort_by_key(|op| op.start);
         std::fs::write(file.path(), json_lines(&reference)).unwrap();

@@ -140,14 +140,20 @@ impl Reader {
             other => other,
         };
         // Two lines have the result of a read on its completion.
-        let is_result = is_read(f) && argument.is_scalar() && !self.convention.is_literal;
+        let has_steps = values
+            .list(argument)
+            .is_some_and(|parts| parts.iter().any(|part| values.is_read(*part)));
+        let is_result = is_read(f)
+            && self.column.is_result_in_input(row)
+            && !has_steps
+            && !self.convention.is_literal;
         let (argument, completion) = match completion {
             Completion::Ok(ValueId::NIL) if is_result && row.operation.outcome == Outcome::Ok => {
                 (ValueId::NIL, Completion::Ok(argument))
             }
             other => (argument, other),
         };
-        let is_used = outcome.is_some() || (is_whole && completion != Completion::Ok(ValueId::NIL));
+        let is_used = completion != Completion::Ok(ValueId::NIL) && (outcome.is_some() || is_whole);
         Reading { argument, completion, unused: if is_used { ValueId::NIL } else { row.output } }
     }
 

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde_json::{Map, Value};
 
-use super::super::{Event, EventType, History, Process, Stage};
+use super::super::{Event, EventType, History, Process, Stage, ValueId};
 use super::events::is_step;
 
 /// The reason why an event was not written.
@@ -31,11 +31,10 @@ pub(super) enum Form {
 impl Form {
     /// Chooses plain keys if our reader will recognise them, which takes a read.
     pub(super) fn of(history: &History) -> Self {
-        let mut operations = history.views();
-        let all_have_keys = operations.clone().all(|operation| operation.key().is_some());
-        let has_read = operations.any(|operation| {
-            operation.f() == "read"
-                && (operation.outcome().name() == "ok" || operation.value().is_null())
+        let all_have_keys = history.views().all(|operation| operation.key().is_some());
+        let mut operations = history.views().zip(history.recorded());
+        let has_read = operations.any(|(operation, recorded)| {
+            operation.f() == "read" && recorded.argument == ValueId::NIL
         });
         if all_have_keys && has_read { Self::Plain } else { Self::Tagged }
     }

@@ -96,7 +96,9 @@ async fn node_continues_with_old_data_and_old_certificates() {
 
         let append = Command::Append { key: "list".into(), element: 4 };
         ask(&client, &Request::Propose(Proposal::Plain(append))).await;
-        let lock = Lock { holder: Some("anna".into()), token: 19 };
+        // The token is the index of the entry, which differs between the samples.
+        let token = if commit == "144655a" { 18 } else { 19 };
+        let lock = Lock { holder: Some("anna".into()), token };
         let expected = [
             ("register", Some(Object::Register(-2))),
             ("gone", None),

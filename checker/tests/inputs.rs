@@ -340,6 +340,27 @@ fn specification_gets_names_and_results_as_they_are_meant() {
 }
 
 #[test]
+fn conversion_keeps_the_verdict_of_a_table_with_outcomes() {
+    for [ok, timeout] in [["ok", "timeout"], ["true", "false"]] {
+        for (last, expected) in [(2, Valid), (1, Invalid)] {
+            let rows = [
+                format!("read,,{ok}"),
+                format!("write,1,{ok}"),
+                format!("write,2,{ok}"),
+                format!("read,,{timeout}"),
+                format!("read,{last},{ok},a remark"),
+            ];
+            let text = table("op,value,result", &rows.each_ref().map(String::as_str));
+            assert!(check(&text, &[], expected).warnings[0].contains("cells without a name"));
+            let history = History::from_bytes(text.as_bytes(), Tuples::Detect, "h".as_ref());
+            let mut written = Vec::new();
+            history.unwrap().write(Format::Json, &mut written).unwrap();
+            check(&String::from_utf8(written).unwrap(), &[], expected);
+        }
+    }
+}
+
+#[test]
 fn conversion_keeps_fields_and_outputs() {
     let text = table("op,input,output,owner", &["add,5,7,a"]);
     let history = History::from_bytes(text.as_bytes(), Tuples::Detect, "h".as_ref()).unwrap();

@@ -122,6 +122,8 @@ pub struct History {
     pub(super) shown: Vec<ValueId>,
     /// The operations as the file has them, until a model has read their outputs.
     pub(super) rows: Option<Arc<Rows>>,
+    /// Whether a model has read the outputs, so that those in a field are what it did not use.
+    pub(super) are_outputs_read: bool,
     pub(super) values: Values,
     pub(super) functions: Names,
     pub(super) nodes: Names,

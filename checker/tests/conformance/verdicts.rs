@@ -11,7 +11,7 @@ const UNKNOWN_PERCENT_MAX: u64 = 5;
 
 pub(crate) fn check(subject: &dyn Subject) {
     let (file, mut totals) = (File::new(), Totals::default());
-    for Sample { seed, reference, mutant } in samples(subject, cases(250)) {
+    for Sample { seed, reference, mutant } in samples(subject, cases(400)) {
         let shown = |case: &Case| describe(subject, seed, case);
         assert_eq!(subject.is_valid(&reference), Some(true), "oracle: {}", shown(&reference));
         let report = file.check(subject, &reference);

@@ -146,9 +146,11 @@ impl Fields {
         &self.names
     }
 
-    /// Returns what the user said that a field means, or else its name.
+    /// Returns what the user said that a field means, or else its name. A row of a table may have
+    /// more cells than its head.
     pub(super) fn meaning(&self, place: usize) -> &str {
-        self.meanings[place].as_ref().unwrap_or(&self.names[place])
+        let meaning = self.meanings.get(place).and_then(Option::as_ref);
+        meaning.or_else(|| self.names.get(place)).map_or("(cells without a name)", String::as_str)
     }
 
     /// Lists the meanings of the fields without a role.

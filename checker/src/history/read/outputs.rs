@@ -42,7 +42,9 @@ impl History {
                 || (row.input == ValueId::NIL && !is_observer(f));
             let is_lost = is_like_argument || reading.completion != Completion::Ok(row.output);
             let is_kept = is_lost && row.operation.outcome == Outcome::Ok && !row.has_error();
-            Reading { unused: if is_kept { row.output } else { reading.unused }, ..reading }
+            let unused = if is_kept { row.output } else { reading.unused };
+            let is_status = reader.is_status(values, f, row);
+            Reading { unused: if is_status { ValueId::NIL } else { unused }, ..reading }
         });
         self.rows = Some(Arc::new(rows));
         Ok(())
@@ -50,12 +52,13 @@ impl History {
 
     /// Whether a model has yet to read outputs: those of rows, or those that `convert` kept.
     pub(crate) fn has_outputs(&self) -> bool {
-        self.rows.is_some() || !self.field(OUTPUT).is_absent()
+        self.rows.is_some() || (!self.are_outputs_read && !self.field(OUTPUT).is_absent())
     }
 
     /// Returns the rows, which no other model reads afterwards. A history that `convert` wrote has
     /// some outputs in a field, among them those that it took for outcomes.
     pub(crate) fn take_rows(&mut self) -> Arc<Rows> {
+        self.are_outputs_read = true;
         if let Some(rows) = self.rows.take() {
             return rows;
         }
@@ -155,6 +158,13 @@ impl Reader {
         };
         let is_used = completion != Completion::Ok(ValueId::NIL) && (outcome.is_some() || is_whole);
         Reading { argument, completion, unused: if is_used { ValueId::NIL } else { row.output } }
+    }
+
+    /// Whether an output is an outcome for every model: that of a read, or a boolean among such.
+    fn is_status(&self, values: &Values, f: &str, row: &Row) -> bool {
+        let is_boolean = matches!(row.output, ValueId::TRUE | ValueId::FALSE);
+        (is_read(f) || is_boolean)
+            && self.column.outcome(values, row, row.output, is_read(f)).is_some()
     }
 
     /// Takes the result out of a map that wraps it, and says whether that was all. Returns nothing

@@ -58,10 +58,13 @@ pub(super) fn converges(case: &Case) -> Option<bool> {
     };
     // Without `final`, nothing says that a node which was seen to learn has had its time.
     let still_learns = |read: &&Op| {
-        let is_earlier = |other: &Op| other.process == read.process && other.response != read.response;
-        !read.fields.contains_key("final") && successes(case, "read").filter(is_last).any(is_earlier)
+        let is_earlier =
+            |other: &Op| other.process == read.process && other.response != read.response;
+        !read.fields.contains_key("final")
+            && successes(case, "read").filter(is_last).any(is_earlier)
     };
-    let is_valid = (is_numeric(case) && last.iter().all(is_last)).then(|| last.iter().all(is_right));
+    let is_valid =
+        (is_numeric(case) && last.iter().all(is_last)).then(|| last.iter().all(is_right));
     is_valid.filter(|is_valid| *is_valid || !last.iter().any(still_learns))
 }
 

@@ -12,7 +12,7 @@ const CLASS_MAX: usize = u16::MAX as usize - 1;
 const GREEDY: Pass = Pass::Beam { narrow: 64, widest: 4_096, is_greedy: true };
 const BEAM: Pass = Pass::Beam { narrow: 64, widest: 4_096, is_greedy: false };
 /// With fewer operations the greedy pass saves nothing. Tests have only small histories.
-const GREEDY_CALLS_MIN: usize = if cfg!(test) { 0 } else { 256 };
+const GREEDY_CALLS_MIN: usize = if cfg!(test) { 1 } else { 256 };
 /// Where the greedy pass needs more steps, it has spent info operations that it needs later.
 const GREEDY_STEPS_PER_CALL: u64 = 128;
 

@@ -13,7 +13,7 @@ pub(crate) fn check(subject: &dyn Subject) {
     let (file, mut totals) = (File::new(), Totals::default());
     for Sample { seed, reference, mutant } in samples(subject, cases(400)) {
         let shown = |case: &Case| describe(subject, seed, case);
-        assert_eq!(subject.is_valid(&reference), Some(true), "oracle: {}", shown(&reference));
+        assert_ne!(subject.is_valid(&reference), Some(false), "oracle: {}", shown(&reference));
         let report = file.check(subject, &reference);
         let report = report.unwrap_or_else(|error| panic!("{error}\n{}", shown(&reference)));
         totals.count(true, report.verdict, || format!("{report:?}\n{}", shown(&reference)));

@@ -233,7 +233,8 @@ fn locks_read_refusals_and_tokens() {
 fn fields_may_have_any_names() {
     let events = "{:pid 0 :kind :invoke :verb :write :v 1 :value 9}\n{:pid 0 :kind :ok :verb :write :v 1}\n\
                   {:pid 1 :kind :invoke :verb :read}\n{:pid 1 :kind :ok :verb :read :v 2}\n";
-    check(events, &["client=pid", "type=kind", "op=verb", "value=v"], Invalid);
+    let analysis = check(events, &["client=pid", "type=kind", "op=verb", "value=v"], Invalid);
+    assert!(analysis.warnings[0].contains("value (replaced)"), "{:?}", analysis.warnings);
     let nested = "{\"req\":{\"verb\":\"write\",\"data\":1},\"t0\":1,\"t1\":2}\n{\"req\":{\"verb\":\"read\"},\"got\":1,\"t0\":3,\"t1\":4}\n";
     let analysis = check(nested, &["op=req.verb", "input=req.data", "start=t0", "end=t1"], Valid);
     assert_eq!(analysis.warnings, [""; 0]);

@@ -4,7 +4,7 @@
 //! that is true of every operation that is open when the prefix ends. So a violation in a prefix is
 //! one in the whole history. Checks that depend on the end of the history, such as lost elements,
 //! wait for it, and so do objects that need only be sequential.
-//! Memory is that of the history in columns, some 40 bytes an operation, and that of one check.
+//! Memory is that of the history in columns, some 50 bytes an operation, and that of one check.
 
 use std::time::Duration;
 

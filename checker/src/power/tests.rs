@@ -362,14 +362,14 @@ fn mistakes_in_traces_are_noticed_by_the_rules_of_raft() {
                 n2.1 1 commit 1@1 a\nn1.1 1 apply 1@1 a\nn2.1 1 apply 1@1 a";
     let traces = raft::tests::traces(text);
     let names = ["vote-once", "state-machine-safety"];
-    let convicts = |traces: &[Trace]| {
+    let detects = |traces: &[Trace]| {
         let mut reports = names.iter().map(|name| raft::check(name, traces).unwrap());
         reports.any(|report| report.verdict == Verdict::Invalid)
     };
     let all = Noticed { noticed: 2, told: 2 };
     let history = History::default();
     let blind = Subject { traces: &traces, ..blind(&history, Model::Echo, Consistency::default()) };
-    let found = scores_of(&Subject { detects_in_traces: &convicts, ..blind });
+    let found = scores_of(&Subject { detects_in_traces: &detects, ..blind });
     assert_eq!(found, [(Lie::DoubleVote, all), (Lie::ChangedEntry, all)].into());
     assert!(scores_of(&blind).values().all(|score| score.noticed == 0));
 }

@@ -78,7 +78,8 @@ impl PartialEvent {
     ) -> Result<(), String> {
         match map.in_event(name) {
             Some(name) => self.set(name, value),
-            None => Ok(()),
+            // No model reads it under this name, so the warning on unused fields has it.
+            None => self.set(&format!("{name} (replaced)"), value),
         }
     }
 

@@ -6,16 +6,19 @@ use std::sync::Mutex;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{err, out};
+use faultline_base::{output_file, sanitize};
+use faultline_os::processes::{OURSELVES, fingerprint};
+use faultline_results::reference::Group;
+use faultline_search::audit::{
+    AuditList, Journal, Outcome, Series, Subject, markdown, perform, summary,
+};
+use faultline_search::campaign::{Place, Trial, seeds};
+use faultline_search::detection::{Conditions, Detection, Kind, Tally};
+use faultline_spec::yaml::{self, Setting, suggest};
 use sha2::{Digest, Sha256};
 
 use super::run::interrupt_on_signals;
-use crate::audit::{AuditList, Journal, Outcome, Series, Subject, markdown, perform, summary};
-use crate::campaign::{Place, Trial, seeds};
-use crate::console::{err, out};
-use crate::detection::{Conditions, Detection, Kind, Tally};
-use crate::processes::{OURSELVES, fingerprint};
-use crate::yaml::{Setting, suggest};
-use crate::{output_file, sanitize, yaml};
 
 /// The number of clean trials whose worth is shown.
 const WORTH_TRIALS: u64 = 100;
@@ -59,7 +62,7 @@ pub(super) fn audit(arguments: &AuditArguments) -> ExitCode {
         show(&Detection::shipped());
         return ExitCode::Valid;
     };
-    let request = AuditList::read(path).map_err(|error| {
+    let request = AuditList::read(path, &Group::Checks.names()).map_err(|error| {
         err!("{error}");
         ExitCode::Usage
     });
@@ -240,8 +243,9 @@ fn exit_code(detection: &Detection) -> ExitCode {
 
 #[cfg(test)]
 mod tests {
+    use faultline_search::detection::ByKind;
+
     use super::*;
-    use crate::detection::ByKind;
 
     #[test]
     fn a_recipe_that_misses_its_bug_fails_the_audit() {

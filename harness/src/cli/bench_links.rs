@@ -4,12 +4,11 @@ use std::time::Duration;
 
 use checker::verdict::ExitCode;
 use clap::Args;
-
-use crate::bench::{
+use faultline_base::console::out;
+use faultline_bench::{
     LinksPlan, bench_links as packets, bench_messages, bench_recording, bench_switch,
 };
-use crate::console::out;
-use crate::processes::namespace::own_user_namespace;
+use faultline_os::processes::namespace::own_user_namespace;
 
 /// Arguments of the benchmark.
 #[derive(Debug, Args)]

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use checker::verdict::ExitCode;
 use clap::{Args, ValueEnum};
-
-use crate::bench::{Plan, bench};
-use crate::console::out;
+use faultline_base::console::out;
+use faultline_bench::{Plan, bench};
 
 /// Arguments of the benchmark.
 #[derive(Debug, Args)]

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-
-use crate::processes::{OURSELVES, Programs, executable, fingerprint};
-use crate::run_directory::RunInfo;
-use crate::workload::{Workload, is_node_name};
+use faultline_base::run_directory::RunInfo;
+use faultline_os::processes::{OURSELVES, Programs, executable, fingerprint};
+use faultline_spec::workload::{Workload, is_node_name};
 
 /// Arguments that name binaries.
 #[derive(Clone, Debug, Default, Args)]

@@ -6,6 +6,14 @@ use std::time::{Duration, Instant};
 
 use checker::verdict::{ExitCode, Judgement};
 use clap::Args;
+use faultline_base::console::{err, out};
+use faultline_base::run_directory::RunInfo;
+use faultline_base::sanitize;
+use faultline_base::script_files::interpreter;
+use faultline_results::bundle::{About, Bundle, Repetition, SYSTEM, WORKLOAD, refuse_links};
+use faultline_search::campaign::{TrialPlan, Variant};
+use faultline_search::shrink::{Case, Found, Journal, Rate, Runs};
+use faultline_systems::described::file::SystemFile;
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -16,13 +24,6 @@ use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
 use super::run::interrupt_on_signals;
 use super::shrink::folder_for_runs;
-use crate::bundle::{About, Bundle, Repetition, SYSTEM, WORKLOAD, refuse_links};
-use crate::campaign::{TrialPlan, Variant};
-use crate::console::{err, out};
-use crate::run_directory::RunInfo;
-use crate::sanitize;
-use crate::script_files::interpreter;
-use crate::shrink::{Case, Found, Journal, Rate, Runs};
 
 /// Arguments of a bundle.
 #[derive(Debug, Args)]
@@ -125,7 +126,7 @@ impl<'a> Request<'a> {
         let place = folder_for_runs(&std::env::temp_dir())?;
         let Recording { info, workload, .. } = &self.recording;
         let name = format!("{}-{}", info.workload, info.seed);
-        let system = workload.system.described.as_ref();
+        let system = SystemFile::of(&workload.system);
         let object = workload.workload.described.as_ref();
         let words = [
             system.map_or("", |system| &system.text),
@@ -138,7 +139,7 @@ impl<'a> Request<'a> {
             Some(_) => Some(bundle.add_system(&place.path().join("system"))?),
             None => None,
         };
-        if let Some(file) = &workload.system.described {
+        if let Some(file) = SystemFile::of(&workload.system) {
             bundle.note_missing(file.companions(&workload.text, &file.folder));
         }
         let binaries = Some(&self.arguments.binaries).filter(|_| self.may_run);
@@ -256,7 +257,7 @@ impl<'a> Request<'a> {
         let others = others.map(|number| failure.seed.wrapping_add(number));
         let arguments = plan(failure, seed).arguments();
         let system = &self.recording.workload.system;
-        let described = system.described.as_ref();
+        let described = SystemFile::of(system);
         let program = failure.variant.program.as_ref();
         let node = program.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy();
         let mut programs = described.map_or_else(BTreeSet::new, |file| file.programs(system));
@@ -281,7 +282,7 @@ impl<'a> Request<'a> {
     fn about(&self, check: &str, info: &RunInfo) -> About {
         let workload = &self.recording.workload;
         let (system, kind) = (&workload.system, workload.workload.kind);
-        let Some(file) = &system.described else {
+        let Some(file) = SystemFile::of(system) else {
             let path = system.maelstrom.as_ref().map(|program| Path::new(&program.program));
             let name = path.and_then(Path::file_name).map(|name| name.display().to_string());
             let name = name.unwrap_or_else(|| "faultline node".to_string());

@@ -8,21 +8,21 @@ use std::time::{Duration, Instant};
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{Screen, err, out};
+use faultline_base::sanitize;
+use faultline_os::processes::executable;
+use faultline_results::report::{campaign_summary, trial_line, write_campaign};
+use faultline_search::campaign::{
+    Archive, CampaignFile, CampaignPlan, CampaignProgress, Case, Known, Place, Results, Shard,
+    StartFailures, Summary, TRIALS, Trial, TrialOutcome, TrialPlan, Variant, run_until, seeds,
+};
+use faultline_spec::yaml::Setting;
+use faultline_systems::raft::PlantedBug;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
 use super::output::OutputArguments;
 use super::run::interrupt_on_signals;
-use crate::campaign::{
-    Archive, CampaignFile, CampaignPlan, Case, Known, Place, Results, Shard, StartFailures,
-    Summary, TRIALS, Trial, TrialOutcome, TrialPlan, Variant, run_until, seeds,
-};
-use crate::console::{Screen, err, out};
-use crate::processes::executable;
-use crate::report::{CampaignProgress, campaign_summary, trial_line, write_campaign};
-use crate::sanitize;
-use crate::systems::raft::PlantedBug;
-use crate::yaml::Setting;
 
 /// The last seed if neither seeds nor time are given.
 const SEEDS: u64 = 10;

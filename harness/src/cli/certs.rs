@@ -7,9 +7,8 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::out;
 use node::transport::Authority;
-
-use crate::console::out;
 
 const SECONDS_A_DAY: u64 = 24 * 60 * 60;
 

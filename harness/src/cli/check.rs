@@ -10,13 +10,15 @@ use checker::models::Family;
 use checker::transactions::Drawing;
 use checker::verdict::{ExitCode, Judgement};
 use clap::Args;
+use faultline_base::console::{Screen, err, out};
+use faultline_base::output_file;
+use faultline_results::report;
+use faultline_spec::objects;
 
 use super::follow::{FollowOutcome, follow};
 use super::input_limits::{InputLimitArguments, bytes};
 use super::judge_arguments::JudgeArguments;
 use super::output::OutputArguments;
-use crate::console::{Screen, err, out};
-use crate::{objects, output_file, report};
 
 /// Arguments of a check.
 #[derive(Debug, Args)]

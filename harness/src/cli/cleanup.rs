@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{err, out};
+use faultline_base::sanitize;
+use faultline_os::ledger::{CleanupReport, cleanup as undo};
 
 use super::trust;
-use crate::console::{err, out};
-use crate::ledger::{CleanupReport, cleanup as undo};
-use crate::sanitize;
 
 /// Arguments of a cleanup.
 #[derive(Debug, Args)]

@@ -3,8 +3,7 @@
 use checker::verdict::ExitCode;
 use clap::{Args, CommandFactory};
 use clap_complete::Shell;
-
-use crate::console::out;
+use faultline_base::console::out;
 
 /// Arguments of completions.
 #[derive(Debug, Args)]

@@ -8,11 +8,12 @@ use anyhow::Context;
 use checker::history::{Compression, Compressor, Format, History, Tuples, WriteError};
 use checker::verdict::ExitCode;
 use clap::{Args, ValueEnum};
+use faultline_base::console::err;
+use faultline_base::output_file;
+use faultline_results::export;
 
 use super::field_arguments::FieldArguments;
 use super::input_limits::InputLimitArguments;
-use crate::console::err;
-use crate::{export, output_file};
 
 /// Arguments of a conversion.
 #[derive(Debug, Args)]

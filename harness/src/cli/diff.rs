@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{Screen, out};
+use faultline_results::report::difference;
+use faultline_search::campaign::{Difference, Results};
 
 use super::output::OutputArguments;
-use crate::campaign::{Difference, Results};
-use crate::console::{Screen, out};
-use crate::report::difference;
 
 /// Arguments of a comparison.
 #[derive(Debug, Args)]

@@ -4,15 +4,15 @@ use std::path::{Path, PathBuf};
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{Screen, err, out};
+use faultline_base::sanitize;
+use faultline_results::report::table;
+use faultline_spec::capability::Capability;
+use faultline_spec::workload::fault::Requirement;
+use faultline_spec::workload::{Fault, Workload};
 use serde_json::{Value, json};
 
-use crate::capability::Capability;
-use crate::console::{Screen, err, out};
-use crate::doctor::{ProbeResult, ProbeSettings, refusal};
-use crate::report::table;
-use crate::sanitize;
-use crate::workload::fault::Requirement;
-use crate::workload::{Fault, Workload};
+use crate::doctor::{ProbeResult, ProbeSettings, missing_for, needed_by, refusal};
 
 /// Arguments of the doctor.
 #[derive(Debug, Args)]
@@ -51,7 +51,7 @@ pub(super) fn doctor(arguments: &DoctorArguments) -> ExitCode {
     } else {
         out!("{}", text(&findings));
     }
-    let all_work = Fault::requirements().all(|fault| fault.missing(&findings).is_empty());
+    let all_work = Fault::requirements().all(|fault| missing_for(fault, &findings).is_empty());
     if all_work { ExitCode::Valid } else { ExitCode::Undecided }
 }
 
@@ -84,14 +84,14 @@ fn text(findings: &[ProbeResult]) -> String {
     let screen = Screen::of(&std::io::stdout());
     let mut tried = table(&["", "capability", "what was seen", "needed by"], &screen);
     for ProbeResult { capability, outcome } in findings {
-        let needed = capability.needed_by();
+        let needed = needed_by(*capability);
         let needed = if needed.is_empty() { "nothing".to_string() } else { needed.join("; ") };
         let seen = sanitize::line(outcome.as_ref().unwrap_or_else(|why| why));
         tried.add_row([word(outcome.is_ok()), capability.name(), seen.as_str(), &needed]);
     }
     let mut faults = table(&["", "fault", "why not", "how to enable it"], &screen);
     for requirement in Fault::requirements() {
-        let missing = requirement.missing(findings);
+        let missing = missing_for(requirement, findings);
         let why: Vec<_> = missing.iter().map(|finding| finding.reason()).collect();
         let remedies: Vec<_> = missing.iter().map(|finding| finding.capability.remedy()).collect();
         let row =
@@ -110,11 +110,11 @@ fn json(findings: &[ProbeResult]) -> Value {
         let (works, seen) = (outcome.is_ok(), outcome.as_ref().unwrap_or_else(|why| why));
         json!({
             "name": capability.name(), "works": works, "seen": seen,
-            "needed_by": capability.needed_by(), "remedy": (!works).then(|| capability.remedy()),
+            "needed_by": needed_by(*capability), "remedy": (!works).then(|| capability.remedy()),
         })
     };
     let fault = |requirement: Requirement| {
-        let missing = requirement.missing(findings);
+        let missing = missing_for(requirement, findings);
         let names: Vec<_> = missing.iter().map(|finding| finding.capability.name()).collect();
         json!({ "name": requirement.name, "works": names.is_empty(), "missing": names })
     };

@@ -2,11 +2,10 @@
 
 use checker::verdict::ExitCode;
 use clap::Args;
-
-use crate::console::{Screen, out};
-use crate::reference::{Entry, Group};
-use crate::report::table;
-use crate::yaml::suggest;
+use faultline_base::console::{Screen, out};
+use faultline_results::reference::{Entry, Group};
+use faultline_results::report::table;
+use faultline_spec::yaml::suggest;
 
 /// Arguments of an explanation.
 #[derive(Debug, Args)]

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use checker::fingerprint::{fingerprints, first_fingerprint};
 use checker::verdict::Judgement;
+use faultline_base::console::err;
+use faultline_run::simulation;
+use faultline_search::campaign::Variant;
+use faultline_search::shrink::{Case, Found, Journal, Runs, as_rules};
+use faultline_spec::workload::MaelstromProgram;
+use faultline_systems::maelstrom::program_path;
 
 use super::binaries::BinaryArguments;
 use super::recording::Recording;
-use crate::campaign::Variant;
-use crate::console::err;
-use crate::shrink::{Case, Found, Journal, Runs, as_rules};
-use crate::simulation;
-use crate::systems::maelstrom::program_path;
-use crate::workload::MaelstromProgram;
 
 /// How long it may take to go back to a workload that shows the violation more often.
 const GOING_BACK: Duration = Duration::from_secs(120);

@@ -5,12 +5,11 @@ use std::time::Duration;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::err;
+use faultline_net::try_switch;
+use faultline_os::disk::try_lossy_disk;
+use faultline_os::processes::namespace::{own_user_namespace, try_pid_namespace};
 use rustix::process::{Signal, WaitOptions, set_parent_process_death_signal, wait};
-
-use crate::console::err;
-use crate::disk::try_lossy_disk;
-use crate::links::try_switch;
-use crate::processes::namespace::{own_user_namespace, try_pid_namespace};
 
 /// Pause while there is no child to wait for.
 const PAUSE: Duration = Duration::from_millis(200);

@@ -12,10 +12,9 @@ use checker::input::located;
 use checker::judge::{self, JudgePlan, Settings};
 use checker::online::Judge;
 use checker::verdict::{CheckReport, Judgement, OutcomeCounts, Verdict};
+use faultline_base::console::err;
+use faultline_spec::objects;
 use indicatif::{ProgressBar, ProgressDrawTarget};
-
-use crate::console::err;
-use crate::objects;
 
 /// How often to look for new lines.
 const POLL: Duration = Duration::from_millis(100);

@@ -11,10 +11,9 @@ use std::process::Command;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::err;
 use rustix::process::{Gid, Signal, Uid, getppid, set_parent_process_death_signal};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
-
-use crate::console::err;
 
 /// Arguments of the guard.
 #[derive(Debug, Args)]

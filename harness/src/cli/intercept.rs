@@ -10,10 +10,9 @@ use std::process::{Command, Stdio};
 
 use checker::verdict::ExitCode;
 use clap::Args;
-
-use crate::console::err;
-use crate::disk::{groups, hand_over, take_over};
-use crate::workload::FileOperation;
+use faultline_base::console::err;
+use faultline_os::disk::{groups, hand_over, take_over};
+use faultline_spec::workload::FileOperation;
 
 /// Arguments of the interception.
 #[derive(Debug, Args)]

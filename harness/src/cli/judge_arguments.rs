@@ -10,10 +10,10 @@ use checker::properties::CheckOptions;
 use checker::transactions::Consistency;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, Command};
+use faultline_base::console::err;
+use faultline_spec::objects::ObjectFile;
 
 use super::field_arguments::FieldArguments;
-use crate::console::err;
-use crate::objects::ObjectFile;
 
 /// What a history file does not say itself.
 #[derive(Clone, Debug, Args)]

@@ -13,6 +13,9 @@ use std::time::Duration;
 
 use checker::verdict::ExitCode;
 use clap::{Args, Subcommand};
+use faultline_base::console::out;
+use faultline_base::sanitize;
+use faultline_systems::raft::json_of;
 use node::client::{CallError, Client, ReadCounts, Request, Response, Status};
 use node::kv::{Answer, Command, Object, Proposal, Query, Step};
 use node::raft::NodeId;
@@ -21,9 +24,6 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use self::members::MembersArguments;
-use crate::console::out;
-use crate::sanitize;
-use crate::systems::raft::json_of;
 
 /// Pause before the next node is asked.
 const PAUSE: Duration = Duration::from_millis(50);

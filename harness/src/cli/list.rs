@@ -4,12 +4,13 @@ use std::path::{Path, PathBuf};
 
 use checker::verdict::ExitCode;
 use clap::{Args, ValueEnum};
-
-use crate::console::{Screen, out};
-use crate::reference::Group;
-use crate::report::table;
-use crate::yaml::{self, FileKind};
-use crate::{sanitize, shipped, workload};
+use faultline_base::console::{Screen, out};
+use faultline_base::sanitize;
+use faultline_results::reference::Group;
+use faultline_results::report::table;
+use faultline_spec::shipped;
+use faultline_spec::yaml::{self, FileKind};
+use faultline_systems::load;
 
 /// Where workloads are looked for.
 const FOLDER: &str = "workloads";
@@ -60,7 +61,7 @@ pub(super) fn list(arguments: &ListArguments) -> ExitCode {
 }
 
 fn workloads(arguments: &ListArguments) -> ExitCode {
-    let all = |folder: &Path| workload::find(&[folder.join("**/*")], &[FileKind::Workload]);
+    let all = |folder: &Path| load::find(&[folder.join("**/*")], &[FileKind::Workload]);
     let found = match &arguments.dir {
         None if !Path::new(FOLDER).exists() => Ok(shipped::workloads()),
         dir => all(dir.as_deref().unwrap_or_else(|| Path::new(FOLDER))),

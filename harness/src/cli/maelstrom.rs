@@ -7,14 +7,13 @@ use anyhow::Context;
 use checker::judge::Limits;
 use checker::verdict::ExitCode;
 use clap::{Args, ValueEnum};
+use faultline_base::bounded_file;
+use faultline_base::console::{err, out};
+use faultline_os::processes::Programs;
+use faultline_spec::workload::{LatencyDistribution, Topology};
+use faultline_systems::load::{self, MaelstromDraft, MaelstromWorkload, Nemesis};
 
 use super::run::{Request, RunOptions};
-use crate::bounded_file;
-use crate::console::{err, out};
-use crate::processes::Programs;
-use crate::workload::{
-    self, LatencyDistribution, MaelstromDraft, MaelstromWorkload, Nemesis, Topology,
-};
 
 /// The number of nodes, unless the command line says.
 const NODES: u32 = 5;
@@ -144,7 +143,7 @@ pub(super) fn maelstrom(arguments: &MaelstromArguments) -> ExitCode {
         Ok(draft) => draft.text(),
         Err(error) => return super::fail(ExitCode::Usage, &format!("{error:#}")),
     };
-    let workload = match workload::check_text(&file, &text) {
+    let workload = match load::check_text(&file, &text) {
         Ok(workload) => workload,
         Err(diagnostics) => {
             err!("{diagnostics}");

@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{Screen, out};
+use faultline_results::report::{campaign_summary, write_campaign};
+use faultline_search::campaign::{Archive, Summary};
 
 use super::campaign::{KnownArguments, warn_of_unmatched};
 use super::output::OutputArguments;
-use crate::campaign::{Archive, Summary};
-use crate::console::{Screen, out};
-use crate::report::{campaign_summary, write_campaign};
 
 /// Arguments of a merge.
 #[derive(Debug, Args)]

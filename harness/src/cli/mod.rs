@@ -54,9 +54,11 @@ use std::process::ExitCode as ProcessExitCode;
 
 use checker::verdict::ExitCode;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use faultline_base::console::{self, err};
+use faultline_base::sanitize;
 
-use crate::console::{self, err};
-use crate::sanitize;
+/// The commit that this binary was built from, if that is known (`build.rs`).
+const COMMIT: Option<&str> = option_env!("FAULTLINE_COMMIT");
 
 /// Fault injection for replicated systems: run a workload against real processes, break the cluster
 /// on purpose, and prove from the recording whether it kept its promises.

@@ -2,11 +2,12 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::audit::AuditList;
-use crate::campaign::CampaignFile;
-use crate::processes::executable;
-use crate::workload;
-use crate::yaml::{self, Diagnostic, Diagnostics, FileKind, Node, Segment, Setting};
+use faultline_os::processes::executable;
+use faultline_results::reference::Group;
+use faultline_search::audit::AuditList;
+use faultline_search::campaign::CampaignFile;
+use faultline_spec::yaml::{self, Diagnostic, Diagnostics, FileKind, Node, Segment, Setting};
+use faultline_systems::load;
 
 /// A file that names others, and what is wrong with those.
 struct NamedFiles<'a> {
@@ -40,7 +41,7 @@ pub(super) fn of_campaign(path: &Path) -> Result<(), Diagnostics> {
 
 /// Checks the files of an audit. The recipe of a bug runs with its settings.
 pub(super) fn of_audit(path: &Path) -> Result<(), Diagnostics> {
-    let list = AuditList::read(path)?;
+    let list = AuditList::read(path, &Group::Checks.names())?;
     let mut files = NamedFiles::of(path)?;
     if let Some(program) = &list.program {
         files.program(&[key("program")], program);
@@ -91,7 +92,7 @@ impl<'a> NamedFiles<'a> {
 
     /// Checks the workloads that a path or a pattern means, with settings that stand elsewhere.
     fn workloads(&mut self, at: At<'_>, named: &PathBuf, (set, settings): (At<'_>, &[String])) {
-        let files = match workload::find(std::slice::from_ref(named), &[FileKind::Workload]) {
+        let files = match load::find(std::slice::from_ref(named), &[FileKind::Workload]) {
             Ok(files) => files,
             Err(reason) => return self.problem(at, reason),
         };
@@ -101,7 +102,7 @@ impl<'a> NamedFiles<'a> {
             Err(reason) => return self.problem(set, reason),
         };
         for file in files {
-            let Err(wrong) = workload::load_with(&file, &settings, None) else { continue };
+            let Err(wrong) = load::load_with(&file, &settings, None) else { continue };
             for Diagnostic { place, message } in wrong.problems {
                 let file = file.display();
                 match place {

@@ -7,11 +7,11 @@ use std::time::Duration;
 use checker::verdict::ExitCode;
 use clap::Args;
 use dialoguer::{Input, MultiSelect, Select};
+use faultline_base::console::{err, out};
+use faultline_results::reference::{Entry, Group};
+use faultline_systems::load::{self, Draft};
 
 use super::check::duration;
-use crate::console::{err, out};
-use crate::reference::{Entry, Group};
-use crate::workload::{self, Draft};
 
 /// Arguments of a new workload. On a terminal, what is missing is asked for.
 #[derive(Debug, Args)]
@@ -52,7 +52,7 @@ pub(super) fn new(arguments: &NewArguments) -> ExitCode {
         Err(error) => return super::fail(ExitCode::Usage, &error),
     };
     let (file, text) = (&arguments.file, draft.text());
-    let weakness = match workload::check_text(file, &text) {
+    let weakness = match load::check_text(file, &text) {
         Ok(workload) => workload.weakness(),
         Err(diagnostics) => {
             err!("{diagnostics}");

@@ -10,6 +10,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use checker::verdict::ExitCode;
 use clap::{Args, Subcommand, ValueEnum};
+use faultline_base::console::out;
+use faultline_systems::raft::LIMITS;
 use node::bug::Bug;
 use node::kv::Predecessor;
 use node::limits::LowerLimits;
@@ -19,8 +21,6 @@ use node::server::Options;
 use tracing_subscriber::EnvFilter;
 
 use self::inspect::InspectArguments;
-use crate::console::out;
-use crate::systems::raft::LIMITS;
 
 /// Either the arguments of a node or a subcommand.
 #[derive(Debug, Args)]
@@ -77,7 +77,7 @@ struct ServeArguments {
     epoch: u64,
     /// The shortest election time-out, in milliseconds; each is drawn between this and twice as
     /// much
-    #[arg(long, value_name = "MS", default_value_t = crate::cluster::ELECTION_TIMEOUT_MS)]
+    #[arg(long, value_name = "MS", default_value_t = faultline_run::cluster::ELECTION_TIMEOUT_MS)]
     election_timeout: u64,
     /// End of the first election time-out, in nanoseconds since the start of the run
     #[arg(long)]

@@ -1,10 +1,9 @@
 //! Arguments that choose what a command prints of its results.
 
 use clap::Args;
+use faultline_base::console::{Screen, out};
+use faultline_results::report::{self, Invocation, Outcome, RunRecord};
 use serde::Serialize;
-
-use crate::console::{Screen, out};
-use crate::report::{self, Invocation, Outcome, RunRecord};
 
 /// What to print.
 #[derive(Clone, Copy, Debug, Default, Args)]

@@ -4,13 +4,14 @@ use std::path::PathBuf;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{Screen, err, out};
+use faultline_results::report::{planned_rows, planned_table};
+use faultline_spec::plan::drawn;
+use faultline_spec::workload::{Workload, duration_words};
+use faultline_spec::yaml::{Drawn, Setting, words};
+use faultline_systems::load::for_seed;
 
 use super::run::load;
-use crate::console::{Screen, err, out};
-use crate::plan::drawn;
-use crate::report::{planned_rows, planned_table};
-use crate::workload::{Workload, duration_words, for_seed};
-use crate::yaml::{Drawn, Setting, words};
 
 /// Arguments of a plan.
 #[derive(Debug, Args)]

@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use checker::verdict::ExitCode;
 use clap::Args;
-
-use crate::console::out;
-use crate::old_runs::{self, Pruning};
+use faultline_base::console::out;
+use faultline_results::old_runs::{self, Pruning};
 
 /// Arguments of pruning.
 #[derive(Debug, Args)]

@@ -6,16 +6,17 @@ use std::path::{Path, PathBuf};
 use checker::input::located;
 use checker::judge::JudgeOptions;
 use checker::verdict::Judgement;
+use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_spec::objects;
+use faultline_spec::plan::Schedule;
+use faultline_spec::workload::Workload;
+use faultline_spec::yaml::Diagnostics;
+use faultline_systems::described::file::{COPIES, SystemFile};
+use faultline_systems::load;
+use faultline_systems::raft::PlantedBug;
 
 use super::check::LimitArguments;
-use crate::bounded_file::{RECORDED_MIB_MAX, read_text};
-use crate::objects;
-use crate::plan::Schedule;
-use crate::run_directory::{RunInfo, read_judgement};
-use crate::systems::described::file::COPIES;
-use crate::systems::raft::PlantedBug;
-use crate::workload::{self, Workload};
-use crate::yaml::Diagnostics;
 
 /// What a recording may name, which can come from anybody.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -66,7 +67,7 @@ impl Recording {
     /// Returns the system file of the run, if it had one: where it was, or a copy in the folder
     /// `copies` if it has changed or is gone.
     pub(super) fn system_file(&self, copies: &Path) -> io::Result<Option<PathBuf>> {
-        let Some(system) = &self.workload.system.described else { return Ok(None) };
+        let Some(system) = SystemFile::of(&self.workload.system) else { return Ok(None) };
         let folder = self.info.folder.as_deref();
         let original = folder.and_then(|folder| self.workload.system.file_in(folder));
         // The file that describes the objects goes with it.
@@ -82,7 +83,7 @@ impl Recording {
 
     /// Writes the system file of the run, if it had one, and the files that it names into a folder.
     pub(super) fn copy_system(&self, folder: &Path) -> io::Result<Option<PathBuf>> {
-        let Some(system) = &self.workload.system.described else { return Ok(None) };
+        let Some(system) = SystemFile::of(&self.workload.system) else { return Ok(None) };
         let file = folder.join("system.yaml");
         std::fs::create_dir_all(folder)?;
         let copies = self.dir.join(COPIES);
@@ -142,18 +143,18 @@ fn workload(
         Trust::Start => Some(copy).filter(|copy| copy.exists()),
     };
     let generator = info.generator.unwrap_or(1);
-    let loaded = workload::load_recorded(&file, folder, system.as_deref(), generator);
+    let loaded = load::load_recorded(&file, folder, system.as_deref(), generator);
     let mut workload = loaded.map_err(first_problem)?;
     // A recording that hides its folder names programs all the same.
     if !workload.system.is_reference() && trust == Trust::Nothing {
         return Err(wrong("workload.yaml", refusal));
     }
     workload.name.clone_from(&info.workload);
-    if let Some(objection) = workload::objection_to_name(&workload) {
+    if let Some(objection) = load::objection_to_name(&workload) {
         return Err(wrong("run.json", &objection));
     }
     let mut planned = schedule.faults();
-    match planned.find_map(|planned| workload::objection_to(&workload, &planned.fault)) {
+    match planned.find_map(|planned| load::objection_to(&workload, &planned.fault)) {
         Some(objection) => Err(wrong("schedule.jsonl", &objection)),
         None => Ok(workload),
     }

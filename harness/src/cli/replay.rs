@@ -6,17 +6,17 @@ use std::path::{Path, PathBuf};
 use checker::history::{History, Stage};
 use checker::verdict::{ExitCode, Judgement, Verdict};
 use clap::Args;
+use faultline_base::console::{err, out};
+use faultline_base::sanitize;
+use faultline_os::processes::Programs;
+use faultline_results::report::Outcome;
+use faultline_run::Options;
 use serde_json::json;
 
 use super::check::LimitArguments;
 use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
 use super::run::{check_out, interrupt_on_signals, own_namespaces, perform};
-use crate::console::{err, out};
-use crate::processes::Programs;
-use crate::report::Outcome;
-use crate::run::Options;
-use crate::sanitize;
 
 /// Arguments of a replay.
 #[derive(Debug, Args)]
@@ -148,6 +148,7 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
         plant: plant.map(|bug| bug.to_string()),
         folder: recording.info.folder.clone().unwrap_or_else(|| recording.dir.clone()),
         command: command(arguments, recording),
+        commit: super::COMMIT,
         fail_fast: false,
         limits: arguments.limits.limits(),
         packs: false,

@@ -5,15 +5,17 @@ use std::path::{Path, PathBuf};
 use checker::judge::JudgeOptions;
 use checker::verdict::{ExitCode, Judgement};
 use clap::Args;
+use faultline_base::console::out;
+use faultline_base::run_directory::RunInfo;
+use faultline_base::{output_file, sanitize};
+use faultline_results::report;
+use faultline_search::campaign::{Results, Summary, is_campaign};
+use faultline_spec::objects;
 
 use super::campaign::{KnownArguments, warn_of_unmatched};
 use super::check::LimitArguments;
 use super::input_limits::InputLimitArguments;
 use super::judge_arguments::JudgeArguments;
-use crate::campaign::{Results, Summary, is_campaign};
-use crate::console::out;
-use crate::run_directory::RunInfo;
-use crate::{objects, output_file, report, sanitize};
 
 /// Arguments of a report.
 #[derive(Debug, Args)]

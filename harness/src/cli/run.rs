@@ -5,25 +5,28 @@ use std::io::{ErrorKind, IsTerminal};
 use std::path::{Path, PathBuf};
 use std::time::{Instant, SystemTime};
 
+use anyhow::Context;
 use checker::judge::Limits;
-use checker::verdict::ExitCode;
+use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
+use faultline_base::console::err;
+use faultline_base::sabotage::Sabotage;
+use faultline_base::sanitize;
+use faultline_net::enter_network_namespace;
+use faultline_os::processes::namespace::own_user_namespace;
+use faultline_os::processes::{Programs, set_own_fingerprint};
+use faultline_results::old_runs;
+use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, RunRecord};
+use faultline_run::cluster::StartError;
+use faultline_run::{Finished, Options};
+use faultline_spec::workload::Workload;
+use faultline_spec::yaml::{FileKind, Setting};
+use faultline_systems::load;
+use faultline_systems::raft::PlantedBug;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted};
 use super::output::OutputArguments;
-use crate::cluster::StartError;
-use crate::console::err;
-use crate::links::enter_network_namespace;
-use crate::processes::namespace::own_user_namespace;
-use crate::processes::{Programs, set_own_fingerprint};
-use crate::report::{GitHub, Invocation, Outcome, ReportFiles, RunRecord};
-use crate::run::{Finished, Options};
-use crate::sabotage::Sabotage;
-use crate::systems::raft::PlantedBug;
-use crate::workload::{self, Workload};
-use crate::yaml::{FileKind, Setting};
-use crate::{report, run, sanitize};
 
 /// Arguments of a run.
 #[derive(Debug, Args)]
@@ -198,12 +201,12 @@ pub(super) fn load(
     settings: &[Setting],
     only_seed: Option<u64>,
 ) -> Result<Vec<(PathBuf, Workload)>, ExitCode> {
-    let files = workload::find(files, &[FileKind::Workload])
+    let files = load::find(files, &[FileKind::Workload])
         .map_err(|error| super::fail(ExitCode::Usage, &error))?;
     let mut workloads = Vec::new();
     let mut failed = false;
     for file in files {
-        match workload::load_with(&file, settings, only_seed) {
+        match load::load_with(&file, settings, only_seed) {
             Ok(workload) => workloads.push((file, workload)),
             Err(diagnostics) => {
                 err!("{diagnostics}");
@@ -223,7 +226,8 @@ pub(super) async fn perform(
 ) -> RunRecord {
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let clock = Instant::now();
-    let outcome = match run::run(workload, seed, options, interrupt).await {
+    let outcome = faultline_run::run(workload, seed, options, interrupt).await;
+    let outcome = match outcome.and_then(|finished| store(finished, options)) {
         Ok(Finished { directory, info, judgement }) => {
             Outcome::Judged { directory: directory.path().into(), info: info.into(), judgement }
         }
@@ -243,6 +247,18 @@ pub(super) async fn perform(
             RunRecord { outcome: Outcome::Failed(sanitize::line(&format!("{error:#}"))), ..run }
         }
     }
+}
+
+/// Writes the report of a run, and compresses the run if it passed.
+fn store(finished: Finished, options: &Options) -> anyhow::Result<Finished> {
+    let Finished { directory, info, judgement } = &finished;
+    if options.reports(judgement) {
+        report::write(directory.path(), info, judgement)?;
+    }
+    if options.packs && judgement.verdict == Verdict::Valid {
+        old_runs::pack(directory.path()).context("cannot compress the history")?;
+    }
+    Ok(finished)
 }
 
 impl RunArguments {
@@ -352,6 +368,7 @@ impl RunOptions {
             sabotage: request.sabotage,
             folder: folder_of(file),
             command,
+            commit: super::COMMIT,
             fail_fast: self.fail_fast,
             limits: request.limits,
             packs: self.packed && !self.unpacked,

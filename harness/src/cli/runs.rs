@@ -4,12 +4,11 @@ use std::path::PathBuf;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{Screen, out};
+use faultline_base::sanitize;
+use faultline_results::old_runs::{OldRun, list};
+use faultline_results::report::table;
 use serde_json::json;
-
-use crate::console::{Screen, out};
-use crate::old_runs::{OldRun, list};
-use crate::report::table;
-use crate::sanitize;
 
 /// Arguments of the list of runs.
 #[derive(Debug, Args)]

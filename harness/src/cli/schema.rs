@@ -2,14 +2,13 @@
 
 use checker::verdict::ExitCode;
 use clap::Args;
-
-use crate::audit::AuditList;
-use crate::campaign::CampaignFile;
-use crate::console::out;
-use crate::objects::ObjectForm;
-use crate::systems::described::file::SystemFile;
-use crate::workload::Workload;
-use crate::yaml::{FileKind, allow_draws, schema_of};
+use faultline_base::console::out;
+use faultline_search::audit::AuditList;
+use faultline_search::campaign::CampaignFile;
+use faultline_spec::objects::ObjectForm;
+use faultline_spec::workload::Workload;
+use faultline_spec::yaml::{FileKind, allow_draws, schema_of};
+use faultline_systems::described::file::SystemFile;
 
 /// Arguments of a schema.
 #[derive(Debug, Args)]

@@ -5,10 +5,9 @@ use std::path::PathBuf;
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::out;
+use faultline_results::serve::{self, Access};
 use tokio::net::TcpListener;
-
-use crate::console::out;
-use crate::serve::{self, Access};
 
 /// Arguments of the server.
 #[derive(Debug, Args)]

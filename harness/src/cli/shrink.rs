@@ -10,6 +10,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, ensure};
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::{Screen, out};
+use faultline_base::{output_file, sanitize};
+use faultline_results::report;
+use faultline_search::campaign::TrialPlan;
+use faultline_search::shrink::{Found, Journal, Runs};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -19,10 +24,6 @@ use super::failure::{Failure, wanted, words};
 use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
 use super::run::{check_out, interrupt_on_signals};
-use crate::campaign::TrialPlan;
-use crate::console::{Screen, out};
-use crate::shrink::{Found, Journal, Runs};
-use crate::{output_file, report, sanitize};
 
 /// Arguments of a search for a smaller workload.
 #[derive(Debug, Args)]

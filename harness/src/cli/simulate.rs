@@ -7,21 +7,20 @@ use std::time::{Duration, Instant};
 
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
+use faultline_base::console::{err, out};
+use faultline_base::run_directory::RunDirectory;
+use faultline_base::sanitize;
+use faultline_os::processes::Programs;
+use faultline_results::report::{self, Outcome, RunRecord};
+use faultline_run::{Finished, Options, Simulated, simulation};
+use faultline_spec::workload::Workload;
+use faultline_spec::yaml::Setting;
+use faultline_systems::raft::PlantedBug;
 use serde_json::{Value, json};
 
 use super::command::{out_flag, quoted};
 use super::output::OutputArguments;
 use super::run::{check_out, fresh_seed, load, plant_help};
-use crate::console::{err, out};
-use crate::processes::Programs;
-use crate::report::{self, Outcome, RunRecord};
-use crate::run::{Finished, Options};
-use crate::run_directory::RunDirectory;
-use crate::sanitize;
-use crate::simulation::{self, Simulated};
-use crate::systems::raft::PlantedBug;
-use crate::workload::Workload;
-use crate::yaml::Setting;
 
 /// How many seeds each processor simulates before the results are shown.
 const SEEDS_AHEAD: usize = 8;
@@ -99,7 +98,7 @@ impl SimulateArguments {
             let simulate = |seed| {
                 let options = self.options(file, seed);
                 let began = Instant::now();
-                let simulated = simulation::simulate(workload, seed, &options);
+                let simulated = faultline_run::simulate(workload, seed, &options);
                 (seed, options, simulated, began.elapsed())
             };
             for (seed, options, simulated, took) in side_by_side(&batch, threads, simulate) {
@@ -162,6 +161,7 @@ impl SimulateArguments {
             sabotage: None,
             folder: PathBuf::new(),
             command: self.command(file, seed),
+            commit: super::COMMIT,
             fail_fast: false,
             limits: self.limits.limits(),
             packs: false,

@@ -4,12 +4,11 @@ use std::collections::BTreeSet;
 use std::io::{BufRead, IsTerminal};
 
 use checker::verdict::ExitCode;
-
-use crate::console::err;
-use crate::ledger::OpenRepair;
-use crate::sanitize;
-use crate::systems::described::file::SystemFile;
-use crate::workload::{Fault, FaultRule, Workload};
+use faultline_base::console::err;
+use faultline_base::sanitize;
+use faultline_os::ledger::OpenRepair;
+use faultline_spec::workload::{Fault, FaultRule, Workload};
+use faultline_systems::described::file::SystemFile;
 
 /// Fails unless the user wants the faults of these workloads on clusters that run already. `trust`
 /// says so without a question.
@@ -19,8 +18,7 @@ pub(super) fn ask_before_faults<'a>(
 ) -> Result<(), ExitCode> {
     let mut lines = BTreeSet::new();
     for workload in workloads {
-        let Some(file) = workload.system.described.as_ref().filter(|file| file.runs_already())
-        else {
+        let Some(file) = SystemFile::of(&workload.system).filter(|file| file.runs_already()) else {
             continue;
         };
         let faults = workload.faults.iter().flat_map(FaultRule::faults);

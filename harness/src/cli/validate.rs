@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 use checker::verdict::ExitCode;
 use clap::{Args, ValueEnum};
+use faultline_base::console::{err, out};
+use faultline_spec::objects::ObjectFile;
+use faultline_spec::yaml::{self, Diagnostics, FileKind, Setting};
+use faultline_systems::described::file::SystemFile;
+use faultline_systems::load;
 
 use super::named_files;
-use crate::console::{err, out};
-use crate::objects::ObjectFile;
-use crate::systems::described::file::SystemFile;
-use crate::workload;
-use crate::yaml::{self, Diagnostics, FileKind, Setting};
 
 /// Arguments of a validation.
 #[derive(Debug, Args)]
@@ -25,7 +25,7 @@ pub(super) struct ValidateArguments {
 }
 
 pub(super) fn validate(arguments: &ValidateArguments) -> ExitCode {
-    let files = match workload::find(&arguments.files, FileKind::value_variants()) {
+    let files = match load::find(&arguments.files, FileKind::value_variants()) {
         Ok(files) => files,
         Err(error) => return super::fail(ExitCode::Usage, &error),
     };
@@ -55,7 +55,7 @@ fn read(file: &Path, settings: &[Setting]) -> Result<Vec<String>, Diagnostics> {
         Some(FileKind::Audit) => named_files::of_audit(file)?,
         Some(FileKind::Campaign) => named_files::of_campaign(file)?,
         Some(FileKind::Workload) | None => {
-            let workload = workload::load_with(file, settings, None)?;
+            let workload = load::load_with(file, settings, None)?;
             let weakness = workload.weakness().map(|why| format!("it would notice little: {why}"));
             let omission = workload.omission().map(|what| format!("warning: {what}"));
             return Ok(weakness.into_iter().chain(omission).collect());

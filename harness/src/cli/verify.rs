@@ -10,12 +10,12 @@ use checker::history::History;
 use checker::judge::fits;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
+use faultline_base::console::out;
+use faultline_spec::objects::ObjectFile;
 
 use super::check::duration;
 use super::field_arguments::FieldArguments;
 use super::input_limits::{InputLimitArguments, bytes};
-use crate::console::out;
-use crate::objects::ObjectFile;
 
 /// Arguments of a verification.
 #[derive(Debug, Args)]

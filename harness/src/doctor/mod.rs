@@ -8,10 +8,11 @@ mod system;
 
 use std::path::Path;
 
-use crate::capability::Capability;
-use crate::workload::fault::Requirement;
-use crate::workload::{Fault, FaultRule, Workload, object};
-use crate::yaml::Diagnostics;
+use faultline_spec::capability::Capability;
+use faultline_spec::workload::fault::Requirement;
+use faultline_spec::workload::{Fault, FaultRule, Workload};
+use faultline_spec::yaml::Diagnostics;
+use faultline_systems::load::object;
 
 /// The capabilities that every run needs: links, nodes that can be ended, and a durable recording.
 const EVERY_RUN: &[Capability] = &[
@@ -62,34 +63,30 @@ impl ProbeSettings<'_> {
             Capability::Clocks => processes::clocks(),
             Capability::UdpBatches => sockets::batches(),
             Capability::Wake => system::wake(),
-            Capability::PidNamespace => crate::processes::namespace::probe(),
+            Capability::PidNamespace => faultline_os::processes::namespace::probe(),
             Capability::Switch => namespaces::switch(),
             Capability::LossyDisk => namespaces::lossy_disk(),
-            Capability::FileCalls => crate::disk::try_file_calls(),
+            Capability::FileCalls => faultline_os::disk::try_file_calls(),
         };
         ProbeResult { capability, outcome }
     }
 }
 
-impl Capability {
-    /// Returns what needs the capability: every run, some faults, or nothing.
-    pub(crate) fn needed_by(self) -> Vec<&'static str> {
-        if EVERY_RUN.contains(&self) {
-            return vec!["every run"];
-        }
-        if self == Self::Switch {
-            return vec!["systems of system files"];
-        }
-        let needing = Fault::requirements().filter(|fault| fault.needs.contains(&self));
-        needing.map(|fault| fault.name).collect()
+/// Returns what needs a capability: every run, some faults, or nothing.
+pub(crate) fn needed_by(capability: Capability) -> Vec<&'static str> {
+    if EVERY_RUN.contains(&capability) {
+        return vec!["every run"];
     }
+    if capability == Capability::Switch {
+        return vec!["systems of system files"];
+    }
+    let needing = Fault::requirements().filter(|fault| fault.needs.contains(&capability));
+    needing.map(|fault| fault.name).collect()
 }
 
-impl Requirement {
-    /// Returns the missing capabilities of a run with this fault.
-    pub(crate) fn missing(self, findings: &[ProbeResult]) -> Vec<&ProbeResult> {
-        missing(&[EVERY_RUN, self.needs].concat(), findings)
-    }
+/// Returns the missing capabilities of a run with this fault.
+pub(crate) fn missing_for(fault: Requirement, findings: &[ProbeResult]) -> Vec<&ProbeResult> {
+    missing(&[EVERY_RUN, fault.needs].concat(), findings)
 }
 
 fn missing<'a>(needs: &[Capability], findings: &'a [ProbeResult]) -> Vec<&'a ProbeResult> {
@@ -163,7 +160,7 @@ mod tests {
             Capability::FileCalls,
         ];
         let tried = |capability: &Capability| {
-            !need_binary.contains(capability) && !capability.needed_by().is_empty()
+            !need_binary.contains(capability) && !needed_by(*capability).is_empty()
         };
         for capability in Capability::ALL.into_iter().filter(tried) {
             let finding = probes(&[]).of(capability);
@@ -175,7 +172,8 @@ mod tests {
     fn missing_capability_disables_only_faults_that_need_it() {
         let works = |missing: &[Capability]| -> Vec<&str> {
             let findings: Vec<_> = missing.iter().map(|each| probes(missing).of(*each)).collect();
-            let working = Fault::requirements().filter(|fault| fault.missing(&findings).is_empty());
+            let working =
+                Fault::requirements().filter(|fault| missing_for(*fault, &findings).is_empty());
             working.map(|fault| fault.name).collect()
         };
         let all: Vec<_> = Fault::requirements().map(|fault| fault.name).collect();

@@ -3,8 +3,8 @@
 
 use std::process::{Command, Stdio};
 
-use crate::processes::OURSELVES;
-use crate::sanitize;
+use faultline_base::sanitize;
+use faultline_os::processes::OURSELVES;
 
 /// Checks that a datagram passes from one network namespace to another through the switch.
 pub(super) fn switch() -> Result<String, String> {

@@ -5,11 +5,10 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use faultline_os::ledger::ProcessIdentity;
+use faultline_os::processes::{OURSELVES, kernel};
 use rustix::process::{Pid, Signal, kill_process};
 use vdso::{Clock, Measured, ProcessClocks};
-
-use crate::ledger::ProcessIdentity;
-use crate::processes::{OURSELVES, kernel};
 
 const POLLS: u32 = 5_000;
 const POLL: Duration = Duration::from_millis(1);

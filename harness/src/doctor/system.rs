@@ -4,8 +4,8 @@ use std::io::Write;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use crate::cluster::ELECTION_TIMEOUT_MS;
-use crate::host_noise::quantile;
+use faultline_os::host_noise::quantile;
+use faultline_run::cluster::ELECTION_TIMEOUT_MS;
 
 const SYNCS: usize = 5;
 const NAPS: usize = 60;

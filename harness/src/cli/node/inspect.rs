@@ -5,10 +5,9 @@ use std::path::{Path, PathBuf};
 
 use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::out;
+use faultline_base::sanitize;
 use node::storage::{DamagedSlot, Inspection, SegmentSummary, Watermark};
-
-use crate::console::out;
-use crate::sanitize;
 
 /// Arguments of an inspection.
 #[derive(Debug, Args)]

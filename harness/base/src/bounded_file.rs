@@ -1,0 +1,124 @@
+//! Reads small text files that somebody else may have written.
+
+use std::fs::File;
+use std::io::{self, ErrorKind, Read};
+use std::path::Path;
+
+use checker::input::located;
+use flate2::read::MultiGzDecoder;
+
+/// One mebibyte.
+pub const MIB: u64 = 1024 * 1024;
+/// The most that is read of a file that a run writes, in MiB. A run with 100,000 faults stays below
+/// it.
+pub const RECORDED_MIB_MAX: u64 = 256;
+
+/// Reads a regular file of at most `mib_max` MiB as text: UTF-8, or UTF-16 with a byte order mark,
+/// as Windows saves it. The mark is dropped.
+///
+/// Devices and FIFOs are refused: they may have no end, or no writer.
+pub fn read_text(path: &Path, mib_max: u64) -> io::Result<String> {
+    decode(read_bytes(path, mib_max)?)
+        .map_err(|reason| io::Error::new(ErrorKind::InvalidData, reason))
+}
+
+/// Decodes text by its byte order mark.
+fn decode(bytes: Vec<u8>) -> Result<String, String> {
+    let utf16 = |unit: fn([u8; 2]) -> u16| {
+        let (units, rest) = bytes[2..].as_chunks();
+        let text = String::from_utf16(&units.iter().copied().map(unit).collect::<Vec<_>>());
+        text.ok().filter(|_| rest.is_empty()).ok_or_else(|| "damaged UTF-16 text".to_string())
+    };
+    match bytes.as_slice() {
+        [0xff, 0xfe, ..] => return utf16(u16::from_le_bytes),
+        [0xfe, 0xff, ..] => return utf16(u16::from_be_bytes),
+        _ => {}
+    }
+    let mut text = String::from_utf8(bytes).map_err(|error| {
+        let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+        let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
+        format!("line {line} is not UTF-8 text; save the file as UTF-8")
+    })?;
+    if text.starts_with('\u{feff}') {
+        text.drain(..'\u{feff}'.len_utf8());
+    }
+    Ok(text)
+}
+
+/// Reads a regular file of at most `mib_max` MiB. One that is packed with gzip, as in the
+/// directories of some runs, is found under its plain name and unpacked.
+pub fn read_bytes(path: &Path, mib_max: u64) -> io::Result<Vec<u8>> {
+    let path = &*located(path);
+    // Asked first, because opening a FIFO would wait for a writer.
+    if !std::fs::metadata(path)?.is_file() {
+        return Err(io::Error::new(ErrorKind::InvalidInput, "not a regular file"));
+    }
+    let file = File::open(path)?;
+    let mut reader: Box<dyn Read> = match path.extension().is_some_and(|name| name == "gz") {
+        true => Box::new(MultiGzDecoder::new(file)),
+        false => Box::new(file),
+    };
+    let mut bytes = Vec::new();
+    // The size that a file claims (in /proc, for example) may be wrong, so the bytes are counted.
+    reader.by_ref().take(mib_max * MIB + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > mib_max * MIB {
+        return Err(io::Error::new(
+            ErrorKind::FileTooLarge,
+            format!("larger than {mib_max} MiB, the most that is read of such a file"),
+        ));
+    }
+    Ok(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use flate2::write::GzEncoder;
+
+    use super::*;
+
+    #[test]
+    fn devices_and_large_or_binary_files_are_refused() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("file");
+        let refusal = |path: &Path| read_text(path, 1).unwrap_err().to_string();
+        assert_eq!(refusal(Path::new("/dev/zero")), "not a regular file");
+        std::fs::write(&path, vec![b'x'; MIB as usize + 1]).unwrap();
+        assert!(refusal(&path).starts_with("larger than 1 MiB"), "{}", refusal(&path));
+        std::fs::write(&path, b"a\n\xe9").unwrap();
+        assert_eq!(refusal(&path), "line 2 is not UTF-8 text; save the file as UTF-8");
+    }
+
+    #[test]
+    fn packed_file_is_read_under_its_plain_name_within_the_limit() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("n1.log");
+        let pack = |text: &[u8]| {
+            let mut packed = GzEncoder::new(Vec::new(), flate2::Compression::fast());
+            packed.write_all(text).unwrap();
+            std::fs::write(path.with_extension("log.gz"), packed.finish().unwrap()).unwrap();
+        };
+        pack(b"started");
+        assert_eq!(read_text(&path, 1).unwrap(), "started");
+        pack(&vec![b'x'; MIB as usize + 1]);
+        assert!(read_text(&path, 1).unwrap_err().to_string().starts_with("larger than 1 MiB"));
+    }
+
+    #[test]
+    fn a_byte_order_mark_is_dropped() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("file");
+        std::fs::write(&path, "\u{feff}a\u{feff}").unwrap();
+        assert_eq!(read_text(&path, 1).unwrap(), "a\u{feff}");
+    }
+
+    #[test]
+    fn utf_16_is_read_by_its_byte_order_mark() {
+        let units: Vec<u16> = "\u{feff}é 🦀".encode_utf16().collect();
+        let bytes = |order: fn(u16) -> [u8; 2]| units.iter().copied().flat_map(order).collect();
+        assert_eq!(decode(bytes(u16::to_le_bytes)).unwrap(), "é 🦀");
+        assert_eq!(decode(bytes(u16::to_be_bytes)).unwrap(), "é 🦀");
+        assert!(decode(b"\xff\xfea".into()).is_err());
+    }
+}

@@ -1,0 +1,109 @@
+//! Writes to the standard streams of the process.
+//!
+//! A closed pipe (`| head`) or a full disk does not end a run, as it would with `println!`, which
+//! panics. What could not be written is remembered, and [`exit_code`] tells of it.
+
+use std::io::{ErrorKind, IsTerminal, Write};
+use std::os::fd::AsFd;
+use std::sync::LazyLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use checker::verdict::ExitCode;
+use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
+
+use crate::sanitize;
+
+/// Whether standard output failed in another way than by a closed pipe.
+static OUTPUT_LOST: AtomicBool = AtomicBool::new(false);
+
+/// Whether GitHub Actions reads the output, and takes some lines in it for commands.
+static IN_GITHUB_ACTIONS: LazyLock<bool> =
+    LazyLock::new(|| std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true"));
+
+/// Where text is shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Screen {
+    /// The width in columns.
+    pub width: u16,
+    pub colours: bool,
+}
+
+impl Screen {
+    /// The width of text that goes to a file or a pipe.
+    const DEFAULT_WIDTH: u16 = 120;
+    /// On less, a table has a word a line.
+    const MIN_WIDTH: u16 = 40;
+
+    /// Returns the screen behind a standard stream. Colours are for terminals only, and not wanted
+    /// where `NO_COLOR` is set (no-color.org).
+    pub fn of(stream: &(impl IsTerminal + AsFd)) -> Self {
+        let size = terminal_size::terminal_size_of(stream).filter(|_| stream.is_terminal());
+        let width = size.map_or(Self::DEFAULT_WIDTH, |(width, _)| width.0).max(Self::MIN_WIDTH);
+        let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
+            || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
+        let colours = stream.is_terminal() && !is_refused;
+        Self { width, colours }
+    }
+}
+
+/// Returns a line that is rewritten. None unless standard error is a terminal.
+pub fn progress_bar() -> Option<ProgressBar> {
+    std::io::stderr().is_terminal().then(|| {
+        let bar = ProgressBar::with_draw_target(None, ProgressDrawTarget::stderr());
+        let style = ProgressStyle::with_template("{spinner} {wide_msg}");
+        bar.set_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()));
+        bar
+    })
+}
+
+/// Writes a line to standard output.
+#[macro_export]
+macro_rules! out {
+    ($($text:tt)*) => { $crate::console::write_output(&format!($($text)*)) };
+}
+
+/// Writes a message to standard error.
+#[macro_export]
+macro_rules! err {
+    ($($text:tt)*) => { $crate::console::write_error(&format!($($text)*)) };
+}
+
+pub use crate::{err, out};
+
+/// Writes text and a line end to standard output; see [`out`].
+pub fn write_output(text: &str) {
+    let written = writeln!(std::io::stdout(), "{}", without_commands(sanitize::output(text)));
+    note_loss(written);
+}
+
+/// Writes text and a line end to standard error; see [`err`].
+pub fn write_error(text: &str) {
+    // There is nobody left to tell if this fails.
+    let _ = writeln!(std::io::stderr(), "{}", without_commands(sanitize::message(text)));
+}
+
+/// Gives a command to GitHub Actions, which has been escaped for it.
+pub fn write_workflow_command(command: &str) {
+    let _ = writeln!(std::io::stderr(), "{command}");
+}
+
+fn without_commands(text: String) -> String {
+    if *IN_GITHUB_ACTIONS { sanitize::without_workflow_commands(&text) } else { text }
+}
+
+/// Records that standard output could not be written. A reader that has read enough is no loss.
+pub fn note_loss(written: std::io::Result<()>) {
+    if written.is_err_and(|error| error.kind() != ErrorKind::BrokenPipe) {
+        OUTPUT_LOST.store(true, Ordering::Relaxed);
+    }
+}
+
+/// Returns the exit code of a command: success becomes failure if its output was lost.
+pub fn exit_code(code: ExitCode) -> ExitCode {
+    note_loss(std::io::stdout().flush());
+    if code == ExitCode::Valid && OUTPUT_LOST.load(Ordering::Relaxed) {
+        err!("faultline: the output could not be written");
+        return ExitCode::RunFailed;
+    }
+    code
+}

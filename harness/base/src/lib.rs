@@ -1,0 +1,13 @@
+//! The files of a run and the primitives that every layer uses: console output, safe file access,
+//! seeded random numbers and the history recorder.
+
+pub mod bounded_file;
+pub mod console;
+pub mod lock;
+pub mod output_file;
+pub mod random;
+pub mod recorder;
+pub mod run_directory;
+pub mod sabotage;
+pub mod sanitize;
+pub mod script_files;

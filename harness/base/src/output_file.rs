@@ -1,0 +1,162 @@
+//! Writes the files that a user names.
+//!
+//! A plain file is replaced at once when its new content is complete, so an error leaves the old
+//! content in place. A device or a pipe is written in place. Links are followed.
+
+use std::fs::{File, Permissions};
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+
+/// Writes a file. `content` writes all of it.
+pub fn write<E: From<io::Error>>(
+    path: &Path,
+    content: impl FnOnce(&mut BufWriter<File>) -> Result<(), E>,
+) -> Result<(), E> {
+    let Some(target) = replaceable(path)? else {
+        let mut out = BufWriter::new(File::create(path)?);
+        content(&mut out)?;
+        return Ok(out.flush()?);
+    };
+    // The permissions of the file decide, not only those of its folder.
+    let exists = match File::options().write(true).open(&target) {
+        Ok(_) => true,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => false,
+        Err(error) => return Err(error.into()),
+    };
+    // Another process cannot have this name: it is random and did not exist.
+    let file = tempfile::Builder::new()
+        .prefix(".faultline-")
+        .permissions(Permissions::from_mode(NEW_FILE_MODE))
+        .tempfile_in(folder(&target));
+    let file = match file {
+        Ok(file) => file,
+        // Nothing can be made in this folder, but the file itself can be written.
+        Err(_) if exists => {
+            let mut out = BufWriter::new(File::create(&target)?);
+            content(&mut out)?;
+            return Ok(out.flush()?);
+        }
+        Err(error) => return Err(io::Error::new(error.kind(), unnamed(&error)).into()),
+    };
+    let (file, temporary) = file.into_parts();
+    let mut out = BufWriter::new(file);
+    content(&mut out)?;
+    let file = out.into_inner().map_err(io::IntoInnerError::into_error)?;
+    if let Ok(before) = std::fs::metadata(&target) {
+        // Only root may give a file away.
+        let _ = std::os::unix::fs::fchown(&file, Some(before.uid()), Some(before.gid()));
+        file.set_permissions(before.permissions())?;
+    }
+    temporary.persist(&target).map_err(|error| error.error)?;
+    Ok(())
+}
+
+/// Whether two paths lead to the same file.
+pub fn is_same(a: &Path, b: &Path) -> bool {
+    let id = |path: &Path| std::fs::metadata(path).map(|file| (file.dev(), file.ino())).ok();
+    id(a).is_some() && id(a) == id(b)
+}
+
+/// An error without the name of a temporary file, of which the user knows nothing.
+fn unnamed(error: &io::Error) -> String {
+    let text = error.to_string();
+    text.split(" at path ").next().unwrap_or_default().to_string()
+}
+
+/// The permissions of a new file before the umask applies.
+const NEW_FILE_MODE: u32 = 0o666;
+
+/// The plain file behind a path, or where a new one will be; nothing if the target must be written
+/// in place.
+fn replaceable(path: &Path) -> io::Result<Option<PathBuf>> {
+    // `/dev/stdout` may lead to a plain file that the shell has open.
+    if ["/dev", "/proc"].iter().any(|folder| path.starts_with(folder)) {
+        return Ok(None);
+    }
+    match std::fs::metadata(path) {
+        Ok(target) if target.is_file() => std::fs::canonicalize(path).map(Some),
+        Ok(_) => Ok(None),
+        // A link that leads to no file yet: opening it makes the file.
+        Err(_) if path.is_symlink() => Ok(None),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Some(path.to_path_buf())),
+        Err(error) => Err(error),
+    }
+}
+
+fn folder(path: &Path) -> &Path {
+    match path.parent() {
+        Some(folder) if !folder.as_os_str().is_empty() => folder,
+        _ => Path::new("."),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Read;
+    use std::os::unix::fs::FileTypeExt;
+
+    use rustix::fs::{CWD, FileType, Mode, mknodat};
+
+    use super::*;
+
+    fn write_text(path: &Path, text: &str) -> io::Result<()> {
+        write(path, |out| out.write_all(text.as_bytes()))
+    }
+
+    #[test]
+    fn failed_write_leaves_the_old_content_and_no_other_file() {
+        let place = tempfile::tempdir().unwrap();
+        let path = place.path().join("out");
+        write_text(&path, "old").unwrap();
+        let failed = write(&path, |out| {
+            out.write_all(b"half")?;
+            Err(io::Error::other("no more"))
+        });
+        assert_eq!(failed.unwrap_err().to_string(), "no more");
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "old");
+        assert_eq!(std::fs::read_dir(place.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn replaced_file_keeps_its_permissions_and_files_beside_it_are_left_alone() {
+        let place = tempfile::tempdir().unwrap();
+        let (path, partial) = (place.path().join("out"), place.path().join("out.partial"));
+        std::fs::write(&path, "old").unwrap();
+        std::fs::write(&partial, "mine").unwrap();
+        std::fs::set_permissions(&path, Permissions::from_mode(0o640)).unwrap();
+        write_text(&path, "new").unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "new");
+        assert_eq!(std::fs::read_to_string(&partial).unwrap(), "mine");
+        assert_eq!(std::fs::metadata(&path).unwrap().mode() & 0o777, 0o640);
+    }
+
+    #[test]
+    fn links_are_followed_and_stay_links() {
+        let place = tempfile::tempdir().unwrap();
+        let (file, link) = (place.path().join("file"), place.path().join("link"));
+        std::os::unix::fs::symlink("file", &link).unwrap();
+        for text in ["into a new file", "into an old file"] {
+            write_text(&link, text).unwrap();
+            assert!(link.is_symlink());
+            assert_eq!(std::fs::read_to_string(&file).unwrap(), text);
+        }
+    }
+
+    #[test]
+    fn pipes_and_devices_are_written_in_place() {
+        let place = tempfile::tempdir().unwrap();
+        let path = place.path().join("pipe");
+        mknodat(CWD, &path, FileType::Fifo, Mode::RUSR | Mode::WUSR, 0).unwrap();
+        // Opened for both, so that neither end waits for the other.
+        let mut pipe = File::options().read(true).write(true).open(&path).unwrap();
+        write_text(&path, "text").unwrap();
+        let mut text = [0; 4];
+        pipe.read_exact(&mut text).unwrap();
+        assert_eq!(&text, b"text");
+        assert!(std::fs::metadata(&path).unwrap().file_type().is_fifo());
+        write_text(Path::new("/dev/null"), "text").unwrap();
+        assert!(std::fs::metadata("/dev/null").unwrap().file_type().is_char_device());
+        assert!(write_text(place.path(), "text").is_err());
+    }
+}

@@ -1,0 +1,254 @@
+//! The directory of a run, with all its recordings (`docs/formats.md`).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::SystemTime;
+
+use anyhow::{Context, bail};
+use checker::properties::skipped_checks::Skipped;
+use checker::verdict::Judgement;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::bounded_file::{RECORDED_MIB_MAX, read_text};
+use crate::lock::Lock;
+
+/// The content of `run.json`: how to judge and how to repeat the run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RunInfo {
+    /// Version of the format.
+    pub format: u32,
+    /// Version of faultline.
+    pub faultline: String,
+    /// The commit of this build, if known.
+    pub commit: Option<String>,
+    /// Name of the workload.
+    pub workload: String,
+    /// The seed of everything random.
+    pub seed: u64,
+    /// The version of the generator of operations. Runs of the first one may not name it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub generator: Option<u32>,
+    /// The command that repeats the run.
+    pub command: String,
+    /// Start of the run, UTC.
+    pub started: String,
+    /// The host: `os`, `cpus`.
+    pub host: BTreeMap<String, Value>,
+    /// The nodes.
+    pub nodes: Vec<String>,
+    /// The binary under test: `path`, `sha256`.
+    pub node_binary: BTreeMap<String, String>,
+    /// The same for nodes with a binary of their own.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub node_binaries: BTreeMap<String, BTreeMap<String, String>>,
+    /// The same for the binary of upgraded nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_binary: Option<BTreeMap<String, String>>,
+    /// The folder of the workload, if the run had a system file: its path begins there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<PathBuf>,
+    /// The planted bug, if any.
+    pub planted: Option<String>,
+    /// The plan for the checker.
+    pub judge: Value,
+    /// The checks of nodes that could not judge the run, because the nodes tell too little.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub blind_checks: Vec<String>,
+    /// The checks that the workload leaves out. Their results are shown, and do not count.
+    #[serde(default, skip_serializing_if = "Skipped::is_empty")]
+    pub skipped: Skipped,
+    /// The situations that the run reached ([`checker::coverage`]). Empty until it is judged.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub coverage: BTreeSet<String>,
+}
+
+impl RunInfo {
+    /// Reads the `run.json` of a run directory, which anybody may have written.
+    pub fn read(directory: &Path) -> anyhow::Result<Self> {
+        let path = directory.join("run.json");
+        let text = read_text(&path, RECORDED_MIB_MAX).map_err(anyhow::Error::from);
+        let info = text.and_then(|text| Ok(serde_json::from_str(&text)?));
+        info.with_context(|| format!("{}", path.display()))
+    }
+
+    /// Whether each rule of the workload had to take effect. Commit aaf388e did not ask for that.
+    pub fn judges_rules(&self) -> bool {
+        !self.judge["expect"]["faults"].is_null()
+    }
+
+    /// Whether the nodes were simulated. Only then the run had no program.
+    pub fn is_simulated(&self) -> bool {
+        self.node_binary.is_empty() && self.folder.is_none()
+    }
+}
+
+/// Reads the `verdict.json` of a run directory. A run that failed or still goes on has none.
+pub fn read_judgement(directory: &Path) -> anyhow::Result<Option<Judgement>> {
+    let path = directory.join("verdict.json");
+    if !path.exists() {
+        return Ok(None);
+    }
+    let text = read_text(&path, RECORDED_MIB_MAX).map_err(anyhow::Error::from);
+    let judgement = text.and_then(|text| Ok(serde_json::from_str(&text)?));
+    judgement.map(Some).with_context(|| format!("{}", path.display()))
+}
+
+impl RunInfo {
+    /// Returns the description of a run of this workload, for the tests of all crates.
+    #[doc(hidden)]
+    pub fn sample(workload: &str) -> Self {
+        Self {
+            format: 1,
+            faultline: "0.1.0".into(),
+            commit: None,
+            workload: workload.into(),
+            seed: 7,
+            generator: None,
+            command: format!("faultline run workloads/{workload}.yaml --seed 7"),
+            started: "2026-11-24T10:15:00Z".into(),
+            host: BTreeMap::from([("cpus".to_string(), serde_json::json!(2))]),
+            nodes: vec!["n1".into(), "n2".into()],
+            node_binary: BTreeMap::from([("sha256".to_string(), "ab".repeat(32))]),
+            node_binaries: BTreeMap::new(),
+            next_binary: None,
+            folder: None,
+            planted: None,
+            judge: serde_json::json!({}),
+            blind_checks: vec![],
+            skipped: Skipped::default(),
+            coverage: BTreeSet::new(),
+        }
+    }
+}
+
+/// The directory of a run that this harness carries out. Locked while this value or a clone of it
+/// exists.
+#[derive(Clone, Debug)]
+pub struct RunDirectory {
+    path: PathBuf,
+    /// Tells `faultline cleanup` that the harness of this run is alive. None if a cleanup looked
+    /// at the new directory at that moment.
+    _lock: Option<Arc<Lock>>,
+}
+
+impl RunDirectory {
+    /// Creates `<parent>/<workload>-<time>-<seed>` and points `<parent>/latest` to it. If the name
+    /// is taken, a number is added: two runs never share a directory.
+    pub fn create(parent: &Path, workload: &str, seed: u64) -> anyhow::Result<Self> {
+        let unwritable = || format!("cannot write to the output directory {}", parent.display());
+        std::fs::create_dir_all(parent).with_context(unwritable)?;
+        let base = format!("{workload}-{}-{seed}", stamp());
+        for attempt in 1..1_000 {
+            let name = if attempt == 1 { base.clone() } else { format!("{base}.{attempt}") };
+            let path = parent.join(&name);
+            match std::fs::create_dir(&path) {
+                Ok(()) => {
+                    let lock = File::open(&path).with_context(unwritable)?;
+                    let directory = Self { path, _lock: Lock::take(lock).map(Arc::new) };
+                    for part in ["trace", "logs", "data", "certs"] {
+                        std::fs::create_dir(directory.path.join(part)).with_context(unwritable)?;
+                    }
+                    point_latest(parent, &name);
+                    return Ok(directory);
+                }
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+                Err(error) => return Err(error).with_context(unwritable),
+            }
+        }
+        bail!("{} has a thousand runs of {base} already", parent.display())
+    }
+
+    /// Removes the run. `latest` then points to the run that was `kept`, if any.
+    pub fn remove(&self, kept: Option<&Self>) -> std::io::Result<()> {
+        std::fs::remove_dir_all(&self.path)?;
+        let parent = self.path.parent().unwrap_or_else(|| Path::new("."));
+        match kept.and_then(|kept| kept.path.file_name()) {
+            Some(name) => point_latest(parent, &name.to_string_lossy()),
+            None => drop(std::fs::remove_file(parent.join("latest"))),
+        }
+        Ok(())
+    }
+
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    pub fn file(&self, name: &str) -> PathBuf {
+        self.path.join(name)
+    }
+
+    /// Returns the directory of the traces.
+    pub fn traces(&self) -> PathBuf {
+        self.path.join("trace")
+    }
+
+    pub fn trace(&self, node: &str, incarnation: u64) -> PathBuf {
+        self.traces().join(format!("{node}.{incarnation}.jsonl"))
+    }
+
+    pub fn log(&self, node: &str, incarnation: u64) -> PathBuf {
+        self.path.join("logs").join(format!("{node}.{incarnation}.log"))
+    }
+
+    pub fn data(&self, node: &str) -> PathBuf {
+        self.path.join("data").join(node)
+    }
+
+    pub fn certs(&self) -> PathBuf {
+        self.path.join("certs")
+    }
+
+    pub fn write_json<T: Serialize>(&self, name: &str, value: &T) -> anyhow::Result<()> {
+        write_json(&self.file(name), value)
+    }
+}
+
+/// Writes a file of a run directory as JSON for people and programs.
+pub fn write_json<T: Serialize>(path: &Path, value: &T) -> anyhow::Result<()> {
+    let mut text = serde_json::to_string_pretty(value)?;
+    text.push('\n');
+    std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Returns the time as `20261124-101500`, UTC.
+fn stamp() -> String {
+    let time = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
+    time.replace(['-', ':', 'Z'], "").replace('T', "-")
+}
+
+/// Points the link `latest` to a run. Errors are ignored: another run may be doing the same.
+fn point_latest(parent: &Path, name: &str) {
+    let latest = parent.join("latest");
+    let fresh = parent.join(format!(".latest-{}", std::process::id()));
+    let _ = std::fs::remove_file(&fresh);
+    if std::os::unix::fs::symlink(name, &fresh).is_ok() {
+        let _ = std::fs::rename(&fresh, &latest);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn runs_within_a_second_get_directories_of_their_own() {
+        let parent = tempfile::tempdir().unwrap();
+        let runs: Vec<_> =
+            (0..3).map(|_| RunDirectory::create(parent.path(), "quick", 7).unwrap()).collect();
+        assert_ne!(runs[0].path(), runs[1].path());
+        assert_ne!(runs[1].path(), runs[2].path());
+        let latest = std::fs::canonicalize(parent.path().join("latest")).unwrap();
+        assert_eq!(latest, std::fs::canonicalize(runs[2].path()).unwrap());
+    }
+
+    #[test]
+    fn unwritable_parent_is_named_in_the_error() {
+        let parent = tempfile::NamedTempFile::new().unwrap();
+        let error = RunDirectory::create(parent.path(), "quick", 7).unwrap_err();
+        assert!(error.to_string().contains("cannot write to the output directory"), "{error}");
+    }
+}

@@ -1,0 +1,121 @@
+//! The network links between nodes, and between clients and nodes. Each directed link runs through
+//! the harness.
+//!
+//! `engine` decides what happens to each item. Each kind of [`Links`] carries out its decisions:
+//!
+//! * The [`Switch`] joins network namespaces and passes any TCP or UDP packet.
+//! * [`PacketRelays`] forward UDP datagrams without looking into them, and need no namespaces. The
+//!   optional *message relay* of the reference system (`systems/raft/messages/`) sits above them.
+//! * [`StreamRelays`] forward TCP connections, where there can be no namespaces.
+//! * A [`Mesh`] has no sockets: simulations have one, and programs for Maelstrom, whose messages
+//!   the harness reads and writes (`systems/maelstrom/`).
+//!
+//! `messages` has what concerns single messages instead of packets, whoever carries them.
+//! `protocols` reads what nodes say to each other through the switch.
+
+mod elsewhere;
+mod engine;
+mod mesh;
+mod messages;
+mod packets;
+mod protocols;
+mod streams;
+mod switch;
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use anyhow::bail;
+use netns::Namespace;
+
+pub use elsewhere::Elsewhere;
+pub use engine::{
+    Bursts, Counters, CutMode, Delay, Flapping, Gone, Impairment, Item, Loss, PACKET, Rate,
+    Reorder, Rule, Tally,
+};
+pub use mesh::Mesh;
+pub use messages::{
+    Details, Journal, Message, MessageCounters, MessageLinks, MessageWatch, Occurrence,
+};
+pub use packets::{LinkName, PacketRelays};
+pub use protocols::Reading;
+pub use streams::StreamRelays;
+pub use switch::{Break, Bridge, Switch, enter_network_namespace, try_switch};
+
+/// The links of a run. They close when this is dropped.
+pub trait Links: Debug + Send + Sync {
+    /// Puts a fault in force on the given links.
+    fn begin(&self, fault: &str, rules: &[(LinkName, Rule)]);
+
+    /// Ends a fault and returns its tally by link.
+    fn end(&self, fault: &str) -> BTreeMap<LinkName, Tally>;
+
+    /// Refuses what is sent into the given links, as a host does on which nobody listens. Each
+    /// successful call needs a matching [`Self::accept`].
+    fn refuse(&self, links: &[LinkName]) -> anyhow::Result<()>;
+
+    /// Undoes one [`Self::refuse`]. Returns whether every link accepts packets again, apart from
+    /// those that another fault still refuses.
+    fn accept(&self, links: &[LinkName]) -> anyhow::Result<bool>;
+
+    /// Gives the dialers of the given links new source ports, like a NAT that has lost its
+    /// mappings. Returns the old and the new port by link.
+    fn rebind(&self, _links: &[LinkName]) -> anyhow::Result<BTreeMap<LinkName, (u16, u16)>> {
+        bail!("only relays can give a node another port")
+    }
+
+    /// Returns how many packets each link has passed on.
+    fn passed(&self) -> BTreeMap<LinkName, u64>;
+
+    /// Makes sure that a packet travels every link, so that a silent one is not whole.
+    fn probe(&self);
+
+    /// Returns how many packets with data a fault affected, if the links can tell them from bare
+    /// acknowledgements and keep-alives.
+    fn data_packets(&self, tally: &Tally) -> Option<u64>;
+
+    /// Returns the single messages between nodes, if somebody reads them.
+    fn messages(&self) -> Option<&Arc<MessageLinks>> {
+        None
+    }
+
+    /// Whether the links know that no node has sent another anything yet.
+    fn nodes_are_silent(&self) -> bool {
+        false
+    }
+
+    /// Writes what the nodes said on the links, if somebody reads it.
+    fn finish(&self) {}
+
+    /// Makes the links ignore every fault. This is a planted bug that the harness's own checks must
+    /// detect.
+    fn ignore_faults(&mut self) {}
+
+    /// Returns the address under which an observer reaches a node, if nodes have addresses of their
+    /// own.
+    fn address_seen_by(&self, _observer: &str, _node: &str) -> Option<IpAddr> {
+        None
+    }
+
+    /// Returns the network namespace in which a node has to run, if it needs one.
+    fn namespace_of(&self, _node: &str) -> Option<Arc<Namespace>> {
+        None
+    }
+
+    /// Returns the text of an `/etc/hosts` with the names of the nodes, if they have names.
+    fn hosts(&self) -> Option<String> {
+        None
+    }
+
+    /// Returns the relays of packets, if these are the links.
+    fn relays(&self) -> Option<&PacketRelays> {
+        None
+    }
+
+    /// Returns the switch, if it makes the links.
+    fn switch(&self) -> Option<&Switch> {
+        None
+    }
+}

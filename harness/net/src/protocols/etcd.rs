@@ -1,0 +1,413 @@
+//! The protocol between members of etcd (`server/etcdserver/api/rafthttp`). A member asks another
+//! for two streams, whose answers never end: one of appended entries, one of all other messages. A
+//! message that has no stream is posted. TLS cannot be read.
+
+use std::collections::VecDeque;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use faultline_spec::workload::MessageKind;
+
+use super::http::{Messages, Part};
+use super::protobuf::{Value, fields, put_bytes, put_number};
+use super::{Decoder, End, Entry, Message, Order, Piece, Says, Unreadable};
+
+/// The longest message, and the most bytes that wait for the rest of one.
+const MESSAGE_BYTES_MAX: u64 = 16 << 20;
+/// The type of a message with entries of the leader: `MsgApp`.
+const APPEND: u64 = 3;
+
+/// What a request asked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Asked {
+    Stream(Stream),
+    /// To take a message.
+    Posted,
+    /// To take a message with its length in front, and a snapshot behind it.
+    Snapshot,
+    Other,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stream {
+    Appends,
+    Messages,
+}
+
+/// A connection between two members.
+#[derive(Debug)]
+pub(super) struct Etcd {
+    requests: Messages,
+    answers: Messages,
+    /// The requests without an answer.
+    asked: VecDeque<Asked>,
+    /// The stream that is the body of the current answer.
+    stream: Option<Stream>,
+    /// What came of a request whose message is not complete, and its body.
+    request: Vec<u8>,
+    posted: Vec<u8>,
+    /// What was read of the stream, and ends in the middle of a message.
+    rest: Vec<u8>,
+    /// How long that has to be before it is worth reading again.
+    wanted: usize,
+    /// The last message in the stream of appends, without its entries. The next may continue it.
+    last: RaftMessage,
+}
+
+impl Default for Etcd {
+    fn default() -> Self {
+        Self {
+            requests: Messages::new(false),
+            answers: Messages::new(true),
+            asked: VecDeque::new(),
+            stream: None,
+            request: Vec::new(),
+            posted: Vec::new(),
+            rest: Vec::new(),
+            wanted: 0,
+            last: RaftMessage::default(),
+        }
+    }
+}
+
+impl Decoder for Etcd {
+    fn read(&mut self, from: End, bytes: &[u8]) -> Vec<Piece> {
+        let mut pieces = Vec::new();
+        let sent = |etcd: &mut Self| match from {
+            End::Dialer => etcd.requests.next(),
+            End::Listener => etcd.answers.next(),
+        };
+        match from {
+            End::Dialer => self.requests.push(bytes),
+            End::Listener => self.answers.push(bytes),
+        }
+        loop {
+            match (sent(self), from) {
+                (Ok(None), _) => return pieces,
+                (Ok(Some(part)), End::Dialer) => self.request(part, &mut pieces),
+                (Ok(Some(part)), End::Listener) => self.answer(part, &mut pieces),
+                (Err(Unreadable), _) => self.give_up(from, &mut pieces),
+            }
+        }
+    }
+
+    fn rest(&mut self, from: End) -> Vec<u8> {
+        let begun = self.begun(from);
+        let unread = match from {
+            End::Dialer => self.requests.rest(),
+            End::Listener => self.answers.rest(),
+        };
+        [begun, unread].concat()
+    }
+}
+
+impl Etcd {
+    /// Takes a part of a request. One that posts a message is complete when the message is.
+    fn request(&mut self, part: Part, pieces: &mut Vec<Piece>) {
+        self.request.extend(self.requests.bytes(&part));
+        let is_end = part == Part::End;
+        match part {
+            Part::Request(method, path) => self.asked.push_back(asked(&method, &path)),
+            Part::Data(data) if self.posts() => self.posted.extend(data),
+            _ => {}
+        }
+        let message = match self.asked.back() {
+            Some(Asked::Posted) if is_end => RaftMessage::read(&self.posted).map(Some),
+            Some(Asked::Snapshot) => Bytes { bytes: &self.posted, wanted: 0 }.message(),
+            _ => Ok(None),
+        };
+        let is_long = self.posted.len() as u64 > MESSAGE_BYTES_MAX;
+        if matches!(message, Ok(None)) && self.posts() && !is_end && !is_long {
+            return;
+        }
+        if let (true, Some(asked)) = (self.posts(), self.asked.back_mut()) {
+            *asked = Asked::Other;
+        }
+        self.posted.clear();
+        let bytes = std::mem::take(&mut self.request);
+        match message {
+            Ok(Some(message)) => {
+                let message = Message { order: Order::None, in_turn: true, ..message.into() };
+                pieces.push(Piece::Message(message, bytes));
+            }
+            Ok(None) if !is_long => pieces.push(Piece::Bytes(bytes)),
+            Ok(None) | Err(Unreadable) => {
+                pieces.extend([Piece::Unreadable, Piece::Bytes(bytes)]);
+            }
+        }
+    }
+
+    /// Passes on what waits for more, because nobody will understand what comes now.
+    fn give_up(&mut self, end: End, pieces: &mut Vec<Piece>) {
+        let bytes = self.begun(end);
+        match end {
+            End::Dialer => self.asked.clear(),
+            End::Listener => self.stream = None,
+        }
+        pieces.extend([Piece::Unreadable, Piece::Bytes(bytes)]);
+    }
+
+    /// Takes what came of a message that is not complete.
+    fn begun(&mut self, end: End) -> Vec<u8> {
+        match end {
+            End::Dialer => std::mem::take(&mut self.request),
+            End::Listener => self.answers.data_bytes(&std::mem::take(&mut self.rest)),
+        }
+    }
+
+    /// Whether the current request brings a message that is not complete.
+    fn posts(&self) -> bool {
+        matches!(self.asked.back(), Some(Asked::Posted | Asked::Snapshot))
+    }
+
+    fn answer(&mut self, part: Part, pieces: &mut Vec<Piece>) {
+        match &part {
+            Part::Answer(status) => {
+                let asked = self.asked.pop_front();
+                if asked.is_none() {
+                    pieces.push(Piece::Unreadable);
+                }
+                self.stream = match asked {
+                    Some(Asked::Stream(stream)) if *status == 200 => Some(stream),
+                    _ => None,
+                };
+            }
+            Part::Data(data) => {
+                if let Some(stream) = self.stream {
+                    self.rest.extend(data);
+                    return self.stream(stream, pieces);
+                }
+            }
+            Part::End if self.stream.take().is_some() => {
+                let rest = self.answers.data_bytes(&std::mem::take(&mut self.rest));
+                let end = self.answers.bytes(&part);
+                return pieces.push(Piece::End([rest, end].concat()));
+            }
+            Part::End | Part::Request(..) => {}
+        }
+        pieces.push(Piece::Bytes(self.answers.bytes(&part)));
+    }
+
+    /// Takes all whole messages from the stream. Each becomes a chunk of its own.
+    fn stream(&mut self, stream: Stream, pieces: &mut Vec<Piece>) {
+        if self.rest.len() < self.wanted {
+            return;
+        }
+        let rest = std::mem::take(&mut self.rest);
+        let mut left = Bytes { bytes: &rest, wanted: 0 };
+        loop {
+            let before = left.bytes;
+            let next = match stream {
+                Stream::Appends => self.append(&mut left),
+                Stream::Messages => left.message().map(|message| Some((message?, None))),
+            };
+            let wanted = before.len().saturating_add(left.wanted);
+            match next {
+                Ok(Some((message, whole))) => {
+                    let bytes = &before[..before.len() - left.bytes.len()];
+                    let bytes = self.answers.data_bytes(whole.as_deref().unwrap_or(bytes));
+                    pieces.push(Piece::Message(message.into(), bytes));
+                }
+                Ok(None) if wanted as u64 <= MESSAGE_BYTES_MAX => {
+                    (self.rest, self.wanted) = (before.to_vec(), wanted);
+                    return;
+                }
+                Ok(None) | Err(Unreadable) => {
+                    self.stream = None;
+                    let bytes = self.answers.data_bytes(before);
+                    return pieces.extend([Piece::Unreadable, Piece::Bytes(bytes)]);
+                }
+            }
+        }
+    }
+
+    /// Reads a message from the stream of appends. None until it is there as a whole.
+    fn append(&mut self, bytes: &mut Bytes<'_>) -> Result<Option<Streamed>, Unreadable> {
+        match bytes.take(1) {
+            None => Ok(None),
+            // That the connection is alive.
+            Some([0]) => Ok(Some((RaftMessage::default(), None))),
+            // Entries that follow the last ones, in the same term.
+            Some([1]) => {
+                let Some(count) = bytes.number() else { return Ok(None) };
+                let mut entries = Vec::new();
+                for left in (1..=count).rev() {
+                    let Some(entry) = bytes.sized()? else {
+                        // The lengths of those behind it, and how far the leader has committed.
+                        let numbers = usize::try_from(left).unwrap_or(usize::MAX);
+                        bytes.wanted = bytes.wanted.saturating_add(numbers.saturating_mul(8));
+                        return Ok(None);
+                    };
+                    entries.push(entry);
+                }
+                let Some(commit) = bytes.number() else { return Ok(None) };
+                let whole = self.last.continued(&entries, commit);
+                let message = RaftMessage::read(&whole)?;
+                self.last.index = self.last.index.wrapping_add(count);
+                let length = (whole.len() as u64).to_be_bytes();
+                Ok(Some((message, Some([&[2][..], &length, &whole].concat()))))
+            }
+            Some([2]) => {
+                let Some(message) = bytes.message()? else { return Ok(None) };
+                let index = message.entries.last().map_or(message.index, |entry| entry.index);
+                self.last = RaftMessage { index, entries: Vec::new(), ..message };
+                Ok(Some((message, None)))
+            }
+            Some(_) => Err(Unreadable),
+        }
+    }
+}
+
+fn asked(method: &str, path: &str) -> Asked {
+    match (method, path) {
+        ("GET", path) if path.starts_with("/raft/stream/msgapp/") => Asked::Stream(Stream::Appends),
+        ("GET", path) if path.starts_with("/raft/stream/message/") => {
+            Asked::Stream(Stream::Messages)
+        }
+        ("POST", "/raft") => Asked::Posted,
+        ("POST", "/raft/snapshot") => Asked::Snapshot,
+        _ => Asked::Other,
+    }
+}
+
+/// A message of a stream. If its own bytes only continue the one before, it has others that say the
+/// same by themselves.
+type Streamed = (RaftMessage, Option<Vec<u8>>);
+
+/// The bytes of a stream that nobody has read.
+struct Bytes<'a> {
+    bytes: &'a [u8],
+    /// How many more bytes the last attempt to take some had needed.
+    wanted: usize,
+}
+
+impl<'a> Bytes<'a> {
+    fn take(&mut self, length: usize) -> Option<&'a [u8]> {
+        let Some((taken, rest)) = self.bytes.split_at_checked(length) else {
+            self.wanted = length - self.bytes.len();
+            return None;
+        };
+        self.bytes = rest;
+        Some(taken)
+    }
+
+    fn number(&mut self) -> Option<u64> {
+        let bytes = self.take(8)?.try_into().expect("eight bytes");
+        Some(u64::from_be_bytes(bytes))
+    }
+
+    /// Takes something that begins with its length.
+    fn sized(&mut self) -> Result<Option<&'a [u8]>, Unreadable> {
+        match self.number() {
+            None => Ok(None),
+            Some(length) if length > MESSAGE_BYTES_MAX => Err(Unreadable),
+            Some(length) => Ok(self.take(length as usize)),
+        }
+    }
+
+    /// Takes a message that begins with its length.
+    fn message(&mut self) -> Result<Option<RaftMessage>, Unreadable> {
+        self.sized()?.map(RaftMessage::read).transpose()
+    }
+}
+
+/// A `raftpb.Message`, as far as it is read. Without a type it only keeps a connection alive.
+#[derive(Clone, Debug, Default)]
+struct RaftMessage {
+    kind: u64,
+    to: u64,
+    from: u64,
+    term: u64,
+    index: u64,
+    entries: Vec<Entry>,
+    commit: u64,
+    rejects: bool,
+}
+
+impl RaftMessage {
+    fn read(bytes: &[u8]) -> Result<Self, Unreadable> {
+        let mut message = Self::default();
+        for (number, value) in fields(bytes)? {
+            match (number, value) {
+                (1, value) => message.kind = value.number(),
+                (2, value) => message.to = value.number(),
+                (3, value) => message.from = value.number(),
+                (4, value) => message.term = value.number(),
+                (6, value) => message.index = value.number(),
+                (7, Value::Bytes(bytes)) => message.entries.push(entry(bytes)?),
+                (8, value) => message.commit = value.number(),
+                (10, value) => message.rejects = value.number() > 0,
+                _ => {}
+            }
+        }
+        Ok(message)
+    }
+
+    /// Encodes a message with the entries that follow this one in the same term.
+    fn continued(&self, entries: &[&[u8]], commit: u64) -> Vec<u8> {
+        let mut message = Vec::new();
+        let term = self.term; // Its own, and that of the entry before.
+        let numbers =
+            [(1, APPEND), (2, self.to), (3, self.from), (4, term), (5, term), (6, self.index)];
+        numbers.iter().for_each(|(field, number)| put_number(&mut message, *field, *number));
+        entries.iter().for_each(|entry| put_bytes(&mut message, 7, entry));
+        put_number(&mut message, 8, commit);
+        message
+    }
+
+    fn message_kind(&self) -> Option<MessageKind> {
+        Some(match self.kind {
+            2 => MessageKind::PROPOSE,
+            APPEND if !self.entries.is_empty() => MessageKind::APPEND_ENTRIES,
+            // A heartbeat from nobody keeps the connection alive.
+            8 if self.from == 0 && self.term == 0 => return None,
+            APPEND | 8 => MessageKind::HEARTBEAT,
+            4 | 9 => MessageKind::APPEND_REPLY,
+            5 => MessageKind::REQUEST_VOTE,
+            6 => MessageKind::REQUEST_VOTE_REPLY,
+            7 => MessageKind::INSTALL_SNAPSHOT,
+            13 => MessageKind::TRANSFER_LEADER,
+            14 => MessageKind::TIMEOUT_NOW,
+            15 => MessageKind::READ_INDEX,
+            16 => MessageKind::READ_INDEX_REPLY,
+            17 => MessageKind::PRE_VOTE,
+            18 => MessageKind::PRE_VOTE_REPLY,
+            _ => return None,
+        })
+    }
+}
+
+impl From<RaftMessage> for Message {
+    fn from(message: RaftMessage) -> Self {
+        let kind = message.message_kind();
+        let RaftMessage { kind: number, term, index, entries, commit, rejects, .. } = message;
+        let (term, says) = match number {
+            17 | 18 => (0, Says::Nothing),        // Pre-votes name a term to come.
+            _ if term == 0 => (0, Says::Nothing), // It is forwarded.
+            APPEND | 7 | 8 => (term, Says::Leads { entries, commit }),
+            4 if !rejects => (term, Says::Has(index)),
+            5 => (term, Says::Stands),
+            6 if !rejects => (term, Says::Votes),
+            _ => (term, Says::Nothing),
+        };
+        let order = if matches!(number, 4 | 6) { Order::Deferred } else { Order::Immediate };
+        Self { kind, term, says, order, in_turn: false }
+    }
+}
+
+/// Reads a `raftpb.Entry`.
+fn entry(bytes: &[u8]) -> Result<Entry, Unreadable> {
+    let (mut index, mut term, mut kind, mut content) = (0, 0, 0, DefaultHasher::new());
+    for (number, value) in fields(bytes)? {
+        match (number, value) {
+            (2, value) => term = value.number(),
+            (3, value) => index = value.number(),
+            (1, value) => kind = value.number(),
+            (number, Value::Bytes(bytes)) => (number, bytes).hash(&mut content),
+            (number, Value::Number(value)) => (number, value).hash(&mut content),
+        }
+    }
+    kind.hash(&mut content);
+    // Members list each other in term 1, and the first election is that of term 2.
+    let (is_bootstrap, changes_members) = (kind > 0 && term == 1, kind > 0 && term != 1);
+    Ok(Entry { index, term, content: content.finish(), is_bootstrap, changes_members })
+}

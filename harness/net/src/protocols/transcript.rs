@@ -1,0 +1,130 @@
+//! What is known of the messages between the nodes of a run, however they are read.
+
+use std::collections::{BTreeMap, HashMap};
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use faultline_base::recorder::Recorder;
+
+use super::said::Said;
+use super::terms::{Bounds, Regression, Terms};
+use super::{Decoder, End, Message, Piece, Protocol};
+use crate::LinkName;
+
+/// What to read, and where to write it.
+#[derive(Debug)]
+pub struct Reading {
+    pub protocol: Protocol,
+    /// The nodes by their addresses.
+    pub nodes: HashMap<Ipv4Addr, String>,
+    /// Whether the members stay the same.
+    pub has_fixed_members: bool,
+    /// The folder for what each node said.
+    pub folder: PathBuf,
+    pub recorder: Arc<Recorder>,
+}
+
+/// What the nodes said to each other.
+#[derive(Debug)]
+pub(super) struct Transcript {
+    pub(super) reading: Reading,
+    said: Said,
+    terms: Terms,
+    /// Leaders that had been in a higher term before their election, and when they first led.
+    late_leaders: BTreeMap<(String, Regression), Duration>,
+    /// Whether no message was missed.
+    is_complete: bool,
+}
+
+impl Transcript {
+    pub(super) fn new(reading: Reading) -> Self {
+        let said = Said::new(reading.protocol, reading.nodes.values().cloned());
+        let (terms, late_leaders) = (Terms::default(), BTreeMap::new());
+        Self { reading, said, terms, late_leaders, is_complete: true }
+    }
+
+    /// Takes down that some messages could not be read.
+    pub(super) fn missed(&mut self) {
+        self.is_complete = false;
+    }
+
+    /// Writes what the nodes said. The run is judged without it if it cannot be written.
+    pub(super) fn write(mut self) {
+        if self.is_complete {
+            for ((node, regression), time) in self.late_leaders {
+                self.said.regressed(&node, time, regression);
+            }
+        }
+        // An operator may have changed the members in a way that no entry shows.
+        let knows_changes = self.reading.has_fixed_members || self.said.has_member_changes();
+        let _ = self.said.write(&self.reading.folder, self.is_complete && knows_changes);
+    }
+
+    /// Takes down a message from one end of a connection.
+    fn take(&mut self, link: &LinkName, message: &Message, sender: (&mut Bounds, End)) {
+        let time = self.reading.recorder.now();
+        if let Some(regression) = self.terms.take(link, message, sender)
+            && !self.said.is_withdrawal(&link.0, regression)
+        {
+            self.said.regressed(&link.0, time, regression);
+        }
+        if let Some(regression) = self.terms.take_election(&link.0, message) {
+            self.late_leaders.entry((link.0.clone(), regression)).or_insert(time);
+        }
+        self.said.take(link, time, message);
+    }
+}
+
+/// One connection between two nodes.
+pub(super) struct Conversation {
+    decoder: Box<dyn Decoder>,
+    /// The link from the dialer to the listener, and the link back.
+    links: [LinkName; 2],
+    /// None until its first bytes.
+    bounds: Option<Bounds>,
+    /// Whether it had a message.
+    pub(super) is_of_protocol: bool,
+}
+
+impl Conversation {
+    pub(super) fn new(protocol: Protocol, (dialer, listener): LinkName) -> Self {
+        let back = (listener.clone(), dialer.clone());
+        let links = [(dialer, listener), back];
+        Self { decoder: super::decoder(protocol), links, bounds: None, is_of_protocol: false }
+    }
+
+    /// Returns the link on which an end sends.
+    pub(super) fn link(&self, end: End) -> &LinkName {
+        &self.links[end as usize]
+    }
+
+    /// Returns what one end sent and [`Self::read`] has not passed on.
+    pub(super) fn rest(&mut self, end: End) -> Vec<u8> {
+        self.decoder.rest(end)
+    }
+
+    /// Takes the next bytes that one end sent, and takes down what they say.
+    pub(super) fn read(
+        &mut self,
+        end: End,
+        bytes: &[u8],
+        transcript: &mut Transcript,
+    ) -> Vec<Piece> {
+        let open = || transcript.terms.open(&self.links[0], transcript.reading.recorder.now());
+        let bounds = self.bounds.get_or_insert_with(open);
+        let pieces = self.decoder.read(end, bytes);
+        for piece in &pieces {
+            match piece {
+                Piece::Message(message, _) => {
+                    self.is_of_protocol = true;
+                    transcript.take(&self.links[end as usize], message, (bounds, end));
+                }
+                Piece::Unreadable if self.is_of_protocol => transcript.missed(),
+                Piece::Unreadable | Piece::Bytes(_) | Piece::End(_) => {}
+            }
+        }
+        pieces
+    }
+}

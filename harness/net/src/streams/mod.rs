@@ -1,0 +1,175 @@
+//! Relays of TCP connections, for machines that allow no network namespaces.
+//!
+//! Each node has another address for each observer: `127.a.i.j` is how node i sees node j. A relay
+//! listens there, and dials the node's own address, `127.a.j.j`, from `127.a.j.i`. So both ends see
+//! each other under one address, and every directed link is known by its sockets.
+//!
+//! A relay of streams can do less than the switch. The kernel acknowledges what waits here, and
+//! accepts connections over a cut link. Single packets cannot be lost or damaged.
+
+mod relay;
+#[cfg(test)]
+mod tests;
+mod wire;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener};
+use std::sync::Arc;
+use std::time::Instant;
+
+use anyhow::{Context, ensure};
+use faultline_spec::plan::CLIENTS;
+use tokio_util::task::AbortOnDropHandle;
+
+use self::relay::{Route, serve};
+use self::wire::Wire;
+use super::Links;
+use super::engine::{Rule, Tally};
+use super::packets::LinkName;
+
+/// The last number of the clients' addresses. Those of nodes are their positions, from 1.
+const CLIENTS_NUMBER: u8 = 100;
+/// How many ranges of addresses there are for the runs of a machine.
+const RANGES: u32 = 254;
+
+/// The relays of TCP connections of a run. They close when this is dropped.
+#[derive(Debug)]
+pub struct StreamRelays {
+    /// The second number of all addresses, which no other run uses.
+    range: u8,
+    numbers: BTreeMap<String, u8>,
+    wires: BTreeMap<LinkName, Arc<Wire>>,
+    /// The ports of the nodes.
+    ports: Vec<u16>,
+    relays: Vec<AbortOnDropHandle<()>>,
+}
+
+impl StreamRelays {
+    /// Starts a relay for each port and each pair of observer and node. Needs a tokio runtime.
+    pub fn open(nodes: &[String], ports: &[u16], seed: u64) -> anyhow::Result<Self> {
+        ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "there are addresses for 99 nodes");
+        let numbered = nodes.iter().cloned().zip(1..);
+        let numbers: BTreeMap<_, _> = numbered.chain([(CLIENTS.into(), CLIENTS_NUMBER)]).collect();
+        let epoch = Instant::now();
+        let pairs = numbers.keys().flat_map(|from| numbers.keys().map(move |to| (from, to)));
+        let wires = pairs.filter(|(from, to)| from != to).map(|(from, to)| {
+            let wire = Arc::new(Wire::new(seed, from, to, epoch));
+            ((from.clone(), to.clone()), wire)
+        });
+        let wires = wires.collect();
+        let (range, ports, relays) = (0, ports.to_vec(), Vec::new());
+        let mut streams = Self { range, numbers, wires, ports, relays };
+        let listeners = streams.listen().context("cannot listen on loopback addresses")?;
+        for ((observer, node), listener) in listeners {
+            streams.relays.push(streams.relay(&observer, &node, listener)?);
+        }
+        Ok(streams)
+    }
+
+    /// Finds a range of addresses in which all ports are free.
+    fn listen(&mut self) -> io::Result<Vec<(LinkName, TcpListener)>> {
+        let first = std::process::id() % RANGES;
+        let mut refused = io::Error::from(io::ErrorKind::AddrInUse);
+        for attempt in 0..RANGES {
+            self.range = ((first + attempt) % RANGES) as u8 + 1;
+            match self.listen_in_range() {
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse => refused = error,
+                result => return result,
+            }
+        }
+        Err(refused)
+    }
+
+    fn listen_in_range(&self) -> io::Result<Vec<(LinkName, TcpListener)>> {
+        // Whoever has a node's own address has the range.
+        for node in self.numbers.keys().filter(|name| *name != CLIENTS) {
+            for port in &self.ports {
+                TcpListener::bind((self.address(node, node), *port))?;
+            }
+        }
+        let mut listeners = Vec::new();
+        for (observer, node) in self.wires.keys().filter(|(_, node)| node != CLIENTS) {
+            for port in &self.ports {
+                let listener = TcpListener::bind((self.address(observer, node), *port))?;
+                listener.set_nonblocking(true)?;
+                listeners.push(((observer.clone(), node.clone()), listener));
+            }
+        }
+        Ok(listeners)
+    }
+
+    fn relay(
+        &self,
+        observer: &str,
+        node: &str,
+        listener: TcpListener,
+    ) -> anyhow::Result<AbortOnDropHandle<()>> {
+        let port = listener.local_addr()?.port();
+        let route = Route {
+            there: self.wires[&(observer.to_string(), node.to_string())].clone(),
+            back: self.wires[&(node.to_string(), observer.to_string())].clone(),
+            from: SocketAddr::new(self.address(node, observer), 0),
+            to: SocketAddr::new(self.address(node, node), port),
+        };
+        let listener = tokio::net::TcpListener::from_std(listener)?;
+        Ok(AbortOnDropHandle::new(tokio::spawn(serve(listener, route))))
+    }
+
+    /// Returns the address under which an observer reaches a node. A node reaches itself under its
+    /// own address.
+    pub fn address(&self, observer: &str, node: &str) -> IpAddr {
+        Ipv4Addr::new(127, self.range, self.numbers[observer], self.numbers[node]).into()
+    }
+}
+
+impl Links for StreamRelays {
+    fn begin(&self, fault: &str, rules: &[(LinkName, Rule)]) {
+        for (name, rule) in rules {
+            self.wires[name].begin(fault, rule.clone());
+        }
+    }
+
+    fn end(&self, fault: &str) -> BTreeMap<LinkName, Tally> {
+        let ended = |(name, wire): (&LinkName, &Arc<Wire>)| Some((name.clone(), wire.end(fault)?));
+        self.wires.iter().filter_map(ended).collect()
+    }
+
+    /// Resets connections, also those that are open.
+    fn refuse(&self, links: &[LinkName]) -> anyhow::Result<()> {
+        links.iter().for_each(|name| self.wires[name].refuse());
+        Ok(())
+    }
+
+    fn accept(&self, links: &[LinkName]) -> anyhow::Result<bool> {
+        links.iter().for_each(|name| self.wires[name].accept());
+        Ok(true)
+    }
+
+    fn passed(&self) -> BTreeMap<LinkName, u64> {
+        self.wires.iter().map(|(name, wire)| (name.clone(), wire.passed())).collect()
+    }
+
+    /// Opens a connection over every pair of links, and closes it at once.
+    fn probe(&self) {
+        let Some(port) = self.ports.first() else { return };
+        for (observer, node) in self.wires.keys().filter(|(_, node)| node != CLIENTS) {
+            let to = SocketAddr::new(self.address(observer, node), *port);
+            tokio::spawn(tokio::net::TcpStream::connect(to));
+        }
+    }
+
+    /// Acknowledgements and keep-alives end at the relay.
+    fn data_packets(&self, tally: &Tally) -> Option<u64> {
+        let counters = tally.counters;
+        Some(counters.held + counters.delayed + counters.dropped)
+    }
+
+    fn ignore_faults(&mut self) {
+        self.wires.values().for_each(|wire| wire.ignore_faults());
+    }
+
+    fn address_seen_by(&self, observer: &str, node: &str) -> Option<IpAddr> {
+        Some(self.address(observer, node))
+    }
+}

@@ -1,0 +1,133 @@
+//! Creates the network namespaces of a run, and the virtual cables between them.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr};
+use std::os::fd::{AsFd, AsRawFd};
+use std::sync::OnceLock;
+
+use netns::{Namespace, PacketSocket};
+use rtnetlink::packet_route::link::{InfoData, InfoVeth, LinkAttribute, LinkMessage};
+use rtnetlink::{Handle, LinkBridge, LinkMessageBuilder, LinkUnspec, LinkVeth};
+use rustix::net::netdevice::name_to_index;
+
+/// The interface of each end.
+const INTERFACE: &str = "eth0";
+const BRIDGE: &str = "bridge";
+const LOOPBACK: &str = "lo";
+const PREFIX_BITS: u8 = 24;
+/// How link-layer addresses begin that no manufacturer has given away.
+const LOCALLY_ADMINISTERED: [u8; 2] = [0x02, 0x00];
+
+/// The network namespace in which the harness was started. None of its interfaces are ours.
+static MACHINE: OnceLock<u64> = OnceLock::new();
+
+/// Moves this thread into a new network namespace, in which only the loopback interface is up.
+/// Threads that it starts later are there, too.
+pub fn enter_network_namespace() -> io::Result<()> {
+    let before = Namespace::current()?.id()?;
+    netns::leave_network()?;
+    MACHINE.get_or_init(|| before);
+    configure(async |netlink| set_up(netlink, LOOPBACK).await)
+}
+
+/// Whether this thread is in a network namespace of the harness, and not in that of the machine.
+pub(super) fn is_private() -> io::Result<bool> {
+    let current = Namespace::current()?.id()?;
+    Ok(MACHINE.get().is_some_and(|machine| *machine != current))
+}
+
+/// Removes a cable with the interfaces at both ends.
+pub(super) fn disconnect(switch: &Namespace, port: &str) -> io::Result<()> {
+    switch.within(|| {
+        configure(async |netlink| {
+            netlink.link().del(index(port)?).execute().await.map_err(io::Error::other)
+        })
+    })
+}
+
+/// Lays a cable from the switch's namespace to that of an end, whose interface gets the address.
+/// Returns the socket at the switch's end of the cable.
+pub(super) fn connect(
+    switch: &Namespace,
+    end: &Namespace,
+    port: &str,
+    address: Ipv4Addr,
+) -> io::Result<PacketSocket> {
+    let socket = switch.within(|| {
+        configure(async |netlink| add(netlink, cable(port, end, address)).await)?;
+        PacketSocket::open(port)
+    })?;
+    set_address(end, address)?;
+    Ok(socket)
+}
+
+/// Joins ends by a bridge of the kernel in another namespace.
+pub(super) fn bridge(hub: &Namespace, ends: &[(&Namespace, Ipv4Addr)]) -> io::Result<()> {
+    hub.within(|| {
+        configure(async |netlink| {
+            add(netlink, LinkBridge::new(BRIDGE).up().build()).await?;
+            let bridge = index(BRIDGE)?;
+            for (number, (end, address)) in ends.iter().enumerate() {
+                let port = format!("port{number}");
+                add(netlink, cable(&port, end, *address)).await?;
+                let join = LinkUnspec::new_with_index(index(&port)?).controller(bridge).build();
+                netlink.link().set(join).execute().await.map_err(io::Error::other)?;
+            }
+            Ok(())
+        })
+    })?;
+    ends.iter().try_for_each(|(end, address)| set_address(end, *address))
+}
+
+async fn add(netlink: &Handle, link: LinkMessage) -> io::Result<()> {
+    netlink.link().add(link).execute().await.map_err(io::Error::other)
+}
+
+/// Sets the interfaces of an end up, and gives it an address.
+fn set_address(end: &Namespace, address: Ipv4Addr) -> io::Result<()> {
+    end.within(|| {
+        configure(async |netlink| {
+            set_up(netlink, LOOPBACK).await?;
+            set_up(netlink, INTERFACE).await?;
+            let add = netlink.address().add(index(INTERFACE)?, IpAddr::V4(address), PREFIX_BITS);
+            add.execute().await.map_err(io::Error::other)
+        })
+    })
+}
+
+/// Describes a pair of interfaces: one here, the other in another namespace. The kernel refuses to
+/// set the other one up before it has a peer. Ends with the same address have the same link-layer
+/// address, so that they can stand in for each other.
+fn cable(port: &str, end: &Namespace, address: Ipv4Addr) -> LinkMessage {
+    let link_layer_address = [&LOCALLY_ADMINISTERED[..], &address.octets()].concat();
+    let there = LinkMessageBuilder::<LinkUnspec>::new()
+        .name(INTERFACE)
+        .address(link_layer_address)
+        .append_extra_attribute(LinkAttribute::NetNsFd(end.as_fd().as_raw_fd()))
+        .build();
+    let here = LinkMessageBuilder::<LinkVeth>::new(port, INTERFACE).up();
+    here.set_info_data(InfoData::Veth(InfoVeth::Peer(there))).build()
+}
+
+async fn set_up(netlink: &Handle, interface: &str) -> io::Result<()> {
+    let link = LinkUnspec::new_with_index(index(interface)?).up().build();
+    netlink.link().set(link).execute().await.map_err(io::Error::other)
+}
+
+fn index(interface: &str) -> io::Result<u32> {
+    let socket = std::net::UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?;
+    Ok(name_to_index(&socket, interface)?)
+}
+
+/// Calls a function with a connection to the kernel's configuration of this thread's network
+/// namespace.
+fn configure(call: impl AsyncFnOnce(&Handle) -> io::Result<()>) -> io::Result<()> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build()?;
+    runtime.block_on(async {
+        let (connection, netlink, _) = rtnetlink::new_connection()?;
+        let connection = tokio::spawn(connection);
+        let result = call(&netlink).await;
+        connection.abort();
+        result
+    })
+}

@@ -1,0 +1,374 @@
+//! Frames of the switch: finds the packets in them, cuts them apart and changes them.
+//!
+//! The kernel hands over up to 64 KiB of a TCP stream as one frame, and leaves it to the network
+//! card to cut it into segments and to fill in checksums. The offload header in front of the frame
+//! says how (`struct virtio_net_hdr`). Faults are for single packets, so this module does the work
+//! of the card where a fault needs it.
+
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::ops::Range;
+
+use netns::PacketSocket;
+
+use super::checksum;
+use super::connections::Segment;
+use crate::engine::{Class, Item};
+use crate::protocols;
+
+/// Packets without data, such as bare acknowledgements and keep-alives.
+pub(super) const BARE: Class = "bare";
+/// Packets that carry data of a program, or that open a connection.
+pub(super) const DATA: Class = "data";
+/// Packets that close or reset a connection.
+pub(super) const CLOSING: Class = "closing";
+
+/// Where the Ethernet header begins.
+const ETHERNET: usize = PacketSocket::OFFLOAD_BYTES;
+/// Where the IP header begins.
+const IP: usize = ETHERNET + 14;
+const IPV4: [u8; 2] = [0x08, 0x00];
+const ARP: [u8; 2] = [0x08, 0x06];
+const ICMP: u8 = 1;
+const TCP: u8 = 6;
+const UDP: u8 = 17;
+
+/// Fields of the offload header, in the byte order of the machine.
+const FLAGS: usize = 0;
+const SEGMENTATION: usize = 1;
+const HEADER_BYTES: usize = 2;
+const SEGMENT_BYTES: usize = 4;
+const CHECKSUM_START: usize = 6;
+const CHECKSUM_OFFSET: usize = 8;
+/// The flag that the checksum is still to be filled in.
+const NEEDS_CHECKSUM: u8 = 1;
+
+const FIN: u8 = 0x01;
+const SYN: u8 = 0x02;
+const RST: u8 = 0x04;
+const PSH: u8 = 0x08;
+const ACK: u8 = 0x10;
+const CWR: u8 = 0x80;
+
+/// A frame, as far as the switch cares.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Frame<'a> {
+    /// IPv4 packets to one address.
+    Ipv4(Packets<'a>),
+    /// A question or an answer about the link-layer address of this address.
+    Arp(Ipv4Addr),
+}
+
+/// One IPv4 packet, or a frame that stands for several.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Packets<'a> {
+    bytes: &'a [u8],
+    /// Where the header of TCP or UDP begins; the end of the IP header for other protocols.
+    transport: usize,
+    /// Where the data begins.
+    data: usize,
+    /// The length of the data of each packet, except that the last may have less.
+    stride: usize,
+}
+
+/// Reads a received frame. Returns `None` for other protocols, IPv6 among them, and for malformed
+/// packets.
+pub(super) fn read(bytes: &[u8]) -> Option<Frame<'_>> {
+    match <[u8; 2]>::try_from(bytes.get(ETHERNET + 12..IP)?).ok()? {
+        IPV4 => Packets::read(bytes).map(Frame::Ipv4),
+        ARP => bytes.get(IP + 24..IP + 28).map(|target| Frame::Arp(address(target))),
+        _ => None,
+    }
+}
+
+impl<'a> Packets<'a> {
+    fn read(bytes: &'a [u8]) -> Option<Self> {
+        let ip = bytes.get(IP..IP + 20)?;
+        let transport = IP + usize::from(ip[0] & 0x0f) * 4;
+        let end = IP + usize::from(u16::from_be_bytes([ip[2], ip[3]]));
+        if ip[0] >> 4 != 4 || transport < IP + 20 || !(transport..=bytes.len()).contains(&end) {
+            return None;
+        }
+        // Ethernet pads short frames.
+        let bytes = &bytes[..end];
+        let is_fragment = u16::from_be_bytes([ip[6], ip[7]]) & 0x3fff != 0;
+        let header = match ip[9] {
+            _ if is_fragment => 0,
+            TCP => usize::from(bytes.get(transport + 12)? >> 4) * 4,
+            UDP => 8,
+            _ => 0,
+        };
+        let data = transport + header;
+        if data > end || (ip[9] == TCP && !is_fragment && header < 20) {
+            return None;
+        }
+        let stride = match bytes[SEGMENTATION] {
+            0 => end - data,
+            _ => usize::from(number(bytes, SEGMENT_BYTES)),
+        };
+        Some(Self { bytes, transport, data, stride: stride.max(1) })
+    }
+
+    pub(super) fn destination(&self) -> Ipv4Addr {
+        address(&self.bytes[IP + 16..IP + 20])
+    }
+
+    /// Returns how many packets the frame stands for.
+    pub(super) fn count(&self) -> usize {
+        (self.bytes.len() - self.data).div_ceil(self.stride).max(1)
+    }
+
+    /// Describes one of the packets to the engine. Its size is that of the IP packet.
+    pub(super) fn item(&self, packet: usize) -> Item {
+        let data = self.data_of(&(packet..packet + 1)).len();
+        Item {
+            bytes: self.data - IP + data,
+            // The checksum of a fragmented packet cannot be made to fit.
+            data: if self.data > self.transport { data } else { 0 },
+            ecn: self.bytes[IP + 1] & 0b11,
+            class: self.class(packet, data),
+            single: false,
+        }
+    }
+
+    fn class(&self, packet: usize, data: usize) -> Class {
+        let flags = if self.is_tcp() { self.tcp_flags() } else { 0 };
+        let is_last = packet + 1 == self.count();
+        match self.bytes[IP + 9] {
+            ICMP => BARE,
+            _ if flags & RST != 0 || (flags & FIN != 0 && is_last) => CLOSING,
+            _ if data > 0 || flags & SYN != 0 => DATA,
+            _ => BARE,
+        }
+    }
+
+    /// Returns what concerns the connection, if these are packets of TCP.
+    pub(super) fn segment(&self) -> Option<Segment> {
+        if !self.is_tcp() {
+            return None;
+        }
+        let end = |place: usize, port: usize| {
+            let port = [self.bytes[self.transport + port], self.bytes[self.transport + port + 1]];
+            SocketAddrV4::new(address(&self.bytes[place..place + 4]), u16::from_be_bytes(port))
+        };
+        Some(Segment {
+            from: end(IP + 12, 0),
+            to: end(IP + 16, 2),
+            opens: self.tcp_flags() & (SYN | ACK) == SYN,
+            resets: self.tcp_flags() & RST != 0,
+            bytes: (self.bytes.len() - self.data) as u64,
+        })
+    }
+
+    /// Whether these are packets of TCP from or to this port.
+    pub(super) fn uses_port(&self, port: u16) -> bool {
+        self.segment().is_some_and(|it| it.from.port() == port || it.to.port() == port)
+    }
+
+    /// Returns what a node sent on a TCP connection. None if that is neither data nor the
+    /// beginning.
+    pub(super) fn sent(&self) -> Option<protocols::Segment> {
+        let Segment { from, to, .. } = self.segment()?;
+        let (flags, data) = (self.tcp_flags(), self.bytes[self.data..].to_vec());
+        let (opens, answers) = (flags & SYN != 0, flags & ACK != 0);
+        (opens || !data.is_empty()).then(|| {
+            let number = self.tcp_number(4);
+            protocols::Segment { from, to, opens, answers, number, data }
+        })
+    }
+
+    /// Writes a frame with only these packets to `frame`.
+    pub(super) fn cut_out(&self, packets: Range<usize>, frame: &mut Vec<u8>) {
+        frame.clear();
+        frame.extend_from_slice(&self.bytes[..self.data]);
+        frame.extend_from_slice(self.data_of(&packets));
+        if packets.len() == self.count() {
+            return;
+        }
+        set_number(frame, HEADER_BYTES, (self.data - ETHERNET) as u16);
+        if packets.len() == 1 {
+            frame[SEGMENTATION] = 0;
+            set_number(frame, SEGMENT_BYTES, 0);
+        }
+        let identification = u16::from_be_bytes([self.bytes[IP + 4], self.bytes[IP + 5]]);
+        let identification = identification.wrapping_add(packets.start as u16);
+        frame[IP + 4..IP + 6].copy_from_slice(&identification.to_be_bytes());
+        let length = (frame.len() - IP) as u16;
+        frame[IP + 2..IP + 4].copy_from_slice(&length.to_be_bytes());
+        checksum::write_ip(&mut frame[IP..self.transport]);
+        if self.is_tcp() {
+            self.renumber(&packets, &mut frame[self.transport..]);
+        } else {
+            let length = (frame.len() - self.transport) as u16;
+            frame[self.transport + 4..self.transport + 6].copy_from_slice(&length.to_be_bytes());
+        }
+        expect_checksum(frame, self.transport, self.is_tcp());
+    }
+
+    /// Corrects the TCP header of packets that were cut out.
+    fn renumber(&self, packets: &Range<usize>, tcp: &mut [u8]) {
+        let skipped = (packets.start * self.stride) as u32;
+        let sequence = self.tcp_number(4).wrapping_add(skipped);
+        tcp[4..8].copy_from_slice(&sequence.to_be_bytes());
+        if packets.start > 0 {
+            tcp[13] &= !CWR;
+        }
+        if packets.end < self.count() {
+            tcp[13] &= !(FIN | PSH);
+        }
+    }
+
+    /// Returns the data of some of the packets.
+    fn data_of(&self, packets: &Range<usize>) -> &'a [u8] {
+        let place = |packet: usize| (self.data + packet * self.stride).min(self.bytes.len());
+        &self.bytes[place(packets.start)..place(packets.end)]
+    }
+
+    fn is_tcp(&self) -> bool {
+        self.bytes[IP + 9] == TCP && self.data > self.transport
+    }
+
+    fn tcp_flags(&self) -> u8 {
+        self.bytes[self.transport + 13]
+    }
+
+    /// Returns a number of four bytes from the TCP header.
+    fn tcp_number(&self, offset: usize) -> u32 {
+        let place = self.transport + offset;
+        u32::from_be_bytes(self.bytes[place..place + 4].try_into().expect("four bytes"))
+    }
+
+    /// Returns the frame with which a host answers if nobody listens there: a TCP reset, or ICMP
+    /// port unreachable for UDP. `None` if no answer is due.
+    pub(super) fn refusal(&self) -> Option<Vec<u8>> {
+        match self.bytes[IP + 9] {
+            TCP if self.is_tcp() => self.reset(),
+            UDP if self.data > self.transport => Some(self.port_unreachable()),
+            _ => None,
+        }
+    }
+
+    /// Builds a reset as in RFC 9293, section 3.10.7.1. The sender accepts it for a connection that
+    /// it opens, and for one that is open.
+    fn reset(&self) -> Option<Vec<u8>> {
+        let flags = self.tcp_flags();
+        if flags & RST != 0 {
+            return None;
+        }
+        let tcp = &self.bytes[self.transport..];
+        let mut reset = [0; 20];
+        reset[0..2].copy_from_slice(&tcp[2..4]);
+        reset[2..4].copy_from_slice(&tcp[0..2]);
+        if flags & ACK != 0 {
+            reset[4..8].copy_from_slice(&tcp[8..12]);
+            reset[13] = RST;
+        } else {
+            let length = self.bytes.len() - self.data;
+            let counted = length as u32 + u32::from(flags & SYN != 0) + u32::from(flags & FIN != 0);
+            reset[8..12].copy_from_slice(&self.tcp_number(4).wrapping_add(counted).to_be_bytes());
+            reset[13] = RST | ACK;
+        }
+        reset[12] = 5 << 4;
+        let mut frame = self.answer(TCP, &reset);
+        let sum = checksum::of_transport(&frame[IP..]);
+        frame[IP + 36..IP + 38].copy_from_slice(&sum.to_be_bytes());
+        Some(frame)
+    }
+
+    /// Builds the reset that the receiver of this segment would see if the sender gave up the
+    /// connection now.
+    pub(super) fn onward_reset(&self) -> Vec<u8> {
+        let mut reset = [0; 20];
+        reset[..12].copy_from_slice(&self.bytes[self.transport..self.transport + 12]);
+        (reset[12], reset[13]) = (5 << 4, RST | ACK);
+        let mut frame = self.answer(TCP, &reset);
+        // An answer goes back. This one goes on.
+        frame[ETHERNET..ETHERNET + 12].copy_from_slice(&self.bytes[ETHERNET..ETHERNET + 12]);
+        frame[IP + 12..IP + 20].copy_from_slice(&self.bytes[IP + 12..IP + 20]);
+        let sum = checksum::of_transport(&frame[IP..]);
+        frame[IP + 36..IP + 38].copy_from_slice(&sum.to_be_bytes());
+        frame
+    }
+
+    /// Builds ICMP port unreachable, which carries the IP header and the first eight bytes after it
+    /// (RFC 792).
+    fn port_unreachable(&self) -> Vec<u8> {
+        let mut message = vec![3, 3, 0, 0, 0, 0, 0, 0];
+        message.extend_from_slice(&self.bytes[IP..self.transport + 8]);
+        let sum = checksum::of(&message);
+        message[2..4].copy_from_slice(&sum.to_be_bytes());
+        self.answer(ICMP, &message)
+    }
+
+    /// Builds a frame from the receiver of these packets to their sender.
+    fn answer(&self, protocol: u8, content: &[u8]) -> Vec<u8> {
+        let mut frame = vec![0; ETHERNET];
+        frame.extend_from_slice(&self.bytes[ETHERNET + 6..ETHERNET + 12]);
+        frame.extend_from_slice(&self.bytes[ETHERNET..ETHERNET + 6]);
+        frame.extend_from_slice(&IPV4);
+        let length = (20 + content.len()) as u16;
+        frame.extend_from_slice(&[0x45, 0]);
+        frame.extend_from_slice(&length.to_be_bytes());
+        frame.extend_from_slice(&[0, 0, 0x40, 0, 64, protocol, 0, 0]);
+        frame.extend_from_slice(&self.bytes[IP + 16..IP + 20]);
+        frame.extend_from_slice(&self.bytes[IP + 12..IP + 16]);
+        checksum::write_ip(&mut frame[IP..]);
+        frame.extend_from_slice(content);
+        frame
+    }
+}
+
+/// Changes the ECN mark of the packets in a frame.
+pub(super) fn mark(frame: &mut [u8], ecn: u8) {
+    frame[IP + 1] = frame[IP + 1] & !0b11 | ecn;
+    let transport = IP + usize::from(frame[IP] & 0x0f) * 4;
+    checksum::write_ip(&mut frame[IP..transport]);
+}
+
+/// Flips a bit in the data of a frame with one packet. The checksum fits, so that the program gets
+/// the wrong data.
+pub(super) fn corrupt_unnoticed(frame: &mut [u8], bit: usize) {
+    let Some(Frame::Ipv4(packets)) = read(frame) else { return };
+    let (transport, data, is_tcp) = (packets.transport, packets.data, packets.is_tcp());
+    frame[data + bit / 8] ^= 1 << (bit % 8);
+    expect_checksum(frame, transport, is_tcp);
+}
+
+/// Leaves the checksum of TCP or UDP to the receiver's card, which trusts the switch.
+fn expect_checksum(frame: &mut [u8], transport: usize, is_tcp: bool) {
+    let offset = if is_tcp { 16 } else { 6 };
+    frame[FLAGS] = NEEDS_CHECKSUM;
+    set_number(frame, CHECKSUM_START, (transport - ETHERNET) as u16);
+    set_number(frame, CHECKSUM_OFFSET, offset as u16);
+    let pseudo_header = checksum::of_pseudo_header(&frame[IP..]);
+    let field = transport + offset;
+    frame[field..field + 2].copy_from_slice(&pseudo_header.to_be_bytes());
+}
+
+/// Flips a bit of the IP packet in a frame, counted from its beginning. The receiver's kernel finds
+/// that the checksum is wrong, and drops the packet.
+pub(super) fn corrupt(frame: &mut [u8], bit: usize) {
+    if frame[FLAGS] & NEEDS_CHECKSUM != 0 {
+        let start = ETHERNET + usize::from(number(frame, CHECKSUM_START));
+        let field = start + usize::from(number(frame, CHECKSUM_OFFSET));
+        // A checksum of 0 would tell UDP that there is none. Both forms of zero sum up the same.
+        let sum = match checksum::of(&frame[start..]) {
+            0 => u16::MAX,
+            sum => sum,
+        };
+        frame[field..field + 2].copy_from_slice(&sum.to_be_bytes());
+        frame[..ETHERNET].fill(0);
+    }
+    frame[IP + bit / 8] ^= 1 << (bit % 8);
+}
+
+fn address(bytes: &[u8]) -> Ipv4Addr {
+    Ipv4Addr::new(bytes[0], bytes[1], bytes[2], bytes[3])
+}
+
+fn number(frame: &[u8], place: usize) -> u16 {
+    u16::from_ne_bytes([frame[place], frame[place + 1]])
+}
+
+fn set_number(frame: &mut [u8], place: usize, number: u16) {
+    frame[place..place + 2].copy_from_slice(&number.to_ne_bytes());
+}

@@ -1,0 +1,289 @@
+//! The switch joins network namespaces, one for each node and one for the clients. It is the only
+//! path between them, so it can apply faults to any program that speaks TCP or UDP over IPv4.
+//!
+//! Each namespace has one interface, with a virtual cable to a port of the switch. The switch
+//! receives whole Ethernet frames there, and the engine judges every IPv4 packet in them. ARP
+//! passes always; everything else, IPv6 among it, is dropped.
+//!
+//! Nothing has a name or a mount. Namespaces, interfaces and cables vanish with the harness,
+//! however it ends.
+
+mod bridge;
+mod cabling;
+mod checksum;
+mod connections;
+mod fabric;
+mod frame;
+mod relayed;
+#[cfg(test)]
+mod tests;
+mod trial;
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, UdpSocket};
+use std::sync::Arc;
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use faultline_spec::plan::CLIENTS;
+use netns::Namespace;
+
+pub use self::bridge::Bridge;
+pub use self::cabling::enter_network_namespace;
+pub use self::connections::Break;
+use self::fabric::{Fabric, Port};
+use self::relayed::RelayedPort;
+pub use self::trial::try_switch;
+use super::engine::{Delay, Impairment, Rule, Tally};
+use super::protocols::{ProtocolReader, ProtocolRelay, StandIn};
+use super::{LinkName, Links, MessageLinks, Reading};
+
+/// The network of every run. Only the namespaces of the run see it.
+const NETWORK: [u8; 3] = [10, 77, 0];
+/// The last number of the clients' address. Those of nodes are their positions, from 1.
+const CLIENTS_NUMBER: u8 = 100;
+/// The discard service (RFC 863), which nobody offers: probes go there.
+const DISCARD: u16 = 9;
+
+/// The network namespaces of a run and the switch between them. They close when this is dropped.
+#[derive(Debug)]
+pub struct Switch {
+    ends: BTreeMap<String, End>,
+    fabric: Arc<Fabric>,
+    threads: Vec<JoinHandle<()>>,
+    /// Where the switch's ends of the cables are.
+    hub: Namespace,
+    /// What the nodes say to each other, if anybody reads it.
+    messages: Option<Arc<MessageLinks>>,
+    /// Where the relay meets the nodes, if there is one.
+    stand_ins: BTreeMap<String, StandIn>,
+    relay: Option<ProtocolRelay>,
+}
+
+/// A node, or the clients.
+#[derive(Debug)]
+struct End {
+    /// The number of its port.
+    port: usize,
+    address: Ipv4Addr,
+    namespace: Arc<Namespace>,
+    /// Sends probes from the namespace.
+    probe: UdpSocket,
+}
+
+impl Switch {
+    /// Creates the namespaces of the nodes, and joins them and the calling thread's own, which is
+    /// that of the clients. The thread must have called [`enter_network_namespace`] before.
+    pub fn open(nodes: &[String], seed: u64) -> anyhow::Result<Self> {
+        Self::with_stand_ins(nodes, None, seed)
+    }
+
+    /// Does the same. If `relayed` is given, connections between nodes to this TCP port go through
+    /// a relay, which [`Self::read`] starts.
+    pub fn with_stand_ins(
+        nodes: &[String],
+        relayed: Option<u16>,
+        seed: u64,
+    ) -> anyhow::Result<Self> {
+        ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "the switch joins at most 99 nodes");
+        ensure!(cabling::is_private()?, "the switch must not touch the network of the machine");
+        let hub = Namespace::create().context("cannot create a network namespace")?;
+        let clients = CLIENTS.to_string();
+        let mut names: Vec<_> = nodes.iter().chain([&clients]).cloned().collect();
+        let (mut ends, mut stand_ins, mut ports) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+        for (port, name) in names.iter().enumerate() {
+            let namespace = match name.as_str() {
+                CLIENTS => Namespace::current(),
+                _ => Namespace::create(),
+            };
+            let namespace = Arc::new(namespace.context("cannot create a network namespace")?);
+            let address = address(if name == CLIENTS { CLIENTS_NUMBER } else { port as u8 + 1 });
+            ports.push(plug(&hub, port, &namespace, address)?);
+            let probe = namespace.within(|| UdpSocket::bind((address, 0)))?;
+            ends.insert(name.clone(), End { port, address, namespace, probe });
+        }
+        for node in nodes.iter().filter(|_| relayed.is_some()) {
+            let namespace = Namespace::create().context("cannot create a network namespace")?;
+            let (address, namespace) = (ends[node].address, Arc::new(namespace));
+            ports.push(plug(&hub, ports.len(), &namespace, address)?);
+            names.push(format!("{node} relay"));
+            stand_ins.insert(node.clone(), StandIn { address, namespace });
+        }
+        let relayed = relayed.map(|number| RelayedPort { number, nodes: nodes.len() });
+        let fabric = Arc::new(Fabric::new(&names, ports, relayed, seed));
+        let mut threads = Vec::new();
+        for (port, name) in names.iter().enumerate() {
+            let fabric = fabric.clone();
+            let thread = std::thread::Builder::new().name(format!("port {name}"));
+            threads.push(thread.spawn(move || fabric.serve(port))?);
+        }
+        Ok(Self { ends, fabric, threads, hub, messages: None, stand_ins, relay: None })
+    }
+
+    /// Reads what the nodes send to each other. To be called once, before they start. Faults can
+    /// strike single messages if there is a relay.
+    pub fn read(&mut self, reading: Reading, messages: Arc<MessageLinks>) -> io::Result<()> {
+        self.messages = Some(messages.clone());
+        match self.fabric.relayed_port() {
+            None => self.fabric.read(ProtocolReader::start(reading, messages)?),
+            Some(port) => {
+                let stand_ins = self.stand_ins.clone();
+                self.relay = Some(ProtocolRelay::start(reading, port, stand_ins, messages)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the address of a node or of the clients.
+    pub fn address(&self, end: &str) -> Ipv4Addr {
+        self.ends[end].address
+    }
+
+    /// Returns the network namespace of a node or of the clients.
+    pub fn namespace(&self, end: &str) -> Arc<Namespace> {
+        self.ends[end].namespace.clone()
+    }
+
+    /// Breaks TCP connections that use the given links.
+    pub fn break_connections(&self, fault: &str, links: &[LinkName], how: Break) {
+        let links = links.iter().map(|name| self.link(name)).collect();
+        self.fabric.break_connections(links, fault, how);
+    }
+
+    /// Ends a fault of [`Switch::break_connections`]. Returns how many connections it broke.
+    pub fn end_breaking(&self, fault: &str) -> u64 {
+        self.fabric.end_breaking(fault).unwrap_or_default()
+    }
+
+    /// Delays the packets that close or reset TCP connections on the given links, until
+    /// [`Links::end`].
+    pub fn delay_closing(&self, fault: &str, links: &[LinkName], delay: Duration) {
+        let delay = Delay { base: delay, jitter: Duration::ZERO, distribution: Default::default() };
+        let rule = Rule::Impair(Impairment { delay: Some(delay), ..Impairment::default() });
+        for name in links {
+            self.fabric.delay_closing(self.link(name), fault, rule.clone());
+        }
+    }
+
+    /// Returns the names of all directed links.
+    fn links(&self) -> impl Iterator<Item = LinkName> {
+        let pairs = self.ends.keys().flat_map(|from| self.ends.keys().map(move |to| (from, to)));
+        pairs.filter(|(from, to)| from != to).map(|(from, to)| (from.clone(), to.clone()))
+    }
+
+    fn link(&self, (from, to): &LinkName) -> (usize, usize) {
+        (self.ends[from].port, self.ends[to].port)
+    }
+}
+
+impl Links for Switch {
+    fn begin(&self, fault: &str, rules: &[(LinkName, Rule)]) {
+        for (name, rule) in rules {
+            self.fabric.begin(self.link(name), fault, rule.clone());
+        }
+    }
+
+    fn end(&self, fault: &str) -> BTreeMap<LinkName, Tally> {
+        let ended = |name: LinkName| {
+            let tally = self.fabric.end(self.link(&name), fault)?;
+            Some((name, tally))
+        };
+        self.links().filter_map(ended).collect()
+    }
+
+    fn refuse(&self, links: &[LinkName]) -> anyhow::Result<()> {
+        links.iter().for_each(|name| self.fabric.refuse(self.link(name)));
+        Ok(())
+    }
+
+    fn accept(&self, links: &[LinkName]) -> anyhow::Result<bool> {
+        links.iter().for_each(|name| self.fabric.accept(self.link(name)));
+        Ok(true)
+    }
+
+    fn passed(&self) -> BTreeMap<LinkName, u64> {
+        self.links().map(|name| (name.clone(), self.fabric.passed(self.link(&name)))).collect()
+    }
+
+    /// The kernel at the other end refuses the packet, and no program sees it.
+    fn probe(&self) {
+        for (from, to) in self.links() {
+            // An error tells of the refusal of an earlier probe.
+            let _ = self.ends[&from].probe.send_to(&[], (self.ends[&to].address, DISCARD));
+        }
+    }
+
+    /// Packets that open or end a connection count, too.
+    fn data_packets(&self, tally: &Tally) -> Option<u64> {
+        let by_class = tally.by_class.iter().filter(|(class, _)| **class != frame::BARE);
+        Some(by_class.map(|(_, count)| count).sum())
+    }
+
+    fn messages(&self) -> Option<&Arc<MessageLinks>> {
+        self.messages.as_ref()
+    }
+
+    fn finish(&self) {
+        self.fabric.finish();
+        self.relay.iter().for_each(ProtocolRelay::finish);
+    }
+
+    fn ignore_faults(&mut self) {
+        self.fabric.ignore_faults();
+    }
+
+    fn address_seen_by(&self, _observer: &str, node: &str) -> Option<IpAddr> {
+        Some(self.address(node).into())
+    }
+
+    fn namespace_of(&self, node: &str) -> Option<Arc<Namespace>> {
+        Some(self.namespace(node))
+    }
+
+    fn hosts(&self) -> Option<String> {
+        let nodes = self.ends.iter().filter(|(name, _)| *name != CLIENTS);
+        let lines = nodes.map(|(name, end)| format!("{}\t{name}\n", end.address));
+        Some(format!("127.0.0.1\tlocalhost\n{}", lines.collect::<String>()))
+    }
+
+    fn switch(&self) -> Option<&Switch> {
+        Some(self)
+    }
+}
+
+/// Connects a namespace to the switch.
+fn plug(
+    hub: &Namespace,
+    port: usize,
+    namespace: &Namespace,
+    address: Ipv4Addr,
+) -> anyhow::Result<Port> {
+    let socket = cabling::connect(hub, namespace, &port_name(port), address);
+    let port = socket.and_then(|socket| Port::new(socket, address));
+    port.with_context(|| format!("cannot connect {address} to the switch"))
+}
+
+/// Returns the name of an interface at the switch.
+fn port_name(port: usize) -> String {
+    format!("port{port}")
+}
+
+/// Returns an address of the network by its last number.
+fn address(number: u8) -> Ipv4Addr {
+    let [first, second, third] = NETWORK;
+    Ipv4Addr::new(first, second, third, number)
+}
+
+impl Drop for Switch {
+    fn drop(&mut self) {
+        self.fabric.close();
+        for thread in self.threads.drain(..) {
+            // A thread that panicked has nothing left to close.
+            let _ = thread.join();
+        }
+        // The kernel takes its time to remove namespaces. The clients' may soon get another switch.
+        let _ = cabling::disconnect(&self.hub, &port_name(self.ends[CLIENTS].port));
+    }
+}

@@ -1,0 +1,185 @@
+//! Makes file operations of nodes fail, wait, or write less than they should.
+//!
+//! The kernel holds the system calls that the faults of a workload concern, and a thread of the
+//! harness answers each one (`harness/seccomp/`). It works for any program and any user:
+//!
+//! ```text
+//! harness ── starts ──> faultline intercept ── becomes ──> the program
+//!    │                     │ installs the filter, and sends its descriptor through standard input
+//!    └── supervisor <──────┘
+//! ```
+//!
+//! A held call that no fault concerns is carried out as always. If the harness dies, the node dies
+//! with it, so no call is left without an answer.
+
+mod handover;
+mod process;
+mod rules;
+mod short_write;
+mod supervisor;
+mod sync;
+#[cfg(test)]
+mod tests;
+mod undo;
+
+use std::io;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use faultline_spec::workload::{Disk, DiskError, Disturbance, FileOperation};
+use lossyfs::DiskSync;
+use rustix::io::Errno;
+use seccomp::Group;
+
+pub use self::handover::{hand_over, take_over};
+pub(crate) use self::rules::Counts;
+use self::rules::Rules;
+
+/// The intercepted file operations of a node, over all its incarnations.
+#[derive(Debug)]
+pub struct FileCalls {
+    /// The data directory.
+    data: PathBuf,
+    operations: Vec<FileOperation>,
+    rules: Mutex<Rules>,
+    /// The disk with the data directory, if it may lose its power.
+    lossy_disk: Mutex<Option<DiskSync>>,
+}
+
+impl FileCalls {
+    /// Prepares the interception of some operations of a node. Its data directory need not exist
+    /// yet.
+    pub fn new(data: &Path, operations: Vec<FileOperation>) -> Self {
+        Self {
+            data: without_links(data),
+            operations,
+            rules: Mutex::default(),
+            lossy_disk: Mutex::default(),
+        }
+    }
+
+    /// Returns the arguments with which `faultline` starts a program whose calls are held.
+    pub fn arguments(&self, program: &Path, arguments: &[String], has_input: bool) -> Vec<String> {
+        let mut all = vec!["intercept".to_string()];
+        all.extend(has_input.then(|| "--input".into()));
+        for operation in &self.operations {
+            all.extend(["--operation".into(), operation.name().into()]);
+        }
+        all.extend(["--".into(), program.display().to_string()]);
+        all.extend_from_slice(arguments);
+        all
+    }
+
+    /// Notes which disk that may lose its power has the data directory, if one has.
+    pub fn set_lossy_disk(&self, disk: Option<DiskSync>) {
+        *self.lossy_disk() = disk;
+    }
+
+    fn lossy_disk(&self) -> MutexGuard<'_, Option<DiskSync>> {
+        self.lossy_disk.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Starts a supervisor for a process that is about to start. Returns what must be its standard
+    /// input.
+    ///
+    /// `input` is what the program reads from its own, if it was started with `--input`.
+    pub fn supervise(self: &Arc<Self>, input: Option<Arc<OwnedFd>>) -> io::Result<Stdio> {
+        let (ours, theirs) = UnixStream::pair()?;
+        supervisor::start(ours, input, self.clone())?;
+        Ok(Stdio::from(OwnedFd::from(theirs)))
+    }
+
+    /// Puts a fault in force.
+    pub fn begin(&self, id: &str, fault: &Disk, seed: u64) {
+        self.rules().begin(id, fault, seed);
+    }
+
+    /// Ends a fault. Returns what it did, or None if it was not in force.
+    pub fn end(&self, id: &str) -> Option<Counts> {
+        self.rules().end(id)
+    }
+
+    /// Lets all operations pass, because the process is about to start again. A node that could not
+    /// read its own disk would not come back, and hold up all other faults meanwhile.
+    pub fn release(&self) {
+        self.rules().release();
+    }
+
+    /// Decides about an operation on a file of the data directory. Returns the disturbance with the
+    /// id of its fault.
+    pub fn disturb(&self, operation: FileOperation, file: &str) -> Option<(Disturbance, String)> {
+        self.rules().decide(operation, file)
+    }
+
+    /// Whether a failed fsync of this file loses what was written to it.
+    pub fn loses(&self, file: &str) -> bool {
+        self.rules().loses(file)
+    }
+
+    /// Whether a fault still holds up operations.
+    pub fn is_in_force(&self, id: &str) -> bool {
+        self.rules().is_active(id)
+    }
+
+    /// Returns what a fault has done so far.
+    pub fn counts(&self, id: &str) -> Counts {
+        self.rules().counts(id)
+    }
+
+    /// Returns the files of a fault that a process can write to out of sight, through shared
+    /// mappings.
+    pub fn mapped(&self, id: &str, pid: u32) -> Vec<String> {
+        let files = process::mapped(pid).into_iter().filter_map(|path| self.within(&path));
+        let rules = self.rules();
+        files.filter(|file| rules.covers(id, file)).collect()
+    }
+
+    /// Returns the path of a file within the data directory.
+    fn within(&self, path: &Path) -> Option<String> {
+        path.strip_prefix(&self.data).ok()?.to_str().map(str::to_string)
+    }
+
+    fn rules(&self) -> MutexGuard<'_, Rules> {
+        self.rules.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Returns the path by which the kernel knows a folder that may not be there yet.
+fn without_links(folder: &Path) -> PathBuf {
+    let there = folder.ancestors().skip(1).find_map(|above| {
+        let below = folder.strip_prefix(above).ok()?;
+        Some(above.canonicalize().ok()?.join(below))
+    });
+    there.unwrap_or_else(|| folder.to_path_buf())
+}
+
+/// Returns the number of an error.
+pub fn errno(error: DiskError) -> Errno {
+    match error {
+        DiskError::Io => Errno::IO,
+        DiskError::NoSpace => Errno::NOSPC,
+        DiskError::Quota => Errno::DQUOT,
+    }
+}
+
+/// Returns the group of system calls that carry out an operation.
+fn group(operation: FileOperation) -> Group {
+    match operation {
+        FileOperation::Fsync => Group::Fsync,
+        FileOperation::Write => Group::Write,
+        FileOperation::Open => Group::Open,
+        FileOperation::Rename => Group::Rename,
+    }
+}
+
+/// Returns the groups of calls that must be held for some operations. Calls that would go on out of
+/// sight are among them. Without an operation, only those are held of which a disk that may lose
+/// its power hears nothing (`sync.rs`).
+pub fn groups(operations: &[FileOperation]) -> Vec<Group> {
+    let asynchronous = (!operations.is_empty()).then_some(Group::Asynchronous);
+    let held = operations.iter().copied().map(group).chain(asynchronous);
+    held.chain([Group::SyncAll]).collect()
+}

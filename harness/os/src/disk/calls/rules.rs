@@ -1,0 +1,199 @@
+//! Decides what becomes of a file operation.
+
+use std::collections::BTreeMap;
+
+use faultline_base::random::{Random, stream};
+use faultline_spec::workload::{Disk, Disturbance, FileOperation, FilePattern};
+use serde::Serialize;
+
+/// The most files that are counted one by one.
+const FILES_TOLD_MAX: usize = 20;
+/// What stands for the file where an operation concerns all.
+const ALL_FILES: &str = "**";
+
+/// The faults in force on one node.
+#[derive(Debug, Default)]
+pub(super) struct Rules {
+    active: Vec<Rule>,
+    /// How often the program asked for operations that no filter sees, which it was refused.
+    pub(super) refused: u64,
+}
+
+#[derive(Debug)]
+struct Rule {
+    id: String,
+    fault: Disk,
+    files: FilePattern,
+    random: Random,
+    counts: Counts,
+    /// Whether the process that it struck is gone.
+    is_over: bool,
+}
+
+/// What a fault did to the operations of a node.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Counts {
+    /// How many operations concerned the files of the fault.
+    pub matched: u64,
+    /// How many of them it disturbed.
+    pub disturbed: u64,
+    /// The same for each file, for the first [`FILES_TOLD_MAX`].
+    pub files: BTreeMap<String, u64>,
+    /// How often the program asked for asynchronous operations since it first started. It was told
+    /// that the kernel has none.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(crate) asynchronous_refused: u64,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
+impl Rules {
+    pub(super) fn begin(&mut self, id: &str, fault: &Disk, seed: u64) {
+        let files = FilePattern::new(&fault.files).expect("a workload with another is refused");
+        let random = stream(seed, "disk");
+        let (id, fault, counts) = (id.to_string(), fault.clone(), Counts::default());
+        self.active.push(Rule { id, fault, files, random, counts, is_over: false });
+    }
+
+    /// Ends the effect of all faults. Their counts stay until each ends.
+    pub(super) fn release(&mut self) {
+        self.active.iter_mut().for_each(|rule| rule.is_over = true);
+    }
+
+    fn in_force(&self) -> impl Iterator<Item = &Rule> {
+        self.active.iter().filter(|rule| !rule.is_over)
+    }
+
+    pub(super) fn end(&mut self, id: &str) -> Option<Counts> {
+        let place = self.active.iter().position(|rule| rule.id == id)?;
+        let counts = self.active.remove(place).counts;
+        Some(Counts { asynchronous_refused: self.refused, ..counts })
+    }
+
+    pub(super) fn counts(&self, id: &str) -> Counts {
+        let rule = self.active.iter().find(|rule| rule.id == id);
+        rule.map(|rule| rule.counts.clone()).unwrap_or_default()
+    }
+
+    /// Whether a fault is in force.
+    pub(super) fn is_active(&self, id: &str) -> bool {
+        self.in_force().any(|rule| rule.id == id)
+    }
+
+    /// Whether a fault in force concerns this file.
+    pub(super) fn covers(&self, id: &str, file: &str) -> bool {
+        self.in_force().any(|rule| rule.id == id && rule.matches(file))
+    }
+
+    /// Whether any fault in force concerns this operation.
+    pub(super) fn concerns(&self, operation: FileOperation) -> bool {
+        let concerns =
+            |fault: &Disk| fault.on == operation || fault.lose && operation == FileOperation::Write;
+        self.in_force().any(|rule| concerns(&rule.fault))
+    }
+
+    /// Whether a failed fsync of this file loses what was written to it.
+    pub(super) fn loses(&self, file: &str) -> bool {
+        self.in_force().any(|rule| rule.fault.lose && rule.matches(file))
+    }
+
+    /// Decides about an operation on a file. Returns the disturbance with the id of its fault.
+    pub(super) fn decide(
+        &mut self,
+        operation: FileOperation,
+        file: &str,
+    ) -> Option<(Disturbance, String)> {
+        self.decide_by(file, |rule| rule.fault.on == operation && rule.matches(file))
+    }
+
+    /// Decides about a sync of all files, which every fault of `fsync` concerns. Some calls cannot
+    /// report an error.
+    pub(super) fn decide_sync_of_all(&mut self, can_fail: bool) -> Option<(Disturbance, String)> {
+        self.decide_by(ALL_FILES, |rule| {
+            rule.fault.on == FileOperation::Fsync && (can_fail || rule.fault.error.is_none())
+        })
+    }
+
+    fn decide_by(
+        &mut self,
+        file: &str,
+        concerns: impl Fn(&Rule) -> bool,
+    ) -> Option<(Disturbance, String)> {
+        let mut decided = None;
+        let rules = self.active.iter_mut().filter(|rule| !rule.is_over);
+        for rule in rules.filter(|rule| concerns(rule)) {
+            rule.counts.matched += 1;
+            if decided.is_none() && rule.random.chance(rule.fault.share) {
+                rule.counts.note(file);
+                decided = Some((rule.fault.disturbance(), rule.id.clone()));
+            }
+        }
+        decided
+    }
+}
+
+impl Rule {
+    fn matches(&self, file: &str) -> bool {
+        self.files.matches(file)
+    }
+}
+
+impl Counts {
+    fn note(&mut self, file: &str) {
+        self.disturbed += 1;
+        if self.files.len() < FILES_TOLD_MAX || self.files.contains_key(file) {
+            *self.files.entry(file.to_string()).or_default() += 1;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fault(written: &str) -> Disk {
+        serde_json::from_str(written).unwrap()
+    }
+
+    #[test]
+    fn only_the_operations_and_files_of_a_fault_are_disturbed() {
+        let mut rules = Rules::default();
+        let eio = fault(r#"{"node":"n1","files":"*.wal","on":"fsync","error":"EIO"}"#);
+        rules.begin("f1", &eio, 7);
+        let wal = |rules: &mut Rules| rules.decide(FileOperation::Fsync, "1.wal");
+        assert_eq!(wal(&mut rules), Some((eio.disturbance(), "f1".into())));
+        assert_eq!(rules.decide(FileOperation::Write, "1.wal"), None);
+        assert_eq!(rules.decide(FileOperation::Fsync, "lock"), None);
+        assert_eq!(rules.decide(FileOperation::Fsync, "old/1.wal"), None);
+        let counts = rules.end("f1").unwrap();
+        assert_eq!((counts.matched, counts.disturbed, counts.files["1.wal"]), (1, 1, 1));
+        assert_eq!((wal(&mut rules), rules.end("f1")), (None, None));
+    }
+
+    #[test]
+    fn released_faults_disturb_nothing_and_keep_their_counts() {
+        let mut rules = Rules::default();
+        rules.begin("f1", &fault(r#"{"node":"n1","on":"fsync","stall":true}"#), 7);
+        assert!(rules.decide(FileOperation::Fsync, "x").is_some() && rules.is_active("f1"));
+        rules.release();
+        assert!(rules.decide(FileOperation::Fsync, "x").is_none() && !rules.is_active("f1"));
+        assert_eq!(rules.end("f1").unwrap().disturbed, 1);
+    }
+
+    #[test]
+    fn share_is_drawn_from_the_seed() {
+        let disturbed = |seed| {
+            let mut rules = Rules::default();
+            let some = r#"{"node":"n1","on":"write","delay":"1ms","share":"30%"}"#;
+            rules.begin("f1", &fault(some), seed);
+            let writes = (0..1_000).map(|_| rules.decide(FileOperation::Write, "a/b").is_some());
+            writes.collect::<Vec<_>>()
+        };
+        let hits = disturbed(7).into_iter().filter(|hit| *hit).count();
+        assert!((250..350).contains(&hits), "{hits}");
+        assert_eq!(disturbed(7), disturbed(7));
+        assert_ne!(disturbed(7), disturbed(8));
+    }
+}

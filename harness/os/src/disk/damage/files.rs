@@ -1,0 +1,84 @@
+//! Finds and opens the files of a data directory, and keeps copies of them.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use faultline_spec::workload::FilePattern;
+use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
+
+/// The most entries of a data directory that are looked at.
+const ENTRIES_MAX: usize = 100_000;
+/// The largest file that is damaged, because a copy of it is kept.
+const BYTES_MAX: u64 = 1 << 30;
+
+/// A data directory.
+pub(super) struct DataFiles {
+    path: PathBuf,
+    directory: std::os::fd::OwnedFd,
+}
+
+impl DataFiles {
+    pub(super) fn open(path: &Path) -> anyhow::Result<Self> {
+        let flags = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+        let directory = open(path, flags | OFlags::RDONLY, Mode::empty());
+        let directory = directory.with_context(|| format!("cannot open {}", path.display()))?;
+        Ok(Self { path: path.to_path_buf(), directory })
+    }
+
+    /// Returns the paths of the regular files that match a pattern, sorted. Files whose names are
+    /// not UTF-8 are left out.
+    pub(super) fn matching(&self, pattern: &str) -> anyhow::Result<Vec<String>> {
+        let pattern = FilePattern::new(pattern)?;
+        let (mut found, mut seen) = (Vec::new(), 0);
+        let mut folders = vec![PathBuf::new()];
+        while let Some(folder) = folders.pop() {
+            for entry in std::fs::read_dir(self.path.join(&folder))? {
+                let entry = entry?;
+                seen += 1;
+                ensure!(seen <= ENTRIES_MAX, "there are more than {ENTRIES_MAX} files");
+                // The type is that of the entry itself: a link is neither file nor folder.
+                let (kind, path) = (entry.file_type()?, folder.join(entry.file_name()));
+                if kind.is_dir() {
+                    folders.push(path);
+                } else if kind.is_file()
+                    && let Some(path) = path.to_str()
+                    && pattern.matches(path)
+                {
+                    found.push(path.to_string());
+                }
+            }
+        }
+        found.sort();
+        Ok(found)
+    }
+
+    /// Opens a file for reading and writing. Fails if a link is on the way, or if the file has
+    /// another name, which may be outside.
+    pub(super) fn file(&self, path: &str) -> io::Result<File> {
+        let flags = OFlags::RDWR | OFlags::NOFOLLOW | OFlags::CLOEXEC | OFlags::NONBLOCK;
+        let within = ResolveFlags::BENEATH | ResolveFlags::NO_SYMLINKS;
+        let file = File::from(openat2(&self.directory, path, flags, Mode::empty(), within)?);
+        let found = file.metadata()?;
+        let refuse = |why| Err(io::Error::new(io::ErrorKind::InvalidInput, why));
+        match found.is_file() {
+            false => refuse("it is no regular file"),
+            true if found.nlink() > 1 => refuse("it has other names, which may be outside"),
+            true if found.len() > BYTES_MAX => refuse("it is larger than 1 GiB"),
+            true => Ok(file),
+        }
+    }
+}
+
+/// Copies a file to a place where none is.
+pub(super) fn keep(file: &File, to: &Path) -> anyhow::Result<()> {
+    let copied = || {
+        std::fs::create_dir_all(to.parent().unwrap_or_else(|| Path::new(".")))?;
+        let mut copy = File::create_new(to)?;
+        io::copy(&mut &*file, &mut copy)
+    };
+    copied().with_context(|| format!("cannot keep the original as {}", to.display()))?;
+    Ok(())
+}

@@ -1,0 +1,22 @@
+//! Disks that fail. Each kind of fault has its own way:
+//!
+//! * `damage`: [`damage`] changes the files of a node that is down.
+//! * `disk`: [`calls`] makes file operations of a running node fail, wait, or write too little. The
+//!   kernel holds the system calls for that (`harness/seccomp/`).
+//! * `power_loss`: [`lossy`] runs nodes on a file system that can lose what they had not synced
+//!   (`harness/lossyfs/`). [`marks`] finds in the writes to it what clients wrote.
+//!
+//! `workload/fault/` defines these faults, `faults/process/` begins and heals them, and
+//! `cluster/disk.rs` reaches the disk of a node. A simulated node has its disk in memory
+//! (`simulation/disk.rs`), with the same faults.
+
+mod calls;
+pub mod damage;
+mod lossy;
+mod marks;
+mod trial;
+
+pub use self::calls::{FileCalls, errno, groups, hand_over, take_over};
+pub use self::lossy::LossyDisks;
+pub use self::marks::DurableWrites;
+pub use self::trial::{try_file_calls, try_lossy_disk};

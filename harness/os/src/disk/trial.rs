@@ -1,0 +1,87 @@
+//! Tries whether the disks of nodes can be made to fail on this machine.
+
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::mpsc::{Sender, channel};
+
+use anyhow::{Context, ensure};
+use faultline_spec::workload::FileOperation;
+use lossyfs::{DirectoryEntries, LossyDisk};
+
+use super::FileCalls;
+use crate::processes::OURSELVES;
+
+/// Mounts a disk, writes two files, syncs one of them, and cuts the power.
+pub fn try_lossy_disk() -> anyhow::Result<()> {
+    let place = tempfile::tempdir().context("cannot make a folder")?;
+    let folder = place.path().join("disk");
+    std::fs::create_dir(&folder)?;
+    let (devices, device) = channel();
+    let program = std::thread::spawn({
+        let folder = folder.clone();
+        move || write(&folder, &devices)
+    });
+    let disk = match device.recv() {
+        Ok(device) => Some(LossyDisk::start(device, &folder, DirectoryEntries::Ext4)?),
+        Err(_) => None,
+    };
+    program.join().expect("it does not panic").context("cannot use a file system of our own")?;
+    disk.context("there is no disk")?.lose(None)?;
+    let synced = std::fs::read(folder.join("synced")).unwrap_or_default();
+    ensure!(synced == b"synced", "without power, a disk forgot what was synced");
+    ensure!(!folder.join("other").exists(), "without power, a disk kept what was not synced");
+    Ok(())
+}
+
+/// Plays the program that uses the disk.
+fn write(folder: &Path, devices: &Sender<std::os::fd::OwnedFd>) -> io::Result<()> {
+    netns::leave_mounts()?;
+    let device = lossyfs::mount(folder)?;
+    devices.send(device).expect("somebody waits for it");
+    let mut synced = File::create(folder.join("synced"))?;
+    synced.write_all(b"synced")?;
+    synced.sync_all()?;
+    drop(synced);
+    std::fs::write(folder.join("other"), "not synced")?;
+    lossyfs::unmount(folder)
+}
+
+/// Checks that an operation of a program can be made to fail, and works again afterwards.
+pub fn try_file_calls() -> Result<String, String> {
+    let place = tempfile::tempdir().map_err(|error| error.to_string())?;
+    let data = place.path().join("data");
+    std::fs::create_dir(&data).map_err(|error| error.to_string())?;
+    let calls = Arc::new(FileCalls::new(&data, vec![FileOperation::Open]));
+    let fault = r#"{"node":"n1","on":"open","error":"EDQUOT"}"#;
+    let fault = serde_json::from_str(fault).expect("the fault is well formed");
+    calls.begin("probe", &fault, 0);
+    let is_created = |name: &str| create(&calls, &data.join(name));
+    if is_created("refused")? {
+        return Err("a file was created although that was to fail".into());
+    }
+    let counts = calls.end("probe").unwrap_or_default();
+    if counts.disturbed == 0 {
+        return Err("a file could not be created, and nobody had asked the harness".into());
+    }
+    if !is_created("allowed")? {
+        return Err("a file could not be created although nothing was to fail".into());
+    }
+    Ok("an operation of a program was made to fail, and worked again".into())
+}
+
+/// Whether a program with intercepted calls can create a file.
+fn create(calls: &Arc<FileCalls>, path: &Path) -> Result<bool, String> {
+    let script = ["-c".to_string(), format!(": > '{}'", path.display())];
+    let mut command = Command::new(OURSELVES);
+    command.args(calls.arguments(Path::new("/bin/sh"), &script, false));
+    command.stdin(calls.supervise(None).map_err(|error| error.to_string())?);
+    let output = command.output().map_err(|error| error.to_string())?;
+    let said = String::from_utf8_lossy(&output.stderr);
+    match said.lines().find(|line| line.starts_with("faultline intercept:")) {
+        Some(line) => Err(line.to_string()),
+        None => Ok(output.status.success() && path.exists()),
+    }
+}

@@ -1,0 +1,154 @@
+//! Tells processes apart: a pid alone may mean another process by now.
+
+use std::ffi::{OsStr, OsString};
+use std::fs;
+use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
+use serde::{Deserialize, Serialize};
+
+/// Environment variable with the random id of the run that started a process.
+const RUN_ID: &str = "FAULTLINE_RUN";
+/// Environment variable with the directory of that run.
+const RUN_DIRECTORY: &str = "FAULTLINE_RUN_DIRECTORY";
+/// How often to look whether a process that was killed is gone, and how long to wait in between.
+const END_POLLS: u32 = 500;
+const END_POLL: Duration = Duration::from_millis(10);
+/// How often to look for marked processes.
+const LOOKS: u32 = 5;
+
+/// Identifies a process among all that have or had its pid.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ProcessIdentity {
+    pub(super) pid: u32,
+    /// Start time, in kernel ticks since boot.
+    pub(super) started: u64,
+    /// Path of its program when this was written, for people; empty if it cannot be read.
+    pub(super) executable: String,
+}
+
+impl ProcessIdentity {
+    /// Identifies the process that has this pid now.
+    pub fn of(pid: u32) -> io::Result<Self> {
+        let (_, started) = stat(pid)?;
+        Ok(Self { pid, started, executable: executable(pid).unwrap_or_default() })
+    }
+
+    /// Whether the process still runs. A zombie does not.
+    pub fn is_alive(&self) -> bool {
+        stat(self.pid).is_ok_and(|(state, started)| state != 'Z' && started == self.started)
+    }
+
+    /// Resumes the process if it is stopped, kills it, and waits until it is gone. The signals go
+    /// through a pidfd, so they cannot reach a later process with the same pid.
+    pub fn end(&self) -> io::Result<()> {
+        let pid = i32::try_from(self.pid).ok().and_then(Pid::from_raw);
+        let process = pidfd_open(pid.ok_or(io::ErrorKind::NotFound)?, PidfdFlags::empty())?;
+        if !self.is_alive() {
+            return Ok(());
+        }
+        for signal in [Signal::CONT, Signal::KILL] {
+            pidfd_send_signal(&process, signal)?;
+        }
+        for _ in 0..END_POLLS {
+            if !self.is_alive() {
+                return Ok(());
+            }
+            std::thread::sleep(END_POLL);
+        }
+        Err(io::Error::new(io::ErrorKind::TimedOut, "it was killed and is still there"))
+    }
+}
+
+/// Marks the processes of a run, by two variables in their environment.
+///
+/// The second names the directory of the run. So a ledger that was copied or forged elsewhere
+/// claims nobody: a process belongs to the directory that it names itself.
+#[derive(Clone, Debug)]
+pub struct RunMark {
+    pub(super) id: String,
+    directory: PathBuf,
+}
+
+impl RunMark {
+    /// The mark of the run in `directory`, which must exist.
+    pub(super) fn new(id: String, directory: &Path) -> io::Result<Self> {
+        Ok(Self { id, directory: fs::canonicalize(directory)? })
+    }
+
+    /// The environment variables, for [`std::process::Command::envs`].
+    pub fn environment(&self) -> [(&'static str, OsString); 2] {
+        [(RUN_ID, OsString::from(&self.id)), (RUN_DIRECTORY, self.directory.clone().into())]
+    }
+
+    /// Whether the process carries this mark. Environments of other users cannot be read.
+    pub(super) fn is_carried_by(&self, pid: u32) -> bool {
+        let Ok(environment) = fs::read(format!("/proc/{pid}/environ")) else { return false };
+        let has = |name: &str, value: &OsStr| {
+            let entry = [name.as_bytes(), b"=", value.as_bytes()].concat();
+            environment.split(|byte| *byte == 0).any(|found| found == entry)
+        };
+        self.environment().iter().all(|(name, value)| has(name, value))
+    }
+
+    /// Ends every process that carries the mark, except this one, and returns how that went. Looks
+    /// again until none is found, because a marked process may start others meanwhile.
+    pub(super) fn end_processes(&self) -> Vec<(ProcessIdentity, io::Result<()>)> {
+        let mut ended = Vec::new();
+        for _ in 0..LOOKS {
+            let found = self.processes();
+            let none = found.is_empty();
+            ended.extend(found.into_iter().map(|process| {
+                let result = process.end();
+                (process, result)
+            }));
+            // A process that cannot be ended now cannot be ended later.
+            if none || ended.iter().any(|(_, result)| result.is_err()) {
+                break;
+            }
+        }
+        ended
+    }
+
+    fn processes(&self) -> Vec<ProcessIdentity> {
+        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+        let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+        let others = pids.filter(|pid| *pid != std::process::id());
+        let marked = others.filter(|pid| self.is_carried_by(*pid));
+        marked.filter_map(|pid| ProcessIdentity::of(pid).ok()).collect()
+    }
+}
+
+/// Identifies the boot of the machine and the PID namespace, outside which pids mean nothing.
+pub(super) fn place() -> io::Result<String> {
+    let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id")?;
+    let namespace = fs::read_link("/proc/self/ns/pid")?;
+    Ok(format!("{} {}", boot.trim(), namespace.display()))
+}
+
+/// Draws a random id of 122 bits.
+pub(super) fn random_id() -> io::Result<String> {
+    Ok(fs::read_to_string("/proc/sys/kernel/random/uuid")?.trim().to_string())
+}
+
+/// Returns the state letter and the start time of a process.
+fn stat(pid: u32) -> io::Result<(char, u64)> {
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
+    // The name of the program stands in parentheses and may contain anything. The state is the
+    // third field, the start the 22nd.
+    let fields = stat.rsplit_once(')').map_or("", |(_, fields)| fields).split_whitespace();
+    let fields: Vec<_> = fields.collect();
+    let state = fields.first().and_then(|state| state.chars().next());
+    let started = fields.get(19).and_then(|started| started.parse().ok());
+    state.zip(started).ok_or_else(|| io::ErrorKind::InvalidData.into())
+}
+
+/// Returns the path of a process's program, even if the file was replaced meanwhile.
+fn executable(pid: u32) -> Option<String> {
+    let path = fs::read_link(format!("/proc/{pid}/exe")).ok()?.display().to_string();
+    Some(path.trim_end_matches(" (deleted)").to_string())
+}

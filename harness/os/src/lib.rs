@@ -1,0 +1,11 @@
+//! Processes and disks on Linux: starts programs, breaks their disks, and cleans up after a killed
+//! harness.
+
+pub mod disk;
+pub mod host_noise;
+#[cfg(test)]
+#[path = "../../tests/installed/mod.rs"]
+mod installed;
+pub mod ledger;
+pub mod processes;
+pub mod spawner;

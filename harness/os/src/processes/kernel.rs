@@ -1,0 +1,202 @@
+//! Signals, limits and `/proc` entries of processes that we started.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process, kill_process_group};
+
+/// How long to wait until the kernel shows a process stopped or resumed.
+const STATE_POLLS: u32 = 200;
+const STATE_POLL: Duration = Duration::from_millis(5);
+/// The pause between two looks at a process while it is traced.
+const TRACE_POLL: Duration = Duration::from_millis(1);
+
+/// Sends a signal to a process group that we started. A group that has ended is no error.
+///
+/// To kill, stop and resume concerns all descendants, because a server like PostgreSQL gives each
+/// of its workers a group of its own. Other signals are requests, which the leader passes on.
+pub fn signal_group(pid: u32, signal: Signal) {
+    let Some(group) = raw(pid) else { return };
+    let reaches_all = [Signal::KILL, Signal::STOP, Signal::CONT].contains(&signal);
+    // A killed process has no descendants any more, and a running one may start new ones.
+    let mut workers = if reaches_all { descendants(pid) } else { BTreeSet::new() };
+    let _ = kill_process_group(group, signal);
+    if signal == Signal::STOP {
+        workers.extend(descendants(pid));
+    }
+    for worker in workers.into_iter().filter_map(raw) {
+        let _ = kill_process(worker, signal);
+    }
+}
+
+/// Returns the pids of all processes that a process started, directly or not.
+pub fn descendants(pid: u32) -> BTreeSet<u32> {
+    let (mut found, mut open) = (BTreeSet::new(), vec![pid]);
+    while let Some(parent) = open.pop() {
+        // Each thread has its own children.
+        let threads = std::fs::read_dir(format!("/proc/{parent}/task"));
+        for thread in threads.into_iter().flatten().flatten() {
+            let children = std::fs::read_to_string(thread.path().join("children"));
+            let children = children.unwrap_or_default();
+            let pids = children.split_whitespace().filter_map(|pid| pid.parse().ok());
+            open.extend(pids.filter(|pid| found.insert(*pid)));
+        }
+    }
+    found
+}
+
+/// Returns the pid of a process within its own PID namespace. None if it has ended.
+pub fn pid_in_namespace(pid: u32) -> Option<i32> {
+    let status = std::fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
+    let pids = status.lines().find_map(|line| line.strip_prefix("NSpid:"))?;
+    pids.split_whitespace().last()?.parse().ok()
+}
+
+/// Waits until a child has ended, without reaping it. So its pid cannot be reused yet.
+pub fn wait_until_ended(pid: u32) {
+    use rustix::process::{WaitId, WaitIdOptions, waitid};
+    let Some(pid) = raw(pid) else { return };
+    let options = WaitIdOptions::EXITED | WaitIdOptions::NOWAIT;
+    loop {
+        match waitid(WaitId::Pid(pid), options) {
+            Err(rustix::io::Errno::INTR) => {}
+            // A clock fault traces it for a moment, and the kernel tells all threads of its stops.
+            Ok(Some(status)) if status.trapped() => std::thread::sleep(TRACE_POLL),
+            Ok(_) | Err(_) => return,
+        }
+    }
+}
+
+fn raw(pid: u32) -> Option<Pid> {
+    i32::try_from(pid).ok().and_then(Pid::from_raw)
+}
+
+/// Returns the state letter of `/proc/<pid>/stat`: `R`, `S`, `T`…
+pub fn state(pid: u32) -> Option<char> {
+    stat(pid)?.first()?.chars().next()
+}
+
+/// Returns the CPU time that all threads of a process have used.
+pub fn cpu_time(pid: u32) -> Option<Duration> {
+    // The 14th and 15th field (proc_pid_stat(5)); the first two are cut off.
+    let fields = stat(pid)?;
+    let ticks = |place: usize| fields.get(place)?.parse::<u64>().ok();
+    let ticks = ticks(11)? + ticks(12)?;
+    Some(Duration::from_secs_f64(ticks as f64 / rustix::param::clock_ticks_per_second() as f64))
+}
+
+/// Returns the fields of `/proc/<pid>/stat` after the program name, which is in parentheses and may
+/// contain anything.
+fn stat(pid: u32) -> Option<Vec<String>> {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
+    Some(stat.rsplit_once(')')?.1.split_whitespace().map(str::to_string).collect())
+}
+
+/// Waits until the kernel shows a process in a state.
+pub async fn wait_for_state(
+    pid: u32,
+    wanted: fn(char) -> bool,
+    name: &str,
+) -> anyhow::Result<char> {
+    for _ in 0..STATE_POLLS {
+        match state(pid) {
+            Some(state) if wanted(state) => return Ok(state),
+            Some(_) => tokio::time::sleep(STATE_POLL).await,
+            None => bail!("process {pid} is gone"),
+        }
+    }
+    bail!("the kernel does not show process {pid} {name}")
+}
+
+/// Returns the soft limit of file descriptors from `/proc/<pid>/limits`.
+pub fn open_files_limit(pid: u32) -> anyhow::Result<u64> {
+    let limits = std::fs::read_to_string(format!("/proc/{pid}/limits"))?;
+    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"));
+    match line.and_then(|line| line.split_whitespace().next()) {
+        Some("unlimited") => Ok(u64::MAX),
+        Some(number) => number.parse().context("the limit is no number"),
+        None => bail!("the kernel says nothing of a limit"),
+    }
+}
+
+/// Sets the soft limit of file descriptors of a process. The hard limit stays, so that an ordinary
+/// user can raise the soft limit again.
+pub fn limit_open_files(pid: u32, files: u64) -> anyhow::Result<()> {
+    let process = raw(pid).context("no such process")?;
+    // `prlimit` sets both limits, so the hard limit is set to its current value.
+    let limits = std::fs::read_to_string(format!("/proc/{pid}/limits"))?;
+    let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"));
+    let hard =
+        line.and_then(|line| line.split_whitespace().nth(1)).and_then(|hard| hard.parse().ok());
+    let new = Rlimit { current: Some(files), maximum: hard };
+    rustix::process::prlimit(Some(process), Resource::Nofile, new).context("prlimit")?;
+    Ok(())
+}
+
+/// Whether a process runs this program, itself or through an interpreter.
+pub fn runs(pid: u32, program: &std::path::Path) -> bool {
+    let same = |path: &std::path::Path| {
+        std::fs::canonicalize(path)
+            .is_ok_and(|path| std::fs::canonicalize(program).is_ok_and(|program| path == program))
+    };
+    let command = std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+    let mut words = command.split(|byte| *byte == 0);
+    std::fs::read_link(format!("/proc/{pid}/exe")).is_ok_and(|exe| same(&exe))
+        || words.any(|word| word == program.as_os_str().as_encoded_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::process::CommandExt;
+
+    use super::*;
+
+    #[test]
+    fn proc_shows_state_cpu_time_and_program() {
+        let own = std::process::id();
+        assert!(state(own).is_some_and(|state| "RS".contains(state)));
+        assert!(cpu_time(own).is_some() && open_files_limit(own).unwrap() > 0);
+        assert!(runs(own, &std::env::current_exe().unwrap()));
+        assert!(!runs(own, std::path::Path::new("/bin/sh")));
+        assert_eq!((state(u32::MAX), cpu_time(u32::MAX)), (None, None));
+        assert!(open_files_limit(u32::MAX).is_err());
+    }
+
+    #[test]
+    fn workers_in_groups_of_their_own_are_stopped_and_killed_with_their_server() {
+        let script = "setsid sleep 61 & wait";
+        let mut server =
+            std::process::Command::new("sh").args(["-c", script]).process_group(0).spawn().unwrap();
+        let is_worker = |pid: &u32| {
+            let command = std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
+            command.starts_with(b"sleep")
+        };
+        let worker = loop {
+            if let Some(worker) = descendants(server.id()).into_iter().find(is_worker) {
+                break worker;
+            }
+        };
+        let becomes = |wanted: &[Option<char>]| while !wanted.contains(&state(worker)) {};
+        signal_group(server.id(), Signal::STOP);
+        becomes(&[Some('T')]);
+        signal_group(server.id(), Signal::CONT);
+        becomes(&[Some('S')]);
+        signal_group(server.id(), Signal::KILL);
+        becomes(&[None, Some('Z')]);
+        server.wait().unwrap();
+    }
+
+    #[tokio::test]
+    async fn limit_of_open_files_is_changed_and_restored() {
+        let mut child = std::process::Command::new("sleep").arg("60").spawn().unwrap();
+        let before = open_files_limit(child.id()).unwrap();
+        for files in [8, before] {
+            limit_open_files(child.id(), files).unwrap();
+            assert_eq!(open_files_limit(child.id()).unwrap(), files);
+        }
+        child.kill().unwrap();
+        child.wait().unwrap();
+        assert!(limit_open_files(child.id(), 8).is_err());
+    }
+}

@@ -1,0 +1,106 @@
+//! A PID namespace for the processes of a run.
+//!
+//! The kernel kills every process of a PID namespace when its first process ends. So whatever a
+//! node starts, in whatever session and with whatever environment, ends with the run. The kernel
+//! lets root make one, and elsewhere whoever may make a user namespace ([`own_user_namespace`]).
+
+use std::io;
+use std::process::{Child, Command, Stdio};
+
+use rustix::thread::UnshareFlags;
+
+use super::program::OURSELVES;
+
+/// The first process of a PID namespace. All others end with it.
+#[derive(Debug)]
+pub struct FirstProcess(Child);
+
+impl FirstProcess {
+    /// Moves whatever this thread starts from now on into a new PID namespace, and starts the first
+    /// process there. None where the kernel does not allow that.
+    ///
+    /// The processes get a `/proc` of their namespace, so that `ps` shows them. This thread shares
+    /// it, and must not read it. All other threads keep the pids and the `/proc` of the machine.
+    pub fn start() -> io::Result<Option<Self>> {
+        if unshare(UnshareFlags::NEWPID).is_err() {
+            return Ok(None);
+        }
+        let mut command = Command::new(OURSELVES);
+        // The pipe tells it when we end, however we do.
+        command.arg("first-process").stdin(Stdio::piped()).stdout(Stdio::null());
+        if netns::leave_mounts().is_ok() {
+            netns::mount_proc_at_start(&mut command);
+        }
+        Ok(Some(Self(command.spawn()?)))
+    }
+
+    pub fn pid(&self) -> u32 {
+        self.0.id()
+    }
+
+    /// Ends the namespace with all its processes.
+    pub fn end(mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
+}
+
+/// Moves this process into a user namespace of its own, in which it may make PID namespaces. User
+/// and group stay the same. Does nothing where that is not needed, or not allowed.
+///
+/// Must be called while the process has a single thread.
+pub fn own_user_namespace() {
+    if may_make_pid_namespaces(&["first-process", "--try"]) {
+        return;
+    }
+    // There is no way back from a user namespace, so another process tries it first.
+    if may_make_pid_namespaces(&["first-process", "--try", "--as-user"]) {
+        let _ = enter_user_namespace();
+    }
+}
+
+/// Tries in another process whether PID namespaces can be made.
+fn may_make_pid_namespaces(arguments: &[&str]) -> bool {
+    let mut command = Command::new(OURSELVES);
+    command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    command.status().is_ok_and(|status| status.success())
+}
+
+/// Makes a PID namespace for children of this process, as an ordinary user through a user
+/// namespace.
+pub fn try_pid_namespace(as_user: bool) -> io::Result<()> {
+    if as_user {
+        enter_user_namespace()?;
+    }
+    unshare(UnshareFlags::NEWPID)
+}
+
+fn enter_user_namespace() -> io::Result<()> {
+    let (user, group) = (rustix::process::geteuid(), rustix::process::getegid());
+    unshare(UnshareFlags::NEWUSER)?;
+    // The kernel wants this before an ordinary user may map a group.
+    std::fs::write("/proc/self/setgroups", "deny")?;
+    std::fs::write("/proc/self/uid_map", format!("{0} {0} 1", user.as_raw()))?;
+    std::fs::write("/proc/self/gid_map", format!("{0} {0} 1", group.as_raw()))
+}
+
+#[expect(
+    deprecated,
+    reason = "its successor is `unsafe` for the sake of a flag that is not used here"
+)]
+fn unshare(flags: UnshareFlags) -> io::Result<()> {
+    Ok(rustix::thread::unshare(flags)?)
+}
+
+/// Tells how processes that nodes leave behind are ended on this machine.
+pub fn probe() -> Result<String, String> {
+    if may_make_pid_namespaces(&["first-process", "--try"]) {
+        return Ok("nodes run in a PID namespace, which ends with the run".into());
+    }
+    if may_make_pid_namespaces(&["first-process", "--try", "--as-user"]) {
+        return Ok("nodes run in a PID namespace within a user namespace".into());
+    }
+    Err("the kernel allows no PID namespace: processes that nodes leave behind are found by a mark \
+         in their environment"
+        .into())
+}

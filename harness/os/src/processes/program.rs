@@ -1,0 +1,104 @@
+//! The programs that run as nodes.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::OnceLock;
+
+use anyhow::Context;
+
+use super::user::User;
+
+/// The programs that run as nodes.
+#[derive(Clone, Debug)]
+pub struct Programs {
+    /// The program of every node that has none of its own.
+    pub all: PathBuf,
+    /// The programs of single nodes.
+    pub single: BTreeMap<String, PathBuf>,
+    /// The program of upgraded nodes.
+    pub next: Option<PathBuf>,
+}
+
+impl Programs {
+    /// Returns the programs of a simulation, which starts none.
+    pub fn none() -> Self {
+        Self { all: PathBuf::new(), single: BTreeMap::new(), next: None }
+    }
+
+    /// Returns the program of a node.
+    pub fn of(&self, node: &str, upgraded: bool) -> &Path {
+        let next = self.next.as_ref().filter(|_| upgraded);
+        next.or_else(|| self.single.get(node)).unwrap_or(&self.all)
+    }
+
+    /// Whether every node runs the same program as this process.
+    pub fn are_ourselves(&self) -> bool {
+        let ourselves = Path::new(OURSELVES);
+        let is_own = |program: &PathBuf| {
+            let own = || fingerprint(ourselves).ok();
+            program == ourselves || fingerprint(program).is_ok_and(|hash| Some(hash) == own())
+        };
+        std::iter::once(&self.all).chain(self.single.values()).chain(&self.next).all(is_own)
+    }
+}
+
+/// Returns the whole path of a program, or says why it cannot run.
+pub fn executable(path: &Path) -> Result<PathBuf, String> {
+    let found =
+        std::fs::canonicalize(path).map_err(|error| format!("{}: {error}", path.display()))?;
+    let access = rustix::fs::access(&found, rustix::fs::Access::EXEC_OK);
+    if !found.is_file() || access.is_err() {
+        return Err(format!("{}: not an executable file", path.display()));
+    }
+    Ok(found)
+}
+
+/// The SHA-256 of the running program, once it is known.
+static OWN_FINGERPRINT: OnceLock<String> = OnceLock::new();
+
+/// Tells the SHA-256 of the running program to a process that need not compute it.
+pub fn set_own_fingerprint(hash: String) {
+    let _ = OWN_FINGERPRINT.set(hash); // It is the same each time.
+}
+
+/// Returns the SHA-256 of a program in hexadecimal. That of the running one is computed once.
+pub fn fingerprint(binary: &Path) -> anyhow::Result<String> {
+    let is_own = binary == Path::new(OURSELVES);
+    if let Some(hash) = OWN_FINGERPRINT.get().filter(|_| is_own) {
+        return Ok(hash.clone());
+    }
+    let bytes =
+        std::fs::read(binary).with_context(|| format!("cannot read {}", binary.display()))?;
+    let hash = sha256(&bytes);
+    if is_own {
+        set_own_fingerprint(hash.clone());
+    }
+    Ok(hash)
+}
+
+/// Returns a SHA-256 in hexadecimal.
+pub fn sha256(bytes: &[u8]) -> String {
+    let hash = ring::digest::digest(&ring::digest::SHA256, bytes);
+    hash.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
+/// Path of the running program, even if a new build replaced its file meanwhile.
+pub const OURSELVES: &str = "/proc/self/exe";
+
+/// Returns the command that starts a program bound to the life of this process (`cli/guard.rs`).
+pub fn guarded(binary: &Path, arguments: Vec<String>) -> Command {
+    guarded_as(None, binary, arguments)
+}
+
+/// Like [`guarded`], for a program that runs as another user.
+pub fn guarded_as(user: Option<User>, binary: &Path, arguments: Vec<String>) -> Command {
+    let mut command = Command::new(OURSELVES);
+    command.args(["guard", "--parent", &std::process::id().to_string()]);
+    if let Some(User { id, group }) = user {
+        command.args(["--user", &id.to_string(), "--group", &group.to_string()]);
+    }
+    command.arg("--");
+    command.arg(binary).args(arguments);
+    command
+}

@@ -1,0 +1,154 @@
+//! The thread that starts processes.
+//!
+//! Two things hang on the *thread* that starts a process, not on the harness. The kernel's
+//! parent-death signal (`cli/guard.rs`) comes when that thread ends, and a new PID namespace
+//! (`namespace.rs`) is for the children of one thread. Runtime threads come and go; this one lives
+//! as long as the harness does.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+
+use netns::Namespace;
+use rustix::mount::mount_bind;
+use tokio::sync::oneshot;
+
+use crate::ledger::Ledger;
+use crate::processes::namespace::FirstProcess;
+
+/// A request to the thread, with the channel for its reply.
+enum Request {
+    /// Start a process, in this network namespace if there is one.
+    Spawn(Box<Command>, Option<Arc<Namespace>>, oneshot::Sender<io::Result<Child>>),
+    /// Call a function, which answers by itself.
+    Call(Box<dyn FnOnce() + Send>),
+    /// End whatever the started processes left behind. The reply is the pid of the first process.
+    Close(oneshot::Sender<Option<u32>>),
+}
+
+/// A handle to the thread.
+#[derive(Clone, Debug)]
+pub struct Spawner {
+    requests: Sender<Request>,
+    ledger: Arc<Ledger>,
+}
+
+impl Spawner {
+    /// Starts the thread. Every process that it starts is in the ledger before anybody is told of
+    /// it, and in a PID namespace of the run if `isolated` and the kernel allows it.
+    ///
+    /// Names in `hosts`, if given, resolve for all of them.
+    pub fn start(ledger: Arc<Ledger>, isolated: bool, hosts: Option<PathBuf>) -> io::Result<Self> {
+        let (requests, queue) = channel();
+        let (started, is_started) = channel();
+        let home = Namespace::current()?;
+        std::thread::Builder::new().name("spawner".into()).spawn(move || {
+            let named = hosts.map_or(Ok(()), |hosts| name_hosts(&hosts));
+            match named.and_then(|()| if isolated { FirstProcess::start() } else { Ok(None) }) {
+                Ok(first_process) => {
+                    let _ = started.send(Ok(first_process.as_ref().map(FirstProcess::pid)));
+                    serve(&queue, first_process, &home);
+                }
+                Err(error) => drop(started.send(Err(error))),
+            }
+            // All handles are gone, but the nodes may not be: their lives hang on this thread.
+            loop {
+                std::thread::park();
+            }
+        })?;
+        if let Some(first_process) = is_started.recv().expect("the thread always reports")? {
+            ledger.started(first_process)?;
+        }
+        Ok(Self { requests, ledger })
+    }
+
+    /// The ledger in which started processes are recorded.
+    pub fn ledger(&self) -> &Arc<Ledger> {
+        &self.ledger
+    }
+
+    /// Starts a process. Blocks for as long as that takes, which is a few milliseconds.
+    pub fn spawn(&self, command: Command) -> io::Result<Child> {
+        self.spawn_in(None, command)
+    }
+
+    /// Starts a process in a network namespace, or in that of the harness.
+    pub fn spawn_in(
+        &self,
+        namespace: Option<Arc<Namespace>>,
+        mut command: Command,
+    ) -> io::Result<Child> {
+        command.envs(self.ledger.mark().environment());
+        let mut child =
+            self.request(|reply| Request::Spawn(Box::new(command), namespace, reply))?;
+        // Not on the spawner's thread, whose `/proc` has the pids of the run's namespace.
+        if let Err(error) = self.ledger.started(child.id()) {
+            // A process that is in no ledger may not be.
+            let _ = child.kill();
+            let _ = child.wait();
+            return Err(error);
+        }
+        Ok(child)
+    }
+
+    /// Calls a function in the namespaces of the processes that are started later. Blocks
+    /// meanwhile.
+    pub fn call<T: Send + 'static>(&self, call: impl FnOnce() -> T + Send + 'static) -> T {
+        self.request(|reply| Request::Call(Box::new(move || drop(reply.send(call())))))
+    }
+
+    /// Ends whatever nodes started and left behind, and closes the ledger. Nothing can be started
+    /// afterwards.
+    pub fn close(&self) {
+        if let Some(first_process) = self.request(Request::Close) {
+            self.ledger.ended(first_process);
+        }
+        self.ledger.close();
+    }
+
+    fn request<T>(&self, request: impl FnOnce(oneshot::Sender<T>) -> Request) -> T {
+        let (reply, answer) = oneshot::channel();
+        self.requests.send(request(reply)).expect("the spawner never ends");
+        tokio::task::block_in_place(|| answer.blocking_recv()).expect("the spawner always replies")
+    }
+}
+
+/// Replaces `/etc/hosts` for the processes that this thread starts.
+fn name_hosts(hosts: &Path) -> io::Result<()> {
+    netns::leave_mounts()?;
+    Ok(mount_bind(hosts, "/etc/hosts")?)
+}
+
+/// Serves requests. `home` is the network namespace of the harness.
+fn serve(queue: &Receiver<Request>, mut first_process: Option<FirstProcess>, home: &Namespace) {
+    for request in queue {
+        match request {
+            Request::Spawn(mut command, namespace, reply) => {
+                let _ = reply.send(spawn(&mut command, namespace.as_deref(), home));
+            }
+            Request::Call(call) => call(),
+            Request::Close(reply) => {
+                let pid = first_process.as_ref().map(FirstProcess::pid);
+                if let Some(first_process) = first_process.take() {
+                    first_process.end();
+                }
+                let _ = reply.send(pid);
+            }
+        }
+    }
+}
+
+/// Starts a process while this thread is in a network namespace. The process stays there.
+fn spawn(
+    command: &mut Command,
+    namespace: Option<&Namespace>,
+    home: &Namespace,
+) -> io::Result<Child> {
+    let Some(namespace) = namespace else { return command.spawn() };
+    namespace.enter()?;
+    let child = command.spawn();
+    home.enter()?;
+    child
+}

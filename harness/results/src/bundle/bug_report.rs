@@ -1,0 +1,319 @@
+//! `bug-report.md`: a text for the people who maintain the system, in their words and not in ours.
+
+use std::fmt::Write;
+use std::sync::LazyLock;
+
+use checker::verdict::{CheckReport, FaultReport, Judgement, OperationReport, Verdict, Violation};
+use faultline_base::run_directory::RunInfo;
+use faultline_base::sanitize::{markdown, markdown_code, message};
+use regex::Regex;
+
+use super::script::Repetition;
+use crate::reference::Group;
+use crate::report::seconds;
+
+/// The most that is told of what was done to the cluster.
+const EVENTS_MAX: usize = 20;
+
+static CLIENT: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"\bprocess (\d+)").expect("the pattern is well-formed"));
+
+static TIME: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r" at [\d.]+ s\b").expect("the pattern is well-formed"));
+
+/// What the recording does not tell of the system.
+#[derive(Clone, Debug, Default)]
+pub struct About {
+    pub name: String,
+    /// What the system promises, and where.
+    pub promise: Option<String>,
+    /// The values of `with`, one on each line.
+    pub settings: String,
+    /// Examples of the requests of clients, by the word for the operation.
+    pub requests: Vec<(&'static str, String)>,
+    /// Whether a program in the folder of the system file sends them.
+    pub has_bridge: bool,
+    /// The versions of all programs.
+    pub versions: Vec<(String, String)>,
+}
+
+/// Writes the report of the first violation of a check.
+pub(super) fn text(
+    about: &About,
+    info: &RunInfo,
+    judgement: &Judgement,
+    repetition: &Repetition,
+) -> String {
+    let violated = |check: &&CheckReport| check.verdict == Verdict::Invalid;
+    let named = |check: &&CheckReport| check.name == repetition.check;
+    let mut checks = judgement.checks.iter().filter(violated);
+    let check = checks.clone().find(named).or_else(|| checks.next());
+    let violation = check.and_then(|check| check.violations.first());
+    let mut text =
+        format!("# {}: {}\n\n", markdown(&about.name), markdown(&title(check, violation)));
+    if let Some(bug) = &info.planted {
+        text += &format!(
+            "The bug {} was planted on purpose (`--plant`). This is no finding.\n\n",
+            markdown_code(bug)
+        );
+    }
+    text += &promised(about, &repetition.check);
+    text += &happened(about, info, judgement, check, violation);
+    text += &settings(about);
+    text += &how_to_repeat(info, repetition);
+    text += "## Versions\n\n| program | version |\n|---|---|\n";
+    for (program, version) in &about.versions {
+        let _ = writeln!(text, "| {} | {} |", markdown(program), markdown(version));
+    }
+    text
+}
+
+/// Returns what is wrong without key, time and client: `stale read`.
+fn title(check: Option<&CheckReport>, violation: Option<&Violation>) -> String {
+    let Some(violation) = violation else {
+        return check.map_or_else(String::new, |check| check.detail.clone());
+    };
+    let summary = violation.summary.as_str();
+    let summary = match &violation.key {
+        Some(_) => summary.split_once(": ").map_or(summary, |(_, rest)| rest),
+        None => summary,
+    };
+    let Some(time) = TIME.find(summary) else { return in_their_words(summary) };
+    // A clause after a colon is incomplete without its time: `is lost: known at 1.200 s`.
+    let before = &summary[..time.start()];
+    in_their_words(before.split_once(": ").map_or(before, |(claim, _)| claim))
+}
+
+fn settings(about: &About) -> String {
+    if about.settings.is_empty() {
+        return String::new();
+    }
+    let lines = about.settings.lines().map(|line| format!("* {}\n", markdown_code(line)));
+    let lines: String = lines.collect();
+    format!("## Settings\n\n`system/system.yaml` started the nodes and clients with:\n\n{lines}\n")
+}
+
+fn promised(about: &About, check: &str) -> String {
+    let promise = match &about.promise {
+        Some(promise) => message(promise),
+        None => format!(
+            "{}\n\n*(Add the place in the documentation that promises this.)*",
+            markdown(&expectation(check))
+        ),
+    };
+    format!("## What was promised\n\n{promise}\n\n")
+}
+
+/// Says what a check demands of a system.
+fn expectation(check: &str) -> String {
+    if check == "linearizable" {
+        return "Each request takes effect at one moment between its sending and its answer. So a read \
+                returns the latest value that was acknowledged before it was sent, or a newer one."
+            .into();
+    }
+    let entry = Group::Checks.entries().into_iter().find(|entry| entry.name == check);
+    entry.map_or_else(|| check.into(), |entry| entry.text)
+}
+
+fn happened(
+    about: &About,
+    info: &RunInfo,
+    judgement: &Judgement,
+    check: Option<&CheckReport>,
+    violation: Option<&Violation>,
+) -> String {
+    let mut text = format!(
+        "## What happened\n\nThe cluster had {} node{}: {}. Times are in seconds since its start.\n\n",
+        info.nodes.len(),
+        if info.nodes.len() == 1 { "" } else { "s" },
+        markdown(&info.nodes.join(", "))
+    );
+    let until = violation.and_then(|violation| violation.time).unwrap_or(u64::MAX);
+    let began = |fault: &&FaultReport| fault.began.is_some_and(|began| began <= until);
+    let events: Vec<_> = judgement.faults.iter().filter(began).collect();
+    if !events.is_empty() {
+        text += "This was done to it:\n\n";
+        let skipped = events.len().saturating_sub(EVENTS_MAX);
+        events[skipped..].iter().for_each(|fault| text += &event(fault));
+        text.push('\n');
+    }
+    let Some(violation) = violation else {
+        let detail = check.map_or("", |check| check.detail.as_str());
+        return text + &format!("{}\n\n", markdown(&in_their_words(detail)));
+    };
+    text += &operations(about, violation);
+    text += "So this is wrong:\n\n";
+    if violation.explanation.is_empty() {
+        let _ = writeln!(text, "1. {}", markdown(&in_their_words(&violation.summary)));
+    }
+    for (number, step) in (1..).zip(&violation.explanation) {
+        let _ = writeln!(text, "{number}. {}", markdown(&in_their_words(step)));
+    }
+    let total = check.map_or("", |check| check.detail.as_str());
+    text + &format!("\nIn the whole run: {}.\n\n", markdown(&in_their_words(total)))
+}
+
+fn event(fault: &FaultReport) -> String {
+    let began = seconds(fault.began.unwrap_or_default());
+    let when = match fault.ended {
+        Some(ended) => format!("{began} to {} s", seconds(ended)),
+        None => format!("from {began} s on"),
+    };
+    format!("* {when}: {} ({})\n", markdown(&fault.action), markdown(&fault.effect))
+}
+
+/// Returns the requests of the clients as a table.
+fn operations(about: &About, violation: &Violation) -> String {
+    if violation.operations.is_empty() {
+        return String::new();
+    }
+    let key = violation.key.as_ref();
+    let key = key.map_or_else(String::new, |key| format!(" of the key {}", markdown_code(key)));
+    let mut text = format!(
+        "These requests{key} show it:\n\n\
+         | sent | answered | client | node | request | answer |\n|---|---|---|---|---|---|\n"
+    );
+    for operation in &violation.operations {
+        text += &row(operation);
+    }
+    text.push('\n');
+    let is_there =
+        |name: &str| violation.operations.iter().any(|one| one.operation.starts_with(name));
+    let requests: Vec<_> = about.requests.iter().filter(|(name, _)| is_there(name)).collect();
+    if !requests.is_empty() {
+        text += "For the key `k0`, clients send:\n\n";
+        for (name, request) in requests {
+            let _ = writeln!(text, "* {name}: {}", markdown_code(request));
+        }
+        text.push('\n');
+    }
+    if about.has_bridge {
+        text += "`system/system.yaml` names the program that sends them.\n\n";
+    }
+    text
+}
+
+fn row(operation: &OperationReport) -> String {
+    let OperationReport { process, node, operation, outcome, invoked, completed } = operation;
+    let answered = completed.map_or_else(String::new, |time| format!("{} s", seconds(time)));
+    // `cas 1 -> 2` is what was asked, `read -> 1` has the answer.
+    let (request, value) = match operation.split_once(" -> ") {
+        Some((request, value)) if !request.starts_with("cas") => (request, Some(value)),
+        // The history shows what came back.
+        _ if outcome == "ok" && operation.starts_with("echo ") => {
+            ("echo", operation.strip_prefix("echo "))
+        }
+        _ => (operation.as_str(), None),
+    };
+    let answer = match (outcome.as_str(), value) {
+        ("ok", Some(value)) => markdown_code(value),
+        ("ok", None) => "done".into(),
+        ("fail", _) => "refused".into(),
+        _ => "none".into(),
+    };
+    format!(
+        "| {} s | {answered} | {process} | {} | {} | {answer} |\n",
+        seconds(*invoked),
+        markdown(node.as_deref().unwrap_or("")),
+        markdown_code(request).replace('|', "\\|"),
+    )
+}
+
+fn how_to_repeat(info: &RunInfo, repetition: &Repetition) -> String {
+    let (what, logs) = match info.is_simulated() {
+        true => ("simulates the cluster", ""),
+        false => (
+            "starts the cluster on one Linux machine",
+            ", and `recording/logs` has what the nodes printed",
+        ),
+    };
+    let programs =
+        repetition.programs.iter().map(|program| format!(", {}", markdown_code(program)));
+    format!(
+        "## How to repeat it\n\n\
+         Unpack the archive that came with this text, and run `./reproduce.sh` in it. It {what}. \
+         These programs must be on the PATH: `faultline`{}. `faultline doctor` shows which faults \
+         the machine permits to your user.\n\n{}\n\n\
+         `recording/report.html` shows everything that clients saw{logs}.\n\n",
+        programs.collect::<String>(),
+        repetition.told()
+    )
+}
+
+/// Replaces the word that only our tools use for a client.
+fn in_their_words(text: &str) -> String {
+    CLIENT.replace_all(text, "client $1").into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use faultline_search::shrink::Rate;
+
+    use super::*;
+
+    #[test]
+    fn report_tells_what_clients_saw_without_our_words() {
+        let judgement: Judgement = serde_json::from_value(serde_json::json!({
+            "verdict": "invalid",
+            "checks": [{
+                "name": "linearizable", "verdict": "invalid", "detail": "1 key not linearizable",
+                "violations": [{
+                    "summary": "key k0: stale read at 2.000 s: process 3 on n2 got ok for read -> 1",
+                    "time": 2_000_000_000_u64, "key": "k0",
+                    "explanation": ["It was replaced by process 1 on n1: write 2."],
+                    "operations": [
+                        { "process": 1, "node": "n1", "operation": "write 2", "outcome": "ok",
+                          "invoked": 1_000_000_000, "completed": 1_100_000_000 },
+                        { "process": 3, "node": "n2", "operation": "read -> 1", "outcome": "ok",
+                          "invoked": 1_900_000_000, "completed": 2_000_000_000 },
+                    ],
+                }],
+            }],
+            "faults": [{ "id": "f1", "kind": "partition", "action": "isolate n2", "effective": true,
+                         "began": 500_000_000, "ended": 3_000_000_000_u64, "effect": "9 packets dropped" }],
+            "operations": {},
+        }))
+        .unwrap();
+        let about = About {
+            name: "etcd".into(),
+            settings: "reads: \"serializable\"\n".into(),
+            requests: vec![("read", "GET k0".into())],
+            versions: vec![("etcd".into(), "3.5.1".into())],
+            ..About::default()
+        };
+        let repetition = Repetition {
+            arguments: vec![],
+            seeds: vec![1],
+            check: "linearizable".into(),
+            node: String::new(),
+            programs: BTreeSet::from(["etcd".to_string()]),
+            install: String::new(),
+            rate: Some(Rate { hits: 7, runs: 10 }),
+        };
+        let text = text(&about, &RunInfo::sample("one"), &judgement, &repetition);
+        insta::assert_snapshot!(text);
+        for word in ["process", "nemesis", "workload", "violation", "history", "verdict"] {
+            assert!(!text.contains(word), "{word}: {text}");
+        }
+    }
+
+    #[test]
+    fn title_is_a_whole_statement() {
+        let cases = [
+            (
+                "element 5 is lost on n1: known at 1.200 s, missing at 3.400 s",
+                "element 5 is lost on n1",
+            ),
+            (
+                "n1 and n2 have different entries at index 7",
+                "n1 and n2 have different entries at index 7",
+            ),
+        ];
+        for (summary, expected) in cases {
+            let violation = serde_json::json!({ "summary": summary, "explanation": [] });
+            assert_eq!(title(None, Some(&serde_json::from_value(violation).unwrap())), expected);
+        }
+    }
+}

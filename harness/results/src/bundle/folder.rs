@@ -1,0 +1,142 @@
+//! The folder that becomes a bundle. Every text in it is cleaned of what tells of the machine.
+
+use std::fs::Permissions;
+use std::io;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use faultline_base::bounded_file::{MIB, read_bytes};
+
+use super::redact::Redactor;
+
+/// The most that is copied of one file, in MiB.
+const FILE_MIB_MAX: u64 = 128;
+/// The most that a bundle holds, before it is packed.
+const BYTES_MAX: u64 = 256 * MIB;
+
+pub(super) struct Folder {
+    path: PathBuf,
+    pub(super) redactor: Redactor,
+    /// How many bytes may follow.
+    left: u64,
+    /// Files of the run that the bundle lacks, with the reason.
+    pub(super) left_out: Vec<String>,
+    /// Executables that are no text, so that nothing was replaced in them.
+    pub(super) binaries: Vec<String>,
+}
+
+impl Folder {
+    pub(super) fn new(path: PathBuf, redactor: Redactor) -> Self {
+        Self { path, redactor, left: BYTES_MAX, left_out: Vec::new(), binaries: Vec::new() }
+    }
+
+    pub(super) fn file(&self, name: &str) -> PathBuf {
+        self.path.join(name)
+    }
+
+    /// Writes a cleaned text.
+    pub(super) fn write(&mut self, name: &str, text: &str) -> io::Result<()> {
+        let text = self.redactor.clean(text);
+        self.write_clean(name, text.as_bytes())
+    }
+
+    /// Writes a cleaned workload.
+    pub(super) fn write_workload(&mut self, name: &str, text: &str) -> io::Result<()> {
+        let text = self.redactor.clean_configuration(text);
+        self.write_clean(name, text.as_bytes())
+    }
+
+    /// Copies a system file and the files that it names. They stay programs if they are.
+    pub(super) fn copy_system(&mut self, from: &Path, to: &str) -> io::Result<()> {
+        for entry in std::fs::read_dir(from)? {
+            let path = entry?.path();
+            let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+            let to = format!("{to}/{name}");
+            match path.is_dir() {
+                true => self.copy_system(&path, &to)?,
+                false => self.copy_program(&path, &to)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Copies a file that nodes or clients need, with its permissions. A text is cleaned.
+    pub(super) fn copy_program(&mut self, path: &Path, to: &str) -> io::Result<()> {
+        let permissions = path.metadata()?.permissions();
+        let bytes = match read_bytes(path, FILE_MIB_MAX) {
+            Ok(bytes) if bytes.len() as u64 <= self.left => bytes,
+            Ok(_) => return self.leave_out(to, TOO_LARGE),
+            Err(error) => return self.leave_out(to, &error.to_string()),
+        };
+        match String::from_utf8(bytes) {
+            Ok(text) if has_private_key(&text) => return self.leave_out(to, PRIVATE_KEY),
+            Ok(text) => {
+                let text = self.redactor.clean_configuration(&text);
+                self.write_clean(to, text.as_bytes())?;
+            }
+            Err(binary) if permissions.mode() & 0o111 != 0 => {
+                self.write_clean(to, binary.as_bytes())?;
+                self.binaries.push(to.into());
+            }
+            Err(_) => return self.leave_out(to, "not a text"),
+        }
+        std::fs::set_permissions(self.file(to), permissions)
+    }
+
+    /// Writes a cleaned text as a program.
+    pub(super) fn write_script(&mut self, name: &str, text: &str) -> io::Result<()> {
+        self.write(name, text)?;
+        std::fs::set_permissions(self.file(name), Permissions::from_mode(0o755))
+    }
+
+    /// Copies a file of a run, cleaned, if there is one and enough space for it.
+    pub(super) fn copy(&mut self, run: &Path, name: &str, to: &str) -> io::Result<()> {
+        let bytes = match read_bytes(&run.join(name), FILE_MIB_MAX) {
+            Ok(bytes) if bytes.len() as u64 <= self.left => bytes,
+            Ok(_) => return self.leave_out(name, TOO_LARGE),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            Err(error) => return self.leave_out(name, &error.to_string()),
+        };
+        let text = String::from_utf8_lossy(&bytes);
+        if has_private_key(&text) {
+            return self.leave_out(name, PRIVATE_KEY);
+        }
+        self.write(to, &text)
+    }
+
+    /// Copies all files of a folder of a run. Files that are packed get their plain names.
+    pub(super) fn copy_all(&mut self, run: &Path, folder: &str, to: &str) -> io::Result<()> {
+        let Ok(entries) = std::fs::read_dir(run.join(folder)) else { return Ok(()) };
+        let names = entries.flatten().map(|entry| entry.file_name().to_string_lossy().into_owned());
+        let mut names: Vec<_> = names.collect();
+        names.sort();
+        for name in names {
+            let name = name.strip_suffix(".gz").unwrap_or(&name);
+            match run.join(folder).join(name).is_dir() {
+                true => self.copy_all(run, &format!("{folder}/{name}"), &format!("{to}/{name}"))?,
+                false => self.copy(run, &format!("{folder}/{name}"), &format!("{to}/{name}"))?,
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn leave_out(&mut self, name: &str, reason: &str) -> io::Result<()> {
+        self.left_out.push(format!("{name}: {reason}"));
+        Ok(())
+    }
+
+    fn write_clean(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
+        let path = self.file(name);
+        std::fs::create_dir_all(path.parent().unwrap_or(&self.path))?;
+        self.left = self.left.saturating_sub(bytes.len() as u64);
+        std::fs::write(path, bytes)
+    }
+}
+
+/// Why a file is left out.
+const TOO_LARGE: &str = "the bundle would be too large";
+const PRIVATE_KEY: &str = "it has a private key";
+
+fn has_private_key(text: &str) -> bool {
+    text.contains("PRIVATE KEY-----")
+}

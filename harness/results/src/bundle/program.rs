@@ -1,0 +1,58 @@
+//! The program for Maelstrom in a bundle.
+
+use std::io;
+use std::path::Path;
+
+use faultline_base::script_files::with_imports;
+use faultline_spec::workload::MaelstromProgram;
+
+use super::folder::Folder;
+
+/// The directory of the program in a bundle.
+const PROGRAM: &str = "program";
+
+/// Copies a program and the files that its arguments name. Returns the program as the workload of
+/// the bundle names it. A program on the PATH, such as an interpreter, is not copied.
+pub(super) fn copy(
+    folder: &mut Folder,
+    program: &MaelstromProgram,
+    is_trusted: bool,
+) -> io::Result<MaelstromProgram> {
+    let mut moved = program.clone();
+    let own = Some(&mut moved.program).filter(|name| name.contains('/'));
+    if !is_trusted {
+        // A run from somebody else may name any file of this machine.
+        let reason = "the files of a program are copied only with --trust";
+        folder.leave_out(&program.program, reason)?;
+        return Ok(moved);
+    }
+    if let Some(name) = own.as_ref().filter(|name| !program.folder.join(name).is_file()) {
+        folder.leave_out(name, "it is gone")?;
+    }
+    let mut directories = Vec::new();
+    for word in own.into_iter().chain(&mut moved.arguments) {
+        let path = program.folder.join(&*word);
+        let Some(directory) = path.parent().filter(|_| path.is_file()) else { continue };
+        // Files of different directories may have the same name.
+        if !directories.iter().any(|known| known == directory) {
+            directories.push(directory.to_path_buf());
+        }
+        let to = match directories.iter().position(|known| known == directory) {
+            Some(number @ 1..) => format!("{PROGRAM}-{}", number + 1),
+            _ => PROGRAM.into(),
+        };
+        *word = copy_with_imports(folder, &path, &to)?;
+    }
+    Ok(moved)
+}
+
+/// Copies a file into the directory `to`. Returns the path of the copy.
+fn copy_with_imports(folder: &mut Folder, file: &Path, to: &str) -> io::Result<String> {
+    let directory = file.parent().unwrap_or(file);
+    let copy =
+        |file: &Path| format!("{to}/{}", file.strip_prefix(directory).unwrap_or(file).display());
+    for part in with_imports(file) {
+        folder.copy_program(&part, &copy(&part))?;
+    }
+    Ok(copy(file))
+}

@@ -1,0 +1,288 @@
+//! Replaces what tells of a machine in texts that others will read.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, Ipv6Addr};
+use std::path::Path;
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex, escape};
+use serde::Serialize;
+
+use super::machine::Machine;
+
+/// Shorter names of hosts and users are too likely to be a word by chance.
+const NAME_LENGTH_MIN: usize = 3;
+/// Names that tell nothing.
+const COMMON_NAMES: [&str; 5] = ["localhost", "nobody", "root", "ubuntu", "user"];
+
+static CREDENTIALS: LazyLock<Regex> = LazyLock::new(|| pattern(r#"://[^/\s:@"']+:[^/\s@"']+@"#));
+static ADDRESS: LazyLock<Regex> = LazyLock::new(|| pattern(r"[0-9]+(?:\.[0-9]+){3,}"));
+static ADDRESS_V6: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"[0-9A-Za-z_]*(?::[0-9A-Za-z_]*){2,}"));
+
+fn pattern(text: &str) -> Regex {
+    Regex::new(text).expect("the pattern is well-formed")
+}
+
+/// Something that was replaced.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Replaced {
+    /// What it was. Of a secret, the name of its variable.
+    pub what: String,
+    /// What stands there now.
+    pub by: String,
+    pub times: u64,
+}
+
+/// Replaces paths, addresses, names and secrets, and remembers what it replaced.
+pub(super) struct Redactor {
+    secrets: Vec<(String, String)>,
+    /// Folders that the bundle has, with their names in it.
+    folders: Vec<(String, &'static str)>,
+    paths: Regex,
+    /// The names of nodes by their addresses.
+    nodes: BTreeMap<Ipv4Addr, String>,
+    names: Option<Regex>,
+    others: Vec<String>,
+    replaced: BTreeMap<String, Replaced>,
+}
+
+impl Redactor {
+    /// Prepares to replace what tells of a machine. Names of hosts and users stay if `words` has
+    /// them: they are words of the workload.
+    pub(super) fn new(machine: Machine, words: &str) -> Self {
+        let Machine { mut secrets, folders, hosts: host_names, users } = machine;
+        // One may contain another.
+        secrets.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+        let folders: Vec<_> = folders.iter().map(|name| escape(name)).collect();
+        let paths = format!(
+            r#"(^|file://|[^\w.}}/-])(/(?:{})(?:/[^\s"'<>|:;,()\[\]{{}}\\`]*|\b))"#,
+            folders.join("|")
+        );
+        let is_word = |name: &str| pattern(&format!(r"\b{}\b", escape(name))).is_match(words);
+        let names = host_names.into_iter().chain(users);
+        let names = names.filter(|name| {
+            name.len() >= NAME_LENGTH_MIN
+                && !COMMON_NAMES.contains(&name.as_str())
+                && !is_word(name)
+        });
+        let names: Vec<_> = names.map(|name| escape(&name)).collect();
+        Self {
+            secrets,
+            folders: Vec::new(),
+            paths: pattern(&paths),
+            nodes: BTreeMap::new(),
+            names: (!names.is_empty()).then(|| pattern(&format!(r"\b(?:{})\b", names.join("|")))),
+            others: Vec::new(),
+            replaced: BTreeMap::new(),
+        }
+    }
+
+    /// Gives a folder the name that it has in the bundle.
+    pub(super) fn know_folder(&mut self, folder: &Path, name: &'static str) {
+        self.folders.push((folder.display().to_string(), name));
+        // One may contain another.
+        self.folders.sort_by_key(|(path, _)| std::cmp::Reverse(path.len()));
+    }
+
+    /// Gives the addresses of nodes their names. `hosts` has one a line.
+    pub(super) fn know_nodes(&mut self, hosts: &str) {
+        let address = |line: &str| {
+            let (address, name) = line.split_once(char::is_whitespace)?;
+            Some((address.parse().ok()?, name.trim().to_string()))
+        };
+        self.nodes.extend(hosts.lines().filter_map(address));
+    }
+
+    /// Returns a text without what tells of the machine.
+    pub(super) fn clean(&mut self, text: &str) -> String {
+        self.clean_with(text, "elsewhere/")
+    }
+
+    /// The same for a file that somebody runs. Of paths only the names are left, so a program is
+    /// found on the PATH.
+    pub(super) fn clean_configuration(&mut self, text: &str) -> String {
+        let text = self.clean_with(text, "");
+        // The kernel does not look for an interpreter on the PATH.
+        match text.strip_prefix("#!").map(str::trim_start) {
+            Some(rest) if !rest.starts_with('/') => format!("#!/usr/bin/env -S {rest}"),
+            _ => text,
+        }
+    }
+
+    /// Returns what was replaced, the most frequent first.
+    pub(super) fn replaced(&self) -> Vec<Replaced> {
+        let mut all: Vec<_> = self.replaced.values().cloned().collect();
+        all.sort_by_key(|one| std::cmp::Reverse(one.times));
+        all
+    }
+
+    fn clean_with(&mut self, text: &str, elsewhere: &str) -> String {
+        let mut text = text.to_string();
+        for (name, value) in self.secrets.clone() {
+            text = self.replace(&text, &value, &format!("the value of {name}"), "removed");
+        }
+        for (path, name) in self.folders.clone() {
+            text = self.replace(&text, &path, &path, name);
+        }
+        let text = self.matches(&CREDENTIALS.clone(), &text, |_, _| {
+            Some(("a password in an address".into(), "://".into()))
+        });
+        let text = self.matches(&self.paths.clone(), &text, |_, found| {
+            let path = &found[2];
+            // Programs write there on every machine.
+            let is_common = path.starts_with("/tmp") || path.starts_with("/var");
+            if elsewhere.is_empty() && is_common {
+                return None;
+            }
+            Some((folder_of(path), moved(path, elsewhere)))
+        });
+        let text = self.matches(&ADDRESS.clone(), &text, |own, found| own.address(&found[0]));
+        let text = self.matches(&ADDRESS_V6.clone(), &text, |own, found| own.address_v6(&found[0]));
+        match self.names.clone() {
+            Some(names) => self.matches(&names, &text, |_, found| {
+                Some((found[0].to_string(), "somebody".to_string()))
+            }),
+            None => text,
+        }
+    }
+
+    fn replace(&mut self, text: &str, found: &str, what: &str, by: &str) -> String {
+        let times = text.matches(found).count();
+        if times == 0 {
+            return text.to_string();
+        }
+        self.note(what, by, times as u64);
+        text.replace(found, by)
+    }
+
+    /// Replaces what a pattern finds, where `by` returns what it was and what stands for it. The
+    /// first group of the pattern stays.
+    fn matches(
+        &mut self,
+        pattern: &Regex,
+        text: &str,
+        by: impl Fn(&mut Self, &Captures<'_>) -> Option<(String, String)>,
+    ) -> String {
+        let replace = |found: &Captures<'_>| match by(self, found) {
+            Some((what, by)) => {
+                self.note(&what, &by, 1);
+                found.get(1).map_or("", |before| before.as_str()).to_string() + &by
+            }
+            None => found[0].to_string(),
+        };
+        pattern.replace_all(text, replace).into_owned()
+    }
+
+    fn note(&mut self, what: &str, by: &str, times: u64) {
+        let fresh = || Replaced { what: what.into(), by: by.into(), times: 0 };
+        self.replaced.entry(what.into()).or_insert_with(fresh).times += times;
+    }
+
+    /// Returns what stands for an address. The nodes of a run have names.
+    fn address(&mut self, text: &str) -> Option<(String, String)> {
+        let address: Ipv4Addr = text.parse().ok()?;
+        if address.is_loopback() || address.is_unspecified() || address.is_broadcast() {
+            return None;
+        }
+        let name = self.nodes.get(&address).cloned();
+        Some((text.to_string(), name.unwrap_or_else(|| self.other(text))))
+    }
+
+    fn address_v6(&mut self, text: &str) -> Option<(String, String)> {
+        let address: Ipv6Addr = text.parse().ok()?;
+        let is_word = !text.contains(|c: char| c.is_ascii_digit());
+        // `log[1::2]` in Python.
+        let is_slice = text.matches(':').count() == 2 && !text.contains(char::is_alphabetic);
+        if address.is_loopback() || address.is_unspecified() || is_word || is_slice {
+            return None;
+        }
+        Some((text.to_string(), self.other(text)))
+    }
+
+    /// Returns the same name for the same address.
+    fn other(&mut self, address: &str) -> String {
+        let known = self.others.iter().position(|known| known == address);
+        let place = known.unwrap_or_else(|| {
+            self.others.push(address.into());
+            self.others.len() - 1
+        });
+        format!("address-{}", place + 1)
+    }
+}
+
+/// Returns a path with its last name only. The folder of a user has the name of the user.
+fn moved(path: &str, elsewhere: &str) -> String {
+    let mut parts = path.split('/').filter(|part| !part.is_empty());
+    let is_home = matches!(parts.next(), Some("home" | "Users")) && parts.next().is_some();
+    let last = path.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+    match parts.next().is_some() || !is_home && path.matches('/').count() > 1 {
+        true => format!("{elsewhere}{last}"),
+        false => "elsewhere".into(),
+    }
+}
+
+/// Returns the folder of a path, for the list of what was replaced: one line for all files in it.
+fn folder_of(path: &str) -> String {
+    let folder = path.trim_end_matches('/').rsplit_once('/').map_or(path, |(folder, _)| folder);
+    if folder.is_empty() { path.into() } else { format!("{folder}/…") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn redactor() -> Redactor {
+        let machine = Machine {
+            secrets: vec![("API_TOKEN".into(), "s3cr3t-value".into())],
+            folders: ["home", "tmp", "work"].map(String::from).into(),
+            hosts: vec!["build-7.example.org".into(), "build-7".into()],
+            users: vec!["alice".into(), "etcd".into(), "root".into()],
+        };
+        let hosts = "127.0.0.1\tlocalhost\n10.77.0.2\tn2\n";
+        let mut redactor = Redactor::new(machine, "system: { kind: etcd }");
+        redactor.know_folder(Path::new("/work/runs/one-1"), "recording");
+        redactor.know_nodes(hosts);
+        redactor
+    }
+
+    #[test]
+    fn what_tells_of_the_machine_is_replaced() {
+        let mut redactor = redactor();
+        for (text, cleaned) in [
+            ("token=s3cr3t-value", "token=removed"),
+            ("dir /work/runs/one-1/data/n1", "dir recording/data/n1"),
+            ("{\"path\":\"/home/alice/bin/etcd\"}", "{\"path\":\"elsewhere/etcd\"}"),
+            ("cd /home/alice, /tmp", "cd elsewhere, elsewhere"),
+            ("cp=/work/a.jar:/work/b.jar", "cp=elsewhere/a.jar:elsewhere/b.jar"),
+            ("http://10.77.0.2:2380", "http://n2:2380"),
+            ("from 192.168.1.7 to 192.168.1.7", "from address-1 to address-1"),
+            ("[fe80::1c2a:7]:80", "[address-2]:80"),
+            ("http://bob:pw@db/x", "http://db/x"),
+            ("on build-7.example.org as alice", "on somebody as somebody"),
+        ] {
+            assert_eq!(redactor.clean(text), cleaned, "{text}");
+        }
+        assert_eq!(redactor.clean_configuration("/work/bin/etcd-3 /tmp/x"), "etcd-3 /tmp/x");
+        let script = redactor.clean_configuration("#!/home/alice/venv/bin/python3 -u\n");
+        assert_eq!(script, "#!/usr/bin/env -S python3 -u\n");
+        let replaced = redactor.replaced();
+        assert!(replaced.iter().any(|one| one.what == "the value of API_TOKEN"), "{replaced:?}");
+        assert!(replaced.iter().all(|one| !one.what.contains("s3cr3t")), "{replaced:?}");
+    }
+
+    #[test]
+    fn what_every_machine_has_and_what_only_looks_like_it_stays() {
+        let mut redactor = redactor();
+        for text in [
+            "/usr/bin/etcd --data-dir={{ node.data }}/home/x",
+            "http://127.0.0.1:2379/tmp-x 0.0.0.0",
+            "06:48:09 version 3.5.1 std::f64::MAX a::b log[1::2] log[::2]",
+            "kind: etcd, user root",
+            "version 1.2.3.4.5",
+        ] {
+            assert_eq!(redactor.clean(text), text);
+        }
+        assert_eq!(redactor.replaced(), []);
+    }
+}

@@ -1,0 +1,236 @@
+//! The run directories of earlier runs: lists them, removes old ones, and packs those that passed.
+
+use std::fs::{DirEntry, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+use anyhow::Context;
+use checker::history::{Compression, Compressor};
+use checker::verdict::Verdict;
+use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::lock::Lock;
+use faultline_base::run_directory::RunInfo;
+use faultline_os::ledger::cleanup;
+use serde::Deserialize;
+
+/// A run directory.
+#[derive(Debug)]
+pub struct OldRun {
+    pub path: PathBuf,
+    pub info: RunInfo,
+    /// Missing if the run failed, was killed, or still runs.
+    pub verdict: Option<Verdict>,
+    pub started: SystemTime,
+    /// The size of all files, in bytes.
+    pub bytes: u64,
+    /// Keeps others from using the directory. None while its run is alive.
+    lock: Option<Lock>,
+}
+
+impl OldRun {
+    /// Whether the run is still going on.
+    pub(crate) fn is_running(&self) -> bool {
+        self.lock.is_none()
+    }
+
+    /// Returns the name of the directory.
+    pub fn name(&self) -> String {
+        self.path.file_name().unwrap_or_default().to_string_lossy().into_owned()
+    }
+
+    /// Returns the result in a word, one of [`RESULTS`].
+    pub fn result(&self) -> &'static str {
+        let [valid, violation, undecided, failed, running] = RESULTS;
+        match self.verdict {
+            _ if self.is_running() => running,
+            Some(Verdict::Valid) => valid,
+            Some(Verdict::Invalid) => violation,
+            Some(Verdict::Unknown) => undecided,
+            None => failed,
+        }
+    }
+}
+
+/// The results of runs.
+pub(crate) const RESULTS: [&str; 5] = ["valid", "violation", "undecided", "failed", "running"];
+
+/// Lists the run directories in a folder, newest first. Whatever else is there is left out, links
+/// included.
+pub fn list(folder: &Path) -> anyhow::Result<Vec<OldRun>> {
+    let entries =
+        std::fs::read_dir(folder).with_context(|| format!("cannot read {}", folder.display()))?;
+    let mut runs: Vec<_> = entries.flatten().filter_map(|entry| old_run(&entry)).collect();
+    runs.sort_by(|a, b| (b.started, &b.path).cmp(&(a.started, &a.path)));
+    Ok(runs)
+}
+
+/// Reads a run directory. None if it is something else.
+fn old_run(entry: &DirEntry) -> Option<OldRun> {
+    if !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+        return None;
+    }
+    let path = entry.path();
+    let info = RunInfo::read(&path).ok()?;
+    // As `RunDirectory::create` names it.
+    let is_named_by_us =
+        entry.file_name().to_string_lossy().starts_with(&format!("{}-", info.workload));
+    if !is_named_by_us || !path.join("workload.yaml").is_file() {
+        return None;
+    }
+    let started = humantime::parse_rfc3339(&info.started).ok()?;
+    let lock = Lock::take(File::open(&path).ok()?);
+    let verdict = verdict(&path.join("verdict.json"));
+    Some(OldRun { verdict, started, bytes: size(&path), lock, path, info })
+}
+
+fn verdict(path: &Path) -> Option<Verdict> {
+    #[derive(Deserialize)]
+    struct Judged {
+        verdict: Verdict,
+    }
+    let judged: Judged = serde_json::from_str(&read_text(path, RECORDED_MIB_MAX).ok()?).ok()?;
+    Some(judged.verdict)
+}
+
+/// Returns the size of all files in a folder. Links are not followed.
+fn size(folder: &Path) -> u64 {
+    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let of_entry = |entry: DirEntry| match entry.metadata() {
+        Ok(metadata) if metadata.is_dir() => size(&entry.path()),
+        Ok(metadata) => metadata.len(),
+        Err(_) => 0,
+    };
+    entries.map(of_entry).sum()
+}
+
+/// Which runs to remove. A run must meet all conditions.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Pruning {
+    /// Keeps so many of the newest runs.
+    pub keep: usize,
+    /// Keeps runs that are younger.
+    pub older_than: Duration,
+    /// Only says what would be removed.
+    pub is_dry: bool,
+}
+
+/// Removes old runs, and returns those that were removed. A run that is alive is kept.
+pub fn prune(folder: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>> {
+    // The ledger of a killed run says what it left behind. It also knows runs that are alive where
+    // the file system has no locks.
+    let left = cleanup(folder)?;
+    let has_faults = |run: &OldRun| left.repairs.iter().any(|repair| repair.run == run.path);
+    let now = SystemTime::now();
+    let is_old =
+        |run: &OldRun| now.duration_since(run.started).is_ok_and(|age| age >= pruning.older_than);
+    let mut runs = list(folder)?;
+    let mut removed = runs.split_off(pruning.keep.min(runs.len()));
+    removed.retain(|run| {
+        is_old(run) && !run.is_running() && !left.running.contains(&run.path) && !has_faults(run)
+    });
+    if pruning.is_dry {
+        return Ok(removed);
+    }
+    for run in &removed {
+        // Links within the directory are removed, not followed.
+        std::fs::remove_dir_all(&run.path)
+            .with_context(|| format!("cannot remove {}", run.path.display()))?;
+    }
+    let latest = folder.join("latest");
+    if latest.is_symlink() && !latest.exists() {
+        let _ = std::fs::remove_file(latest);
+    }
+    Ok(removed)
+}
+
+/// Packs the recordings of a run, and removes the data of its nodes.
+pub fn pack(directory: &Path) -> io::Result<()> {
+    let mut files: Vec<_> =
+        ["history.jsonl", "messages.jsonl"].map(|name| directory.join(name)).into();
+    for folder in ["trace", "logs"] {
+        let entries = std::fs::read_dir(directory.join(folder)).into_iter().flatten().flatten();
+        files.extend(entries.map(|entry| entry.path()));
+    }
+    for file in files.iter().filter(|file| file.is_file()) {
+        pack_file(file)?;
+    }
+    match std::fs::remove_dir_all(directory.join("data")) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+        _ => Ok(()),
+    }
+}
+
+/// Replaces a file by its packed form. One of both is whole at any moment.
+fn pack_file(file: &Path) -> io::Result<()> {
+    let name = file.as_os_str().to_string_lossy();
+    let (packed, partial) = (format!("{name}.gz"), format!("{name}.gz.partial"));
+    let mut compressor = Compressor::new(File::create(&partial)?, Compression::Gzip);
+    io::copy(&mut File::open(file)?, &mut compressor)?;
+    compressor.finish()?.flush()?;
+    std::fs::rename(partial, packed)?;
+    std::fs::remove_file(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_base::run_directory::RunDirectory;
+
+    use super::*;
+
+    /// Writes a run directory that began at this time.
+    fn run(folder: &Path, started: &str) -> RunDirectory {
+        let run = RunDirectory::create(folder, "quick", 7).unwrap();
+        let info = RunInfo { started: started.into(), ..RunInfo::sample("quick") };
+        run.write_json("run.json", &info).unwrap();
+        std::fs::write(run.file("workload.yaml"), "").unwrap();
+        run
+    }
+
+    #[test]
+    fn only_old_runs_of_ours_are_removed() {
+        let place = tempfile::tempdir().unwrap();
+        let folder = place.path().join("runs");
+        let elsewhere =
+            run(&place.path().join("other"), "2001-01-01T00:00:00Z").path().to_path_buf();
+        let old = run(&folder, "2001-01-01T00:00:00Z").path().to_path_buf();
+        let alive = run(&folder, "2002-01-01T00:00:00Z");
+        let newer = run(&folder, "2003-01-01T00:00:00Z").path().to_path_buf();
+        std::os::unix::fs::symlink(&elsewhere, folder.join("quick-link")).unwrap();
+        std::os::unix::fs::symlink(&elsewhere, old.join("link")).unwrap();
+        // Named like none of ours, and without a description.
+        std::fs::rename(run(&folder, "2001-01-01T00:00:00Z").path(), folder.join("mine")).unwrap();
+        std::fs::create_dir(folder.join("quick-notes")).unwrap();
+
+        assert_eq!(list(&folder).unwrap().len(), 3);
+        let paths = |pruning: Pruning| -> Vec<PathBuf> {
+            prune(&folder, &pruning).unwrap().into_iter().map(|run| run.path).collect()
+        };
+        let year = Duration::from_secs(365 * 24 * 3_600);
+        assert!(paths(Pruning { older_than: 1_000 * year, ..Pruning::default() }).is_empty());
+        let dry = Pruning { is_dry: true, ..Pruning::default() };
+        assert_eq!(paths(dry), [newer.clone(), old.clone()]);
+        assert_eq!(paths(Pruning { keep: 1, ..Pruning::default() }), std::slice::from_ref(&old));
+        assert!(!old.exists() && newer.exists() && alive.path().exists() && elsewhere.exists());
+        assert!(folder.join("mine").exists() && folder.join("quick-notes").exists());
+    }
+
+    #[test]
+    fn packed_recording_reads_like_the_plain_one() {
+        let place = tempfile::tempdir().unwrap();
+        let run = run(place.path(), "2001-01-01T00:00:00Z");
+        let history = run.file("history.jsonl");
+        let event = r#"{"index":0,"time":5,"process":0,"type":"invoke","f":"read","value":null}"#;
+        std::fs::write(&history, format!("{event}\n")).unwrap();
+        let trace =
+            r#"{"node":"n1","incarnation":1,"seq":0,"time":0,"term":1,"event":"became_candidate"}"#;
+        std::fs::write(run.trace("n1", 1), format!("{trace}\n")).unwrap();
+        let traces = || checker::trace::read_dir(&run.traces()).unwrap();
+        let plain = traces();
+        assert_eq!(plain.len(), 1);
+        pack(run.path()).unwrap();
+        assert!(!history.exists() && !run.path().join("data").exists());
+        assert_eq!(checker::history::History::read(&history).unwrap().operations().len(), 1);
+        assert_eq!(format!("{:?}", traces()), format!("{plain:?}"));
+    }
+}

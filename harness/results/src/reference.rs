@@ -1,0 +1,321 @@
+//! What the names in workloads and reports mean, for `faultline list` and `faultline explain`.
+//!
+//! Each text has one source: the doc comment of the type that defines the name.
+
+use checker::models::Model;
+use checker::power::{self, Lie, Mutation};
+use checker::properties::{
+    convergence, disk_repairs, durable_copies, faults_effective, final_reads, follower_reads, host,
+    messages_per_operation, node_logs, nodes_alive, operations, progress, recovery, run_complete,
+    skipped_checks, split_votes, wire_leaders,
+};
+use checker::verdict::ExitCode;
+use faultline_spec::shipped::READY_MADE;
+use faultline_spec::workload::{Check, ObjectKind, fault_schema};
+use faultline_spec::yaml::{self, in_line, leading_comment};
+use faultline_systems::raft::PlantedBug;
+use schemars::JsonSchema;
+use serde_json::Value;
+
+/// The groups of names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Group {
+    Faults,
+    Checks,
+    Models,
+    Objects,
+    Operations,
+    Bugs,
+    Systems,
+    Mistakes,
+    ExitCodes,
+}
+
+impl Group {
+    /// All groups, in the order of a list.
+    pub const ALL: [Self; 9] = [
+        Self::Faults,
+        Self::Checks,
+        Self::Models,
+        Self::Objects,
+        Self::Operations,
+        Self::Bugs,
+        Self::Systems,
+        Self::Mistakes,
+        Self::ExitCodes,
+    ];
+
+    /// Returns the heading of the group.
+    pub fn title(self) -> &'static str {
+        match self {
+            Self::Faults => "Faults",
+            Self::Checks => "Checks",
+            Self::Models => "Models",
+            Self::Objects => "Kinds of objects",
+            Self::Operations => "Operations",
+            Self::Bugs => "Planted bugs",
+            Self::Systems => "Systems",
+            Self::Mistakes => "Mistakes that a run would notice",
+            Self::ExitCodes => "Exit codes",
+        }
+    }
+
+    /// Returns the names of the group.
+    pub fn names(self) -> Vec<String> {
+        self.entries().into_iter().map(|entry| entry.name).collect()
+    }
+
+    /// Returns the names of the group with their meanings.
+    pub fn entries(self) -> Vec<Entry> {
+        match self {
+            Self::Faults => faults(),
+            Self::Checks => checks(),
+            Self::Models => Model::all().map(model).collect(),
+            Self::Objects => variants::<ObjectKind>(|kind| {
+                Some(format!("workload: {{ kind: {kind}, keys: 8 }}"))
+            }),
+            Self::Operations => OPERATIONS.map(operation).into(),
+            Self::Bugs => PlantedBug::ALL.map(bug).into(),
+            Self::Systems => systems(),
+            Self::Mistakes => Mutation::all().map(mistake).collect(),
+            Self::ExitCodes => ExitCode::ALL.map(exit_code).into(),
+        }
+    }
+}
+
+/// A name with its meaning.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    pub name: String,
+    pub text: String,
+    /// The keys that it has in a workload, with their meanings.
+    pub keys: Vec<(String, String)>,
+    /// How it is used.
+    pub example: Option<String>,
+}
+
+impl Entry {
+    fn new(name: impl Into<String>, text: impl Into<String>, example: Option<String>) -> Self {
+        let text = text.into().trim_end().to_string();
+        Self { name: name.into(), text, keys: Vec::new(), example }
+    }
+}
+
+/// The checks that every run has, as far as they apply, and that no workload names.
+const STANDING_CHECKS: [(&str, &str); 18] = [
+    (operations::NAME, "Each operation of the mix succeeded often enough to prove something."),
+    (faults_effective::NAME, "Each fault had an effect that was measured."),
+    (final_reads::NAME, "Every object was read after the last fault had healed."),
+    (
+        power::NAME,
+        "What a pass is worth: how many mistakes the checks would have noticed, had the system \
+         made them. `faultline explain lost_write` says how a workload notices more of a kind.",
+    ),
+    (run_complete::NAME, "The run came to its end, and its recording is whole."),
+    (nodes_alive::NAME, "No node ended by itself, and each one was ready again after its faults."),
+    (node_logs::NAME, "No node printed a line that convicts the system, by its system file."),
+    (
+        disk_repairs::NAME,
+        "Nodes lacked entries of their logs only where a fault had damaged the disk.",
+    ),
+    (wire_leaders::NAME, "The messages between nodes show one leader a term, like the traces."),
+    (
+        durable_copies::NAME,
+        "On how many disks a write was when it was acknowledged (`expect: { copies: majority }`).",
+    ),
+    (recovery::NAME, "The cluster served again soon after the last fault (`recovers_within`)."),
+    (convergence::NAME, "In the end, every member has the whole log."),
+    (progress::NAME, "Operations succeeded while a majority was healthy."),
+    (host::NAME, "The machine was fast enough to blame lateness on the system."),
+    (split_votes::NAME, "Elections were split as often as the workload expects."),
+    (
+        messages_per_operation::NAME,
+        "How many messages the nodes of a program for Maelstrom sent for each operation.",
+    ),
+    (follower_reads::NAME, "Followers answered as many reads as the workload expects."),
+    (skipped_checks::NAME, "The results of checks that `checks` leaves out. They do not count."),
+];
+
+/// The operations of clients, by their names in histories.
+const OPERATIONS: [(&str, &str); 30] = [
+    ("read", "Returns the value of an object; `null` if there is none."),
+    ("write", "Replaces the value of a register."),
+    ("cas", "Compare-and-set: replaces the value only if it is the expected one. [old, new]"),
+    ("add", "Adds an amount to a counter, or an element to a set."),
+    ("remove", "Removes an element from a set."),
+    ("contains", "Asks whether an element is in a set."),
+    ("enqueue", "Appends an element to a queue."),
+    ("dequeue", "Removes the first element of a queue and returns it."),
+    ("drain", "Removes all elements of a queue and returns them."),
+    ("publish", "Gives a message to a queue of a broker."),
+    ("receive", "Gets a message from a queue of a broker. [delivery, message]"),
+    ("ack", "Acknowledges a delivery, so that the message does not come again."),
+    ("nack", "Gives a delivery back, so that the message comes again."),
+    ("acquire", "Takes a lock or a lease; returns its fencing token."),
+    ("release", "Gives a lock back."),
+    ("renew", "Extends a lease by its time to live."),
+    ("txn", "A transaction of several steps, which take effect together or not at all."),
+    ("append", "Appends an element to a list; also a step of a transaction."),
+    ("transfer", "Moves an amount between two accounts of a bank."),
+    ("generate", "Returns an identifier that nobody else ever gets."),
+    ("echo", "Sends a message that must come back."),
+    ("send", "Appends an entry to a log, a change to what others watch; returns its offset."),
+    (
+        "poll",
+        "Returns the next entries of a log, or the next changes of a watch. [[offset, value]]",
+    ),
+    ("assign", "Gives logs to a consumer, which may then begin anywhere."),
+    ("subscribe", "Lets the system give logs to a consumer, and take them back at any time."),
+    ("commit", "Says that a consumer has processed a log up to an offset."),
+    ("committed", "Returns the committed offset of a log; `null` if there is none."),
+    ("push", "Puts an element on a stack."),
+    ("pop", "Removes the top element of a stack and returns it."),
+    ("peek", "Returns the next element of a queue or a stack, and leaves it there."),
+];
+
+fn operation((name, text): (&str, &str)) -> Entry {
+    let models = Model::all().filter(|model| model.names(name)).map(Model::name);
+    let models = models.collect::<Vec<_>>().join(", ");
+    Entry::new(name, format!("{text} Models: {models}."), None)
+}
+
+fn model(model: Model) -> Entry {
+    let example = format!("faultline check history.jsonl --model {model}");
+    Entry::new(model.name(), model.description(), Some(example))
+}
+
+fn bug(bug: PlantedBug) -> Entry {
+    let example = format!("faultline run workloads/planted/{bug}.yaml --plant {bug}");
+    Entry::new(bug.name(), bug.description(), Some(example))
+}
+
+fn exit_code(code: ExitCode) -> Entry {
+    Entry::new((code as i32).to_string(), code.description(), None)
+}
+
+fn mistake(kind: Mutation) -> Entry {
+    let text = format!("{} {}", kind.description(), kind.advice());
+    Entry::new(kind.name(), text, Some(expectation_of(kind)))
+}
+
+fn expectation_of(kind: Mutation) -> String {
+    format!("expect: {{ notices: {{ {}: 95% }} }}", kind.name())
+}
+
+fn checks() -> Vec<Entry> {
+    let mut checks = variants::<Check>(|name| Some(format!("checks: {{ add: [{name}] }}")));
+    checks.extend(STANDING_CHECKS.map(|(name, text)| {
+        match name {
+            power::NAME => Entry {
+                keys: Mutation::all()
+                    .map(|kind| (kind.name().into(), kind.description().into()))
+                    .collect(),
+                ..Entry::new(name, text, Some(expectation_of(Lie::LostWrite.into())))
+            },
+            _ => Entry::new(name, text, None),
+        }
+    }));
+    checks
+}
+
+fn systems() -> Vec<Entry> {
+    let example = |name| Some(format!("system: {{ kind: {name}, nodes: 3 }}"));
+    let raft = "The reference system: a key-value store on Raft, which is part of this program.";
+    let ready_made = READY_MADE.iter();
+    let ready_made = ready_made
+        .map(|system| Entry::new(system.name, leading_comment(system.text), example(system.name)));
+    let maelstrom =
+        "Any program that was written for Maelstrom; `faultline maelstrom` runs it, too.";
+    let program = "system: { kind: maelstrom, program: ./echo.py, nodes: 3 }";
+    let own = [
+        Entry::new("raft", raft, example("raft")),
+        Entry::new("maelstrom", maelstrom, Some(program.into())),
+    ];
+    own.into_iter().chain(ready_made).collect()
+}
+
+/// Returns the faults as the schema describes them.
+fn faults() -> Vec<Entry> {
+    let schema = fault_schema();
+    let fields = |schema: &Value| schema["properties"].as_object().cloned().unwrap_or_default();
+    let text = |schema: &Value| schema["description"].as_str().unwrap_or_default().to_string();
+    let kinds = fields(&schema).into_iter().filter(|(_, kind)| kind["examples"].is_array());
+    let entry = |(name, kind): (String, Value)| {
+        let example = in_line(&kind["examples"][0]);
+        let example =
+            format!("faults:\n  - every: 5s\n    for: 2s\n    one_of:\n      - {name}: {example}");
+        let keys = fields(target_of(&kind, &schema));
+        let keys = keys.iter().map(|(key, of)| (key.clone(), text(of))).collect();
+        Entry { keys, ..Entry::new(name, text(&kind), Some(example)) }
+    };
+    kinds.map(entry).collect()
+}
+
+/// Follows the reference in a part of a schema.
+fn target_of<'a>(part: &'a Value, schema: &'a Value) -> &'a Value {
+    let lists = ["anyOf", "allOf"].into_iter().filter_map(|key| part[key].as_array()).flatten();
+    let reference = std::iter::once(part).chain(lists).find_map(|part| part["$ref"].as_str());
+    let pointer = reference.and_then(|reference| reference.strip_prefix('#'));
+    pointer.and_then(|pointer| schema.pointer(pointer)).unwrap_or(part)
+}
+
+/// Returns the variants of an enum with their doc comments.
+fn variants<T: JsonSchema>(example: impl Fn(&str) -> Option<String>) -> Vec<Entry> {
+    let schema = yaml::schema_of::<T>();
+    let variants = schema["oneOf"].as_array().cloned().unwrap_or_default();
+    let entry = |variant: &Value| {
+        let name = variant["const"].as_str().or_else(|| variant["enum"][0].as_str())?;
+        let text = variant["description"].as_str()?.replace('\n', " ");
+        Some(Entry::new(name, text, example(name)))
+    };
+    variants.iter().filter_map(entry).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_spec::workload::Fault;
+
+    use super::*;
+
+    #[test]
+    fn every_name_is_explained() {
+        let names = |group: Group| -> Vec<String> {
+            let entries = group.entries();
+            for entry in &entries {
+                assert!(entry.text.ends_with('.') && entry.text.len() > 10, "{entry:?}");
+                assert!(entry.keys.iter().all(|(_, text)| !text.is_empty()), "{entry:?}");
+            }
+            entries.into_iter().map(|entry| entry.name).collect()
+        };
+        let mut faults = Fault::KINDS;
+        faults.sort_unstable();
+        assert_eq!(names(Group::Faults), faults);
+        let operations = names(Group::Operations);
+        for operation in Model::all().flat_map(Model::operations) {
+            assert!(
+                operations.iter().any(|name| name == operation)
+                    || ["get", "put"].contains(operation)
+            );
+        }
+        assert!(names(Group::Checks).contains(&"linearizable".to_string()));
+        assert!(names(Group::Objects).contains(&"broker".to_string()));
+        assert!(names(Group::Mistakes).contains(&"two_holders".to_string()));
+        assert_eq!(names(Group::ExitCodes), ["0", "1", "2", "3", "4"]);
+        assert_eq!(
+            (names(Group::Bugs).len(), names(Group::Models).len()),
+            (37, Model::all().count())
+        );
+        assert!(names(Group::Systems).contains(&"etcd".to_string()));
+    }
+
+    #[test]
+    fn example_of_every_fault_is_one() {
+        for Entry { name, example, .. } in faults() {
+            let example = example.unwrap();
+            let fault = example.lines().last().unwrap().trim_start().trim_start_matches("- ");
+            let fault: Fault =
+                serde_yaml::from_str(fault).unwrap_or_else(|error| panic!("{name}: {error}"));
+            assert_eq!(fault.kind(), name);
+        }
+    }
+}

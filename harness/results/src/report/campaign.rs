@@ -1,0 +1,161 @@
+//! Reports of a campaign: a line for each trial, and `campaign.json`, `junit.xml`, `summary.md` and
+//! `report.html` for all of them.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::io::Write as _;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Context;
+use faultline_base::console::Screen;
+use faultline_base::output_file;
+use faultline_base::sanitize::{line, markdown, markdown_code};
+use faultline_search::campaign::{Gap, Known, Results, Summary, TrialOutcome, TrialRecord};
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+
+use super::terminal::{painted_rows, table};
+use super::{code_word, html};
+
+/// Returns a trial in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
+pub fn trial_line(record: &TrialRecord, screen: &Screen) -> String {
+    let (word, title) = (code_word(record.outcome.into()), record.plan.title());
+    let mut text = format!("{word}  {title}, seed {}", record.plan.seed);
+    let found = record.violations.iter().chain(&record.reason);
+    let found = found.map(String::as_str).collect::<Vec<_>>().join("; ");
+    if !found.is_empty() {
+        text += &format!(": {found}");
+    }
+    painted_rows(&line(&text), screen)
+}
+
+/// Returns the end of a campaign for the terminal.
+pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
+    let mut text = String::new();
+    for (title, groups) in summary.sections() {
+        let mut rows = table(&["trials", title], screen);
+        for group in groups {
+            rows.add_row([group.trials.to_string(), line(&group.cause)]);
+        }
+        // Not in the table, which would break them: the first half of a command is another one.
+        let commands = groups.iter().map(|group| format!("  {}\n", line(&group.command)));
+        text += &format!("{}\nagain\n{}\n", rows.trim_fmt(), commands.collect::<String>());
+    }
+    if !summary.never.is_empty() {
+        let gaps = summary.never.iter().map(|gap| format!("  {}\n", line(&gap.to_string())));
+        text += &format!("{}\n{}\n", Gap::MEANING, gaps.collect::<String>());
+    }
+    let result = format!("{}  {}", code_word(summary.exit_code()), summary.trials);
+    text + &painted_rows(&result, screen) + "\n" + &summary.meaning()
+}
+
+/// Builds the page of a campaign, in which every violation counts.
+pub(crate) fn campaign_page(folder: &Path) -> anyhow::Result<String> {
+    let results = Results::read(folder)?;
+    Ok(html::campaign(folder, &results, &Summary::of(&results, &Known::default(), None)))
+}
+
+/// Writes all reports into the directory of a campaign.
+pub fn write_campaign(
+    folder: &Path,
+    results: &Results,
+    known: &Known,
+    summary: &Summary,
+) -> anyhow::Result<()> {
+    let files = [
+        ("campaign.json", serde_json::to_string_pretty(summary)? + "\n"),
+        ("junit.xml", junit(results, known, summary)?),
+        ("summary.md", overview(summary)),
+        ("report.html", html::campaign(folder, results, summary)),
+    ];
+    for (name, text) in files {
+        let path = folder.join(name);
+        output_file::write(&path, |out| out.write_all(text.as_bytes()))
+            .with_context(|| format!("cannot write {}", path.display()))?;
+    }
+    Ok(())
+}
+
+/// Returns the summary in Markdown.
+fn overview(summary: &Summary) -> String {
+    let word = code_word(summary.exit_code());
+    let mut text = format!("## {word}: {}\n\n{}\n", summary.trials, markdown(&summary.meaning()));
+    for (title, groups) in summary.sections() {
+        let _ = write!(text, "\n| {title} | trials | again |\n|---|---|---|\n");
+        for group in groups {
+            let (cause, command) = (markdown(&group.cause), markdown_code(&group.command));
+            let _ = writeln!(text, "| {cause} | {} | {command} |", group.trials);
+        }
+    }
+    if !summary.never.is_empty() {
+        let gaps = summary.never.iter().map(|gap| format!("* {}\n", markdown(&gap.to_string())));
+        let _ = write!(text, "\n{}\n\n{}", Gap::MEANING, gaps.collect::<String>());
+    }
+    text
+}
+
+/// Returns JUnit: a suite for each workload, and a test for each seed.
+fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<String> {
+    let mut suites: BTreeMap<String, TestSuite> = BTreeMap::new();
+    for record in results.trials() {
+        let name = line(&record.plan.title());
+        let mut case = TestCase::new(format!("seed {}", record.plan.seed), status(record, known));
+        case.set_classname(name.as_str());
+        case.set_time(Duration::from_millis(record.took_ms));
+        suites.entry(name.clone()).or_insert_with(|| TestSuite::new(name)).add_test_case(case);
+    }
+    if summary.trials.missing > 0 {
+        let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+        status.set_message(format!("{} trials have no result", summary.trials.missing));
+        let mut suite = TestSuite::new("faultline");
+        suite.add_test_case(TestCase::new("every trial ended", status));
+        suites.insert(String::new(), suite);
+    }
+    let mut report = Report::new("faultline campaign");
+    report.add_test_suites(suites.into_values());
+    Ok(report.to_string()?)
+}
+
+fn status(record: &TrialRecord, known: &Known) -> TestCaseStatus {
+    let kind = match record.outcome {
+        TrialOutcome::Valid => return TestCaseStatus::success(),
+        TrialOutcome::Violation if known.covers(record) => return TestCaseStatus::success(),
+        TrialOutcome::Violation => NonSuccessKind::Failure,
+        TrialOutcome::Undecided | TrialOutcome::Failed => NonSuccessKind::Error,
+    };
+    let mut status = TestCaseStatus::non_success(kind);
+    status.set_message(line(&record.cause()));
+    let found = record.violations.iter().chain(&record.reason).map(|text| line(text));
+    let again = format!("again with: {}", line(&record.plan.command()));
+    status.set_description(found.chain([again]).collect::<Vec<_>>().join("\n"));
+    status
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_search::campaign::examples;
+
+    use super::*;
+
+    #[test]
+    fn reports_group_failures_and_count_what_is_undecided_as_an_error() {
+        let place = tempfile::tempdir().unwrap();
+        let (results, known) = (examples::mixed(), Known::default());
+        let summary = Summary::of(&results, &known, None);
+        write_campaign(place.path(), &results, &known, &summary).unwrap();
+        let read = |name: &str| std::fs::read_to_string(place.path().join(name)).unwrap();
+        let report = Report::deserialize_from_str(&read("junit.xml")).unwrap();
+        assert_eq!((report.tests, report.failures, report.errors), (6, 3, 2));
+        let summary = read("summary.md");
+        assert!(summary.starts_with("## FAIL: 1 passed, 3 with a violation, 1 undecided"));
+        assert!(
+            summary.contains("| linearizable: stale read | 2 | `faultline run w.yaml"),
+            "{summary}"
+        );
+        let json: serde_json::Value = serde_json::from_str(&read("campaign.json")).unwrap();
+        assert_eq!(json["failures"][0]["trials"], 2);
+        let page = read("report.html");
+        assert!(page.contains("linearizable: stale read"), "{page}");
+        assert!(!page.contains("<b>no such program") && !summary.contains("<b>no such program"));
+    }
+}

@@ -1,0 +1,160 @@
+//! What GitHub Actions shows without being told: an annotation at the workload of each run that did
+//! not pass, and a summary below the job.
+
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use checker::power;
+use checker::properties::{
+    availability, bounded_staleness, faults_effective, operations, progress, recovery,
+};
+use checker::verdict::ExitCode;
+use faultline_base::console::write_workflow_command;
+use faultline_base::sanitize::{line, workflow_message, workflow_property};
+use faultline_spec::yaml;
+
+use super::invocation::Invocation;
+use super::run_record::{Outcome, RunRecord};
+use super::{decisive, markdown};
+
+/// The most annotations of one level that GitHub shows of a step.
+const ANNOTATIONS_MAX: usize = 10;
+
+/// GitHub shows no summary at all of a step that writes more, in bytes.
+const SUMMARY_BYTES_MAX: usize = 1024 * 1024;
+
+/// The job of GitHub Actions in which this program runs.
+#[derive(Clone, Debug)]
+pub struct GitHub {
+    /// The checkout, where the paths of annotations begin.
+    workspace: PathBuf,
+    /// The file that takes the summary.
+    summary: Option<PathBuf>,
+}
+
+impl GitHub {
+    /// Returns the job, if this program runs in one.
+    pub fn detect() -> Option<Self> {
+        std::env::var_os("GITHUB_ACTIONS").filter(|value| value == "true")?;
+        let path = |name: &str| std::env::var_os(name).map(PathBuf::from);
+        let workspace = path("GITHUB_WORKSPACE").unwrap_or_default();
+        Some(Self { workspace, summary: path("GITHUB_STEP_SUMMARY") })
+    }
+
+    /// Shows the runs of a command.
+    pub fn show(&self, invocation: &Invocation) -> io::Result<()> {
+        let annotations = invocation.runs.iter().filter_map(|run| self.annotation(run));
+        annotations.take(ANNOTATIONS_MAX).for_each(|command| write_workflow_command(&command));
+        let Some(summary) = &self.summary else { return Ok(()) };
+        let mut summary = File::options().append(true).create(true).open(summary)?;
+        let written = usize::try_from(summary.metadata()?.len()).unwrap_or(usize::MAX);
+        // Half of the room is left to the next command of the step.
+        let room = SUMMARY_BYTES_MAX.saturating_sub(written) / 2;
+        let text = markdown::overview_within(&invocation.runs, invocation.left, room);
+        summary.write_all(text.as_bytes())
+    }
+
+    /// Returns the command that puts the result of a run at its workload. None if it passed.
+    fn annotation(&self, run: &RunRecord) -> Option<String> {
+        if run.exit_code() == ExitCode::Valid {
+            return None;
+        }
+        let file = std::fs::canonicalize(&run.file).unwrap_or_else(|_| run.file.clone());
+        let file = file.strip_prefix(&self.workspace).unwrap_or(&run.file);
+        let file = workflow_property(&line(&file.display()));
+        let title = format!("{}: {}, seed {}", run.word(), run.workload, run.seed);
+        let title = workflow_property(&line(&title));
+        let message = format!("{}\nagain with: {}", line(&run.reason()), line(&run.command));
+        let (at, message) = (line_of(run), workflow_message(&message));
+        Some(format!("::error file={file},line={at},title={title}::{message}"))
+    }
+}
+
+/// Returns the line of the workload that asked for what a run did not fulfil.
+fn line_of(run: &RunRecord) -> usize {
+    let check = match &run.outcome {
+        Outcome::Judged { judgement, .. } => decisive(judgement).map(|check| check.name.as_str()),
+        Outcome::Failed(_) => None,
+    };
+    let keys: &[&str] = match check {
+        Some(recovery::NAME) => &["expect", "recovers_within"],
+        Some(availability::NAME) => &["expect", "gap_max"],
+        Some(bounded_staleness::NAME) => &["expect", "staleness"],
+        Some(progress::NAME) => &["expect", "progress"],
+        Some(operations::NAME) => &["expect", "ok"],
+        Some(power::NAME) => &["expect", "notices"],
+        Some(faults_effective::NAME) => &["faults"],
+        Some(_) => &["checks"],
+        None => &["system"],
+    };
+    let line = |file: &Path| {
+        let map = yaml::Node::map(&yaml::read(file, "workload").ok()?).ok()?;
+        let place = map.key_at(keys).or_else(|| map.key_at(&["workload"]))?;
+        Some(place.line)
+    };
+    line(&run.file).unwrap_or(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::verdict::Verdict;
+
+    use super::super::invocation::ReportFiles;
+    use super::super::run_record::tests::record;
+    use super::*;
+
+    #[test]
+    fn annotation_stands_at_the_line_that_was_not_fulfilled() {
+        let place = tempfile::tempdir().unwrap();
+        let workspace = std::fs::canonicalize(place.path()).unwrap();
+        let github = GitHub { workspace: workspace.clone(), summary: None };
+        let file = workspace.join("a,b.yaml");
+        std::fs::write(&file, "# …\nworkload: {}\nexpect:\n  gap_max: 2s\nchecks: [bank]\n")
+            .unwrap();
+        let annotation = |verdict, name: &str| {
+            let mut run = record(verdict);
+            run.file.clone_from(&file);
+            if let Outcome::Judged { judgement, .. } = &mut run.outcome {
+                judgement.checks[0].name = name.into();
+                judgement.checks[0].detail = "100%\n::stop".into();
+            }
+            github.annotation(&run)
+        };
+        assert_eq!(annotation(Some(Verdict::Valid), "bank"), None);
+        let expected = "::error file=a%2Cb.yaml,line=4,title=FAIL%3A leader-storm%2C seed 7::\
+                        availability: 100%25\\n::stop%0Aagain with: faultline run \
+                        workloads/leader-storm.yaml --seed 7";
+        assert_eq!(annotation(Some(Verdict::Invalid), "availability").unwrap(), expected);
+        let at = |line: usize, verdict, name: &str| {
+            let text = annotation(verdict, name).unwrap();
+            assert!(text.contains(&format!("line={line},")), "{text}");
+        };
+        at(5, Some(Verdict::Unknown), "bank");
+        at(2, Some(Verdict::Unknown), "recovery");
+        at(2, None, "");
+    }
+
+    #[test]
+    fn summary_of_a_step_with_many_commands_stays_below_the_limit_of_github() {
+        let place = tempfile::tempdir().unwrap();
+        let (junit, summary) = (place.path().join("junit.xml"), place.path().join("summary.md"));
+        let github = GitHub { workspace: place.path().into(), summary: Some(summary.clone()) };
+        let files = ReportFiles { junit, summary: None };
+        let mut invocation = Invocation::begin(1, files).unwrap();
+        for _ in 0..20 {
+            let mut run = record(Some(Verdict::Invalid));
+            if let Outcome::Judged { judgement, .. } = &mut run.outcome {
+                judgement.faults = vec![judgement.faults[0].clone(); 2_000];
+            }
+            invocation.runs.push(run);
+        }
+        let size = || std::fs::metadata(&summary).map_or(0, |summary| summary.len());
+        for command in 0..30 {
+            let before = size();
+            github.show(&invocation).unwrap();
+            assert!(command > 8 || size() > before, "nothing was written of command {command}");
+        }
+        assert!(size() < SUMMARY_BYTES_MAX as u64, "{}", size());
+    }
+}

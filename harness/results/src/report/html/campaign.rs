@@ -1,0 +1,96 @@
+//! The page of a campaign: failures in groups, with links to their recordings.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use checker::verdict::ExitCode;
+use faultline_search::campaign::{Gap, Group, Results, Summary, TRIALS, TrialOutcome};
+
+use super::super::code_word;
+use super::tables::table;
+use super::{address, escape, head};
+
+/// Builds the page of the campaign in `folder`.
+pub(in super::super) fn campaign(folder: &Path, results: &Results, summary: &Summary) -> String {
+    let word = code_word(summary.exit_code());
+    let class = match summary.exit_code() {
+        ExitCode::Valid => "pass",
+        ExitCode::Violation => "fail",
+        ExitCode::Undecided | ExitCode::Usage | ExitCode::RunFailed => "undecided",
+    };
+    let mut page = head(&format!("{word}: campaign"), "form-action 'none'");
+    page += &format!(
+        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1><p>{}</p></header>\n",
+        escape(&summary.trials.to_string()),
+        escape(&summary.meaning()),
+    );
+    for (title, groups) in summary.sections() {
+        page += &format!("<h2>{title}</h2>\n");
+        page.extend(groups.iter().map(|group| section(folder, group)));
+    }
+    if !summary.never.is_empty() {
+        let gaps = summary.never.iter().map(|gap| format!("<li>{}</li>", escape(&gap.to_string())));
+        let gaps: String = gaps.collect();
+        page += &format!("<h2>Never reached</h2>\n<p>{}</p><ul>{gaps}</ul>\n", Gap::MEANING);
+    }
+    page += &format!("<h2>Workloads</h2>\n{}", workloads(results));
+    page + "</main></body></html>\n"
+}
+
+fn section(folder: &Path, group: &Group) -> String {
+    let trials = if group.trials == 1 { "trial" } else { "trials" };
+    let mut text = format!(
+        "<section class=\"violation\"><h3>{} <small>{} {trials}</small></h3>\n",
+        escape(&group.cause),
+        group.trials,
+    );
+    if let Some(reason) = &group.example.reason {
+        text += &format!("<p>{}</p>\n", escape(reason));
+    }
+    if !group.also.is_empty() {
+        let also: String =
+            group.also.iter().map(|also| format!("<li>{}</li>", escape(also))).collect();
+        text += &format!("<p>In some of them also:</p><ul>{also}</ul>\n");
+    }
+    if let Some(link) = group.example.recording.as_deref().and_then(|path| link(folder, path)) {
+        text += &format!(
+            "<p><a href=\"{link}/report.html\">Report of seed {}</a></p>\n",
+            group.example.plan.seed
+        );
+    }
+    text + &format!("<p>Again: <code>{}</code></p></section>\n", escape(&group.command))
+}
+
+/// Returns the link to the recording of a trial, as `trials/TRIAL/RUN`. None if the campaign in
+/// `folder` does not have it: results from another machine come without recordings.
+fn link(folder: &Path, recording: &Path) -> Option<String> {
+    let (trial, run) = (recording.parent()?.file_name()?, recording.file_name()?);
+    let path = Path::new(TRIALS).join(trial).join(run);
+    folder.join(&path).is_dir().then(|| address(&path.to_string_lossy()))
+}
+
+/// Lists the trials of each workload.
+fn workloads(results: &Results) -> String {
+    let mut cases: BTreeMap<String, [u64; 5]> = BTreeMap::new();
+    for record in results.trials() {
+        let [trials, passed, violated, undecided, took_ms] =
+            cases.entry(record.plan.title()).or_default();
+        *trials += 1;
+        *took_ms += record.took_ms;
+        *match record.outcome {
+            TrialOutcome::Valid => passed,
+            TrialOutcome::Violation => violated,
+            TrialOutcome::Undecided | TrialOutcome::Failed => undecided,
+        } += 1;
+    }
+    let row = |(title, [trials, passed, violated, undecided, took_ms]): (&String, &[u64; 5])| {
+        let seconds = format!("{:.1} s", *took_ms as f64 / 1e3 / *trials as f64);
+        let numbers = [passed, violated, undecided].map(u64::to_string);
+        [escape(title)].into_iter().chain(numbers).chain([seconds]).collect()
+    };
+    let rows: Vec<Vec<String>> = cases.iter().map(row).collect();
+    table(
+        &["workload", "#passed", "#with a violation", "#undecided or failed", "#mean time"],
+        &rows,
+    )
+}

@@ -1,0 +1,222 @@
+//! The static charts: latency, rate, copies and roles over time, on one time axis. They are all
+//! that a reader without script sees; with it, `script/charts.js` draws the same in more detail.
+
+use std::collections::BTreeSet;
+use std::fmt::Write;
+
+use checker::history::Outcome;
+use checker::verdict::Judgement;
+use faultline_base::sanitize::html as escape;
+
+use super::super::seconds;
+use super::copies;
+use super::recording::{Point, Recording};
+use super::roles::{Role, Segment};
+use super::svg::{TOP, TimeScale, chart, paths, round_up};
+
+const LATENCY_HEIGHT: f64 = 230.0;
+const RATE_HEIGHT: f64 = 130.0;
+const LANE_HEIGHT: f64 = 24.0;
+/// The row of operations whose outcome nobody knows, above the scale of latencies.
+const INFO_ROW: f64 = 16.0;
+/// Latencies from 0.1 ms to 10 s, in powers of ten of a millisecond.
+const DECADES: (f64, f64) = (-1.0, 4.0);
+/// Pieces of time over which rates and quantiles are taken.
+const BUCKETS: u64 = 120;
+
+/// Draws all static charts, with their legend.
+pub(super) fn all(recording: &Recording, judgement: &Judgement) -> String {
+    "<p class=\"legend\">Shaded: faults in force. Dashed: phases of the run. Time in seconds since the run began.</p>\n"
+        .to_string()
+        + &latency(recording, judgement)
+        + &rate(recording, judgement)
+        + &copies::chart(recording, judgement)
+        + &roles(recording, judgement)
+}
+
+/// Latency of every operation; what never got an answer is marked above.
+pub(super) fn latency(recording: &Recording, judgement: &Judgement) -> String {
+    let title = "Latency in ms: blue ok, yellow fail, strokes above: outcome unknown; lines: median and (dashed) 99th percentile of ok";
+    chart(title, recording, judgement, LATENCY_HEIGHT, |scale| {
+        let operations = &recording.operations;
+        let (fail, ok) =
+            (dots(operations, Outcome::Fail, scale), dots(operations, Outcome::Ok, scale));
+        let drawn = format!(
+            "<path class=\"dots fails\" d=\"{fail}\"/><path class=\"dots ok\" d=\"{ok}\"/><path class=\"unknown\" d=\"{}\"/>{}",
+            strokes(operations, scale),
+            quantiles(recording, scale)
+        );
+        paths(TOP + LATENCY_HEIGHT, &drawn) + &latency_axis()
+    })
+}
+
+fn latency_y(milliseconds: f64) -> f64 {
+    let (low, high) = DECADES;
+    let share = (milliseconds.max(1e-9).log10() - low) / (high - low);
+    TOP + LATENCY_HEIGHT - share.clamp(0.0, 1.0) * (LATENCY_HEIGHT - INFO_ROW)
+}
+
+fn latency_axis() -> String {
+    let decades = DECADES.0 as i32..DECADES.1 as i32;
+    decades
+        .map(|decade| 10_f64.powi(decade))
+        .map(|value| y_label(latency_y(value), value))
+        .collect()
+}
+
+/// A line across the plot with its value.
+fn y_label(y: f64, value: f64) -> String {
+    format!(
+        "<line class=\"axis\" x1=\"0\" y1=\"{y:.1}\" x2=\"100%\" y2=\"{y:.1}\"/>\
+         <text class=\"dim small\" x=\"2\" y=\"{:.1}\">{value}</text>",
+        y - 3.0
+    )
+}
+
+/// A point for each operation, at the time of its invocation; points of one pixel are drawn once.
+fn dots(operations: &[Point], outcome: Outcome, scale: &TimeScale) -> String {
+    let mut places = BTreeSet::new();
+    for operation in operations.iter().filter(|operation| operation.outcome == outcome) {
+        let Some(latency) = operation.latency() else { continue };
+        places.insert((
+            scale.path_x(operation.invoked) as i64,
+            latency_y(latency as f64 / 1e6) as i64,
+        ));
+    }
+    places.iter().fold(String::new(), |mut path, (x, y)| {
+        let _ = write!(path, "M{x} {y}h0");
+        path
+    })
+}
+
+fn strokes(operations: &[Point], scale: &TimeScale) -> String {
+    let unknown = |operation: &&Point| matches!(operation.outcome, Outcome::Info | Outcome::Open);
+    let places: BTreeSet<_> = operations
+        .iter()
+        .filter(unknown)
+        .map(|operation| scale.path_x(operation.invoked) as i64)
+        .collect();
+    places.iter().fold(String::new(), |mut path, x| {
+        let _ = write!(path, "M{x} {}v8", TOP + 2.0);
+        path
+    })
+}
+
+fn quantiles(recording: &Recording, scale: &TimeScale) -> String {
+    let width = bucket_width(recording);
+    let mut latencies = vec![Vec::new(); BUCKETS as usize];
+    for operation in
+        recording.operations.iter().filter(|operation| operation.outcome == Outcome::Ok)
+    {
+        latencies[bucket(operation.invoked, width)].extend(operation.latency());
+    }
+    let mut svg = String::new();
+    for (class, share) in [("", 0.5), (" dashed", 0.99)] {
+        let mut path = String::new();
+        let mut broken = true;
+        for (number, bucket) in latencies.iter_mut().enumerate() {
+            bucket.sort_unstable();
+            let Some(latency) = quantile(bucket, share) else {
+                broken = true; // Nothing succeeded here: no line across the gap.
+                continue;
+            };
+            let x = scale.path_x(width * number as u64 + width / 2);
+            let command = if broken { 'M' } else { 'L' };
+            let _ = write!(path, "{command}{x:.1} {:.1}", latency_y(latency as f64 / 1e6));
+            broken = false;
+        }
+        let _ = write!(svg, "<path class=\"curve quantile{class}\" d=\"{path}\"/>");
+    }
+    svg
+}
+
+/// Returns a quantile of sorted numbers, if there are any.
+pub(super) fn quantile(sorted: &[u64], share: f64) -> Option<u64> {
+    let place = (sorted.len() as f64 * share) as usize;
+    sorted.get(place).or_else(|| sorted.last()).copied()
+}
+
+fn bucket_width(recording: &Recording) -> u64 {
+    (recording.end / BUCKETS).max(1)
+}
+
+fn bucket(time: u64, width: u64) -> usize {
+    (time / width).min(BUCKETS - 1) as usize
+}
+
+/// How many operations ended how, per second.
+fn rate(recording: &Recording, judgement: &Judgement) -> String {
+    let title = "Rate (operations per second): blue ok, yellow fail, red outcome unknown";
+    let width = bucket_width(recording);
+    let mut counts =
+        [vec![0_u64; BUCKETS as usize], vec![0; BUCKETS as usize], vec![0; BUCKETS as usize]];
+    for operation in &recording.operations {
+        let kind = match operation.outcome {
+            Outcome::Ok => 0,
+            Outcome::Fail => 1,
+            Outcome::Info | Outcome::Open => 2,
+        };
+        counts[kind][bucket(operation.invoked, width)] += 1;
+    }
+    let per_second = |count: u64| count as f64 * 1e9 / width as f64;
+    let most = counts.iter().flatten().copied().max().unwrap_or(0).max(1);
+    let top = round_up(per_second(most));
+    chart(title, recording, judgement, RATE_HEIGHT, |scale| {
+        let y = |rate: f64| TOP + RATE_HEIGHT - rate / top * (RATE_HEIGHT - 14.0);
+        let mut curves = String::new();
+        for (class, counts) in ["ok", "fails", "infos"].iter().zip(&counts) {
+            let mut path = String::new();
+            for (number, count) in counts.iter().enumerate() {
+                let from = scale.path_x(width * number as u64);
+                let to = scale.path_x(width * (number as u64 + 1));
+                let command = if number == 0 { 'M' } else { 'L' };
+                let y = y(per_second(*count));
+                let _ = write!(path, "{command}{from:.1} {y:.1}L{to:.1} {y:.1}");
+            }
+            let _ = write!(curves, "<path class=\"curve {class}\" d=\"{path}\"/>");
+        }
+        paths(TOP + RATE_HEIGHT, &curves)
+            + &y_label(y(top), top)
+            + &y_label(y(top / 2.0), top / 2.0)
+    })
+}
+
+/// What each node was: a lane a node, the terms of leaders written into it, gaps where it was down.
+fn roles(recording: &Recording, judgement: &Judgement) -> String {
+    if recording.lanes.is_empty() {
+        return "<p class=\"legend\">The recording has no roles: there are no traces, and no leader was seen.</p>\n".into();
+    }
+    let title = "Roles: blue leader (with its term), yellow candidate, pale follower, gap down";
+    let height = LANE_HEIGHT * recording.lanes.len() as f64;
+    chart(title, recording, judgement, height, |scale| {
+        let mut svg = String::new();
+        for (number, lane) in recording.lanes.iter().enumerate() {
+            let y = TOP + LANE_HEIGHT * number as f64 + 3.0;
+            lane.segments.iter().for_each(|segment| svg += &role(segment, y, scale));
+            let (name, y) = (escape(&lane.node), y + 13.0);
+            let _ = write!(svg, "<text class=\"name\" x=\"4\" y=\"{y:.1}\">{name}</text>");
+        }
+        svg
+    })
+}
+
+fn role(segment: &Segment, y: f64, scale: &TimeScale) -> String {
+    let (from, to) = (scale.x(segment.from), scale.x(segment.to));
+    let (name, width) = (segment.role.name(), (to - from).max(0.1));
+    let mut svg = format!(
+        "<rect class=\"{name}\" x=\"{from:.2}%\" y=\"{y:.1}\" width=\"{width:.2}%\" height=\"{:.1}\"><title>{name}, term {}, {} to {} s</title></rect>",
+        LANE_HEIGHT - 6.0,
+        segment.term,
+        seconds(segment.from),
+        seconds(segment.to)
+    );
+    let label = segment.term.to_string();
+    if segment.role == Role::Leader && segment.term > 0 && width > label.len() as f64 + 2.0 {
+        let _ = write!(
+            svg,
+            "<text class=\"on small\" x=\"{to:.2}%\" dx=\"-4\" y=\"{:.1}\" text-anchor=\"end\">{label}</text>",
+            y + 13.0
+        );
+    }
+    svg
+}

@@ -1,0 +1,147 @@
+//! Two runs side by side: verdicts, latencies, availability and charts.
+
+use std::collections::BTreeSet;
+
+use checker::input::InputLimits;
+use checker::properties::availability;
+use checker::verdict::{CheckReport, Judgement, Verdict};
+use faultline_base::sanitize::html as escape;
+use serde_json::Value;
+
+use super::super::word;
+use super::charts::{self, quantile};
+use super::recording::Recording;
+use super::tables::{duration, latencies, table};
+use super::{address, class, head};
+use crate::old_runs::OldRun;
+
+/// A run with all that is compared of it.
+struct Side {
+    name: String,
+    judgement: Judgement,
+    recording: Recording,
+}
+
+/// Builds the page that compares two runs that were judged.
+pub(crate) fn page(
+    runs: [(&OldRun, Judgement); 2],
+    limits: &InputLimits,
+) -> anyhow::Result<String> {
+    let [first, second] = runs.map(|(run, judgement)| -> anyhow::Result<_> {
+        let recording = Recording::read(&run.path, &(*limits).into())?;
+        Ok(Side { name: run.name(), judgement, recording })
+    });
+    let sides = [first?, second?];
+    let mut page = head("Comparison", "form-action 'none'") + "<h1>Two runs compared</h1>\n";
+    let (same, different) = checks(&sides);
+    let overall = sides.each_ref().map(|side| verdict(side.judgement.verdict));
+    let overall = [vec!["all checks".to_string()], overall.into()].concat();
+    page += "<h2>Verdicts</h2>\n";
+    page += &columns(&sides, &[vec![overall], different].concat());
+    page += &format!(
+        "<details><summary>{} checks with the same verdict</summary>{}</details>\n",
+        same.len(),
+        columns(&sides, &same)
+    );
+    page += "<h2>Latency of operations that succeeded</h2>\n";
+    page += &columns(&sides, &times(&sides));
+    page += "<h2>Availability</h2>\n";
+    page += &columns(&sides, &gaps(&sides));
+    for side in &sides {
+        page +=
+            &format!("<h2>{}</h2>\n{}", link(side), charts::all(&side.recording, &side.judgement));
+    }
+    Ok(page + "</main></body></html>\n")
+}
+
+fn link(side: &Side) -> String {
+    format!("<a href=\"runs/{}/\">{}</a>", address(&side.name), escape(&side.name))
+}
+
+/// Formats a table with a column for each run. Rows of times have one more for the change.
+fn columns(sides: &[Side; 2], rows: &[Vec<String>]) -> String {
+    let [first, second] = sides.each_ref().map(|side| escape(&side.name));
+    table(&["compared", &first, &second, "#change"][..rows.first().map_or(0, Vec::len)], rows)
+}
+
+/// Lists the checks to which both runs gave the same verdict, and the others.
+fn checks(sides: &[Side; 2]) -> (Vec<Vec<String>>, Vec<Vec<String>>) {
+    let all = sides.iter().flat_map(|side| &side.judgement.checks);
+    let names: BTreeSet<_> = all.map(|check| &check.name).collect();
+    let (mut same, mut different) = (Vec::new(), Vec::new());
+    for name in names {
+        let [first, second] = sides
+            .each_ref()
+            .map(|side| side.judgement.checks.iter().find(|check| check.name == *name));
+        let is_same = first.map(|check| check.verdict) == second.map(|check| check.verdict);
+        let row = vec![escape(name), cell(first), cell(second)];
+        if is_same { same.push(row) } else { different.push(row) }
+    }
+    (same, different)
+}
+
+fn cell(check: Option<&CheckReport>) -> String {
+    check.map_or_else(
+        || "not checked".into(),
+        |check| format!("{} {}", verdict(check.verdict), escape(&check.detail)),
+    )
+}
+
+fn verdict(verdict: Verdict) -> String {
+    format!("<b class=\"{}\">{}</b>", class(verdict), word(verdict))
+}
+
+fn times(sides: &[Side; 2]) -> Vec<Vec<String>> {
+    let kinds: BTreeSet<_> =
+        sides.iter().flat_map(|side| side.judgement.operations.keys()).collect();
+    let mut rows = Vec::new();
+    for kind in kinds {
+        let sorted = sides.each_ref().map(|side| latencies(&side.recording, kind));
+        for (name, share) in [("p50", 0.5), ("p99", 0.99)] {
+            let times = sorted.each_ref().map(|sorted| quantile(sorted, share));
+            rows.push(row(&format!("{kind}, {name}"), times));
+        }
+    }
+    rows
+}
+
+fn gaps(sides: &[Side; 2]) -> Vec<Vec<String>> {
+    let figure = |side: &Side, name: &str| -> Option<u64> {
+        let mut checks = side.judgement.checks.iter();
+        let figures = &checks.find(|check| check.name == availability::NAME)?.figures;
+        match figures.get(name)? {
+            Value::Object(times) => times.values().filter_map(Value::as_u64).max(),
+            time => time.as_u64(),
+        }
+    };
+    let named = [
+        ("longest time without a success", "longest_gap_ns"),
+        ("slowest recovery after a fault", "recovery_ns"),
+    ];
+    named.map(|(name, key)| row(name, sides.each_ref().map(|side| figure(side, key)))).into()
+}
+
+/// Compares two lengths of time, in nanoseconds.
+fn row(name: &str, times: [Option<u64>; 2]) -> Vec<String> {
+    let change = match times {
+        [Some(before), Some(after)] if before > 0 => {
+            format!("{:+.0} %", (after as f64 / before as f64 - 1.0) * 100.0)
+        }
+        _ => "–".into(),
+    };
+    let [first, second] = times.map(|time| time.map_or_else(|| "–".into(), duration));
+    vec![escape(name), first, second, change]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn change_is_relative_to_the_first_run() {
+        let cells = |times| row("read, p99", times);
+        let [faster, new] = [[Some(2_000_000), Some(1_500_000)], [None, Some(1)]].map(cells);
+        assert_eq!(faster, ["read, p99", "2.00 ms", "1.50 ms", "-25 %"]);
+        assert_eq!(new, ["read, p99", "–", "1 ns", "–"]);
+    }
+}

@@ -1,0 +1,216 @@
+//! The tables of the page.
+
+use checker::history::Outcome;
+use checker::power::{self, Mutation, Noticed};
+use checker::verdict::{FailureReason, FaultReport, Judgement, Verdict};
+use faultline_base::run_directory::RunInfo;
+use faultline_base::sanitize::html as escape;
+
+use super::super::{NO_FAULTS, blind_checks, had_no_faults, skipped, span};
+use super::charts::quantile;
+use super::class;
+use super::recording::Recording;
+
+/// Longer tables are collapsed.
+const ROWS_MAX: usize = 12;
+
+pub(super) fn checks(info: Option<&RunInfo>, judgement: &Judgement) -> String {
+    let row = |check: skipped::Row| {
+        let (class, word) = (class(check.verdict.unwrap_or(Verdict::Unknown)), check.word());
+        let name = format!("<span class=\"whole\">{}</span>", escape(&check.name));
+        vec![name, format!("<b class=\"{class}\">{word}</b>"), escape(&check.detail)]
+    };
+    let blind = info.and_then(blind_checks);
+    let blind = blind.map(|blind| vec!["not judged".into(), "–".into(), escape(&blind)]);
+    let rows: Vec<_> = skipped::rows(judgement).into_iter().map(row).chain(blind).collect();
+    format!("<h2>Checks</h2>\n{}", table(&["check", "verdict", "what was seen"], &rows))
+}
+
+/// Lists the mistakes that were put into the recording, and how many its checks noticed.
+pub(super) fn notices(judgement: &Judgement) -> String {
+    let found = power::scores(judgement);
+    if found.is_empty() {
+        return String::new();
+    }
+    let row = |(kind, noticed): (&Mutation, &Noticed)| {
+        let of = format!("{} of {}", noticed.noticed, noticed.told);
+        vec![kind.to_string(), of, format!("{} %", noticed.whole_percent())]
+    };
+    let rows: Vec<_> = found.iter().map(row).collect();
+    let legend = "The system was right. Had it made one such mistake, so many would have shown.";
+    format!(
+        "<h2>What this run would have noticed</h2>\n<p class=\"legend\">{legend}</p>{}",
+        table(&["mistake", "#noticed", "#share"], &rows)
+    )
+}
+
+/// Lists the reasons why operations did not succeed.
+pub(super) fn failures(recording: &Recording) -> String {
+    let failures = recording.history.failures();
+    if failures.is_empty() {
+        return String::new();
+    }
+    let row = |failure: &FailureReason| {
+        let reason = match failure.reason.as_str() {
+            "" => "no reason was recorded",
+            reason => reason,
+        };
+        let outcome = match failure.outcome.as_str() {
+            "fail" => "failed",
+            "open" => "never completed",
+            _ => "outcome unknown",
+        };
+        let kinds = failure.operations.iter().map(|(name, count)| format!("{name} {count}"));
+        let kinds = kinds.collect::<Vec<_>>().join(", ");
+        vec![escape(reason), outcome.into(), failure.count().to_string(), escape(&kinds)]
+    };
+    let rows: Vec<_> = failures.iter().map(row).collect();
+    let table = table(&["reason", "outcome", "#operations", "by kind"], &rows);
+    format!("<h2>Why operations did not succeed</h2>\n{}", collapsed(rows.len(), "reasons", table))
+}
+
+/// Lists outcomes and latencies by kind of operation.
+pub(super) fn operations(recording: &Recording, judgement: &Judgement) -> String {
+    let mut rows = Vec::new();
+    for (name, counts) in &judgement.operations {
+        let latencies = latencies(recording, name);
+        let quantiles = [0.5, 0.9, 0.99, 0.999, 1.0]
+            .map(|share| quantile(&latencies, share).map_or_else(|| "–".into(), duration));
+        let counts = [counts.ok, counts.fail, counts.info].map(|count| count.to_string());
+        rows.push([escape(name)].into_iter().chain(counts).chain(quantiles).collect());
+    }
+    let header =
+        ["operation", "#ok", "#failed", "#unknown", "#p50", "#p90", "#p99", "#p99.9", "#slowest"];
+    format!(
+        "<h2>Operations</h2>\n<p class=\"legend\">Latencies of those that succeeded.</p>{}",
+        table(&header, &rows)
+    )
+}
+
+/// Returns the latencies of a kind of operation that succeeded, sorted.
+pub(super) fn latencies(recording: &Recording, kind: &str) -> Vec<u64> {
+    let function = recording.history.function(kind);
+    let pairs = recording.history.operations().iter().zip(&recording.operations);
+    let own = pairs.filter(|(operation, point)| {
+        Some(operation.function) == function && point.outcome == Outcome::Ok
+    });
+    let mut latencies: Vec<_> = own.filter_map(|(_, point)| point.latency()).collect();
+    latencies.sort_unstable();
+    latencies
+}
+
+pub(super) fn faults(judgement: &Judgement) -> String {
+    if had_no_faults(judgement) {
+        return format!("<h2>Faults</h2>\n<p>{NO_FAULTS}</p>\n");
+    }
+    if judgement.faults.is_empty() {
+        return String::new();
+    }
+    let row = |fault: &FaultReport| {
+        let vacuous = if fault.effective { "" } else { "<b class=\"fail\">without effect</b>: " };
+        vec![
+            escape(&fault.id),
+            escape(&fault.action),
+            format!("<span class=\"whole\">{}</span>", span(fault.began, fault.ended)),
+            format!("{vacuous}{}", escape(&fault.effect)),
+        ]
+    };
+    let rows: Vec<_> = judgement.faults.iter().map(row).collect();
+    let table = table(&["fault", "what was done", "in force", "what it did"], &rows);
+    format!("<h2>Faults</h2>\n{}", collapsed(rows.len(), "faults", table))
+}
+
+pub(super) fn about(info: &RunInfo) -> String {
+    let host: Vec<_> = info
+        .host
+        .iter()
+        .map(|(name, value)| {
+            format!("{name} {}", value.as_str().map_or_else(|| value.to_string(), str::to_string))
+        })
+        .collect();
+    let hash = info.node_binary.get("sha256").map_or("unknown", String::as_str);
+    let path = info.node_binary.get("path").map_or("unknown", String::as_str);
+    let commit = info.commit.as_deref().unwrap_or("unknown");
+    let rows = [
+        ("started", info.started.as_str()),
+        ("nodes", info.nodes.join(", ").as_str()),
+        ("host", host.join(", ").as_str()),
+        ("faultline", format!("{}, commit {commit}", info.faultline).as_str()),
+        ("node binary", path),
+        ("its SHA-256", hash),
+    ]
+    .map(|(name, value)| vec![name.to_string(), format!("<code>{}</code>", escape(value))]);
+    format!("<h2>About this run</h2>\n{}", table(&["", ""], &rows))
+}
+
+/// Formats a table. The cells are HTML; the first one of each row is its name. A column whose name
+/// begins with `#` holds numbers.
+pub(super) fn table(header: &[&str], rows: &[Vec<String>]) -> String {
+    let column = |name: &str| match name.strip_prefix('#') {
+        Some(name) => (name.to_string(), " class=\"n\""),
+        None => (name.to_string(), ""),
+    };
+    let columns: Vec<_> = header.iter().map(|name| column(name)).collect();
+    let mut html = "<table class=\"cards\">".to_string();
+    if columns.iter().any(|(name, _)| !name.is_empty()) {
+        let names =
+            columns.iter().map(|(name, class)| format!("<th scope=\"col\"{class}>{name}</th>"));
+        html += &format!("<thead><tr>{}</tr></thead>", names.collect::<String>());
+    }
+    html += "<tbody>\n";
+    for row in rows {
+        let mut cells = row.iter().zip(&columns);
+        if let Some((name, _)) = cells.next() {
+            html += &format!("<tr><th scope=\"row\">{name}</th>");
+        }
+        for (cell, (name, class)) in cells {
+            html += &format!("<td{class} data-name=\"{name}\">{cell}</td>");
+        }
+        html += "</tr>\n";
+    }
+    html + "</tbody></table>\n"
+}
+
+/// Collapses a long table.
+fn collapsed(rows: usize, noun: &str, table: String) -> String {
+    match rows > ROWS_MAX {
+        true => format!("<details><summary>{rows} {noun}</summary>{table}</details>\n"),
+        false => table,
+    }
+}
+
+/// Formats a length of time in its natural unit, with three digits.
+pub(super) fn duration(nanoseconds: u64) -> String {
+    let units = [(1_000_000_000, "s"), (1_000_000, "ms"), (1_000, "µs")];
+    let Some((size, unit)) = units.into_iter().find(|(size, _)| nanoseconds >= *size) else {
+        return format!("{nanoseconds} ns");
+    };
+    let number = nanoseconds as f64 / size as f64;
+    let digits = if number < 10.0 { 2 } else { usize::from(number < 100.0) };
+    format!("{number:.digits$} {unit}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durations_have_three_digits_and_their_natural_unit() {
+        for (nanoseconds, text) in [
+            (0, "0 ns"),
+            (1_500, "1.50 µs"),
+            (12_340_000, "12.3 ms"),
+            (999_000_000, "999 ms"),
+            (61_000_000_000, "61.0 s"),
+        ] {
+            assert_eq!(duration(nanoseconds), text);
+        }
+    }
+
+    #[test]
+    fn long_tables_are_collapsed() {
+        assert_eq!(collapsed(ROWS_MAX, "faults", "T".into()), "T");
+        let long = collapsed(ROWS_MAX + 1, "faults", "T".into());
+        assert!(long.starts_with("<details><summary>13 faults</summary>T"), "{long}");
+    }
+}

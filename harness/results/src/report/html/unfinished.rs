@@ -1,0 +1,63 @@
+//! The page of a run without a verdict: it goes on, or it failed.
+
+use checker::input::InputLimits;
+use checker::properties::faults_effective;
+use checker::verdict::{FaultReport, Judgement, Verdict};
+use faultline_base::sanitize::{self, html as escape};
+
+use super::recording::Recording;
+use super::{charts, evidence, fingerprint, head, tables};
+use crate::old_runs::OldRun;
+
+/// Fetches the page again while the run goes on.
+const SCRIPT: &str = include_str!("script/live.js");
+
+/// Builds the page from what is recorded so far. Nothing is judged, because that would slow the run
+/// down.
+pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
+    let recording = Recording::read(&run.path, &(*limits).into())?;
+    let history = &recording.history;
+    let judgement = sanitize::texts(&Judgement {
+        verdict: Verdict::Unknown,
+        checks: Vec::new(),
+        faults: faults_effective::faults(history).into_iter().map(in_force).collect(),
+        operations: history.counts(),
+        failures: history.failures(),
+    });
+    let policy = format!("connect-src 'self'; script-src {}", fingerprint(SCRIPT));
+    let (word, state, script) = match run.is_running() {
+        true => ("RUNNING", running(&recording), format!("<script>{SCRIPT}</script>")),
+        false => ("ERROR", failed(run), String::new()),
+    };
+    let name = escape(&run.info.workload);
+    let banner = format!(
+        "<header class=\"undecided\"><h1>{word} <span>{name}</span></h1><p>{state}</p><p>{}</p></header>\n",
+        evidence(&judgement)
+    );
+    Ok(head(&format!("{word}: {}", run.info.workload), &policy)
+        + &banner
+        + "<h2>So far</h2>\n"
+        + &charts::all(&recording, &judgement)
+        + &tables::operations(&recording, &judgement)
+        + &tables::failures(&recording)
+        + &tables::faults(&judgement)
+        + &format!("</main>{script}</body></html>\n"))
+}
+
+/// Gives a fault that has not ended the benefit of the doubt: its effect is recorded at its end.
+fn in_force(fault: FaultReport) -> FaultReport {
+    FaultReport { effective: fault.effective || fault.ended.is_none(), ..fault }
+}
+
+fn running(recording: &Recording) -> String {
+    let phase = recording.phases.last().map_or("start", |(phase, _)| phase.as_str());
+    format!("{:.1} s recorded, phase <b>{}</b>.", recording.end as f64 / 1e9, escape(phase))
+}
+
+fn failed(run: &OldRun) -> String {
+    let command = format!("faultline check {}", run.path.display());
+    format!(
+        "The run ended without a verdict. <code>{}</code> judges what it recorded.",
+        escape(&command)
+    )
+}

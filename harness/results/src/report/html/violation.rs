@@ -1,0 +1,165 @@
+//! A violation: its proof in words, what the cluster was like, and its operations on a line of
+//! time.
+
+use std::fmt::Write;
+
+use checker::verdict::{Judgement, OperationReport, Violation};
+use faultline_base::sanitize::html as escape;
+
+use super::super::seconds;
+use super::bent_time::BentTime;
+use super::quotes::Quotes;
+use super::recording::Recording;
+use super::tables::duration;
+use super::{logs, situation};
+
+/// How many violations of a check are open; more are collapsed.
+const OPEN_MAX: usize = 2;
+/// Height of a bar, in pixels.
+const BAR: f64 = 14.0;
+/// The least width of a stretch of time that gets its length written, in percent.
+const LABELLED: f64 = 9.0;
+
+/// Formats all violations, by check.
+pub(super) fn sections(recording: &Recording, judgement: &Judgement, quotes: &Quotes) -> String {
+    let mut html = String::new();
+    for check in judgement.checks.iter().filter(|check| !check.violations.is_empty()) {
+        let _ = writeln!(html, "<h2>Violation of {}</h2>", escape(&check.name));
+        for (number, violation) in check.violations.iter().enumerate() {
+            let section = section(recording, judgement, quotes, violation);
+            if number < OPEN_MAX {
+                html += &section;
+                continue;
+            }
+            let summary = escape(&violation.summary);
+            let _ = writeln!(html, "<details><summary>{summary}</summary>{section}</details>");
+        }
+    }
+    html
+}
+
+fn section(
+    recording: &Recording,
+    judgement: &Judgement,
+    quotes: &Quotes,
+    violation: &Violation,
+) -> String {
+    let step = |step: &String| {
+        let quoted = quotes.cited(step, &recording.traces).unwrap_or_default();
+        format!("<li>{}{quoted}</li>", escape(step))
+    };
+    let steps: String = violation.explanation.iter().map(step).collect();
+    // A violation without operations is one of what nodes did.
+    let moment = violation.time.filter(|_| violation.operations.is_empty());
+    let logs = moment.map_or_else(String::new, |time| logs::differences(&recording.traces, time));
+    let (situation, lines) = violation.time.map_or_else(Default::default, |time| {
+        let first = violation.operations.iter().map(|operation| operation.invoked).min();
+        let since = first.unwrap_or(time).min(time.saturating_sub(1_000_000_000));
+        let told = situation::describe(recording, judgement, since, time);
+        (list(&format!("The cluster at {} s", seconds(time)), &told), quotes.around(time))
+    });
+    format!(
+        "<article class=\"violation\"><h3>{}</h3><ol>{steps}</ol>{}{}{logs}{situation}{lines}</article>\n",
+        escape(&violation.summary),
+        cycle(violation),
+        timeline(recording, violation),
+    )
+}
+
+fn list(title: &str, sentences: &[String]) -> String {
+    if sentences.is_empty() {
+        return String::new();
+    }
+    let items: String =
+        sentences.iter().map(|sentence| format!("<li>{}</li>", escape(sentence))).collect();
+    format!("<h4>{title}</h4><ul>{items}</ul>")
+}
+
+/// Draws the operations as bars on one line of time.
+fn timeline(recording: &Recording, violation: &Violation) -> String {
+    let operations = &violation.operations;
+    if operations.is_empty() {
+        return String::new();
+    }
+    let times = operations.iter().flat_map(|o| [Some(o.invoked), o.completed]);
+    let time = BentTime::new(times.chain([violation.time]).flatten());
+    let mut guides = String::new();
+    for x in time.places() {
+        let _ = write!(
+            guides,
+            "<line class=\"axis\" x1=\"{x:.2}%\" y1=\"0\" x2=\"{x:.2}%\" y2=\"100%\"/>"
+        );
+    }
+    if let Some(moment) = violation.time {
+        let x = time.x(moment);
+        let _ = write!(
+            guides,
+            "<line class=\"moment\" x1=\"{x:.2}%\" y1=\"0\" x2=\"{x:.2}%\" y2=\"100%\"/>"
+        );
+    }
+    let rows: String = operations.iter().map(|o| row(recording, o, &time)).collect();
+    format!(
+        "<h4>Its operations (time is bent where nothing happens)</h4><div class=\"bars\"><svg class=\"guides\" width=\"100%\" height=\"100%\" aria-hidden=\"true\">{guides}</svg>{rows}{}</div>",
+        lengths(&time)
+    )
+}
+
+/// Writes how long the stretches between the moments are.
+fn lengths(time: &BentTime) -> String {
+    let mut svg = "<svg width=\"100%\" height=\"18\" aria-hidden=\"true\">".to_string();
+    for (middle, width, length) in time.stretches() {
+        if width < LABELLED {
+            continue;
+        }
+        let _ = write!(
+            svg,
+            "<text class=\"dim small\" x=\"{middle:.2}%\" y=\"14\" text-anchor=\"middle\">{}</text>",
+            duration(length)
+        );
+    }
+    svg + "</svg>"
+}
+
+fn row(recording: &Recording, operation: &OperationReport, time: &BentTime) -> String {
+    let node = operation.node.as_ref().map_or_else(String::new, |node| format!(" on {node}"));
+    let who = escape(&format!("process {}{node}", operation.process));
+    let who = match recording.find(operation.process, operation.invoked) {
+        Some(place) => format!("<a href=\"#op={place}\">{who}</a>"),
+        None => who,
+    };
+    let (from, outcome) = (time.x(operation.invoked), escape(&operation.outcome));
+    let to = operation.completed.map_or(100.0, |end| time.x(end));
+    let when = match operation.completed {
+        Some(end) => format!("{} to {} s", seconds(operation.invoked), seconds(end)),
+        None => format!("from {} s on", seconds(operation.invoked)),
+    };
+    format!(
+        "<p>{who}: <code>{}</code> <span>{when}, {outcome}</span></p><svg width=\"100%\" height=\"{BAR}\" aria-hidden=\"true\"><rect class=\"bar {outcome}\" x=\"{from:.2}%\" width=\"{:.2}%\" height=\"{BAR}\" rx=\"2\"/></svg>\n",
+        escape(&operation.operation),
+        (to - from).max(0.5),
+    )
+}
+
+/// Draws the cycle of a violation: each transaction, and why it must come before the next.
+fn cycle(violation: &Violation) -> String {
+    let mut html = String::new();
+    let count = violation.cycle.len();
+    for (number, edge) in (1..).zip(&violation.cycle) {
+        let Some(operation) = violation.operations.get(edge.from) else { return String::new() };
+        let label = escape(&edge.label);
+        let next = match number == count {
+            false => format!("<p>↓ <code>{label}</code></p>"),
+            true => format!("<p class=\"back\"><code>{label}</code> back to T1 ↑</p>"),
+        };
+        let _ = write!(
+            html,
+            "<div><b>T{number}</b> process {} <code>{}</code></div>{next}",
+            operation.process,
+            escape(&operation.operation)
+        );
+    }
+    match count {
+        0 => html,
+        _ => format!("<h4>Its cycle</h4><div class=\"cycle\">{html}</div>"),
+    }
+}

@@ -1,0 +1,170 @@
+//! JUnit for CI, one report for all runs of a command. A violation is a failure, an undecided check
+//! is an error, and only the checks that a workload leaves out are skipped.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use checker::properties::{run_complete, skipped_checks};
+use checker::verdict::{CheckReport, Judgement, Verdict};
+use faultline_base::sanitize;
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+
+use super::run_record::{Outcome, RunRecord};
+use super::{NO_FAULTS, cause, had_no_faults, not_started, skipped};
+
+/// A recording as a suite of tests.
+struct Recording<'a> {
+    name: String,
+    /// None for a history that nobody knows more of.
+    run: Option<&'a RunRecord>,
+    command: String,
+    took: Duration,
+    /// The judgement, or why there is none.
+    outcome: Result<&'a Judgement, &'a str>,
+}
+
+/// Returns JUnit with a suite for each run. `left` runs have not started.
+pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
+    let mut report = Report::new("faultline");
+    let mut times: BTreeMap<&str, usize> = BTreeMap::new();
+    for run in runs {
+        let time = times.entry(&run.workload).or_default();
+        *time += 1;
+        // Seeds change from one build to the next. CI compares tests of different builds by name.
+        let name = match time {
+            1 => run.workload.clone(),
+            time => format!("{} #{time}", run.workload),
+        };
+        let outcome = match &run.outcome {
+            Outcome::Judged { judgement, .. } => Ok(judgement),
+            Outcome::Failed(reason) => Err(reason.as_str()),
+        };
+        let (command, took) = (run.command.clone(), run.took);
+        let recording = Recording { name, run: Some(run), command, took, outcome };
+        report.add_test_suite(recording.suite());
+    }
+    if left > 0 {
+        let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
+        status.set_message(not_started(left));
+        let mut suite = TestSuite::new("faultline");
+        suite.add_test_case(TestCase::new("every run started", status));
+        report.add_test_suite(suite);
+    }
+    report.set_time(runs.iter().map(|run| run.took).sum());
+    text(&report)
+}
+
+/// Returns JUnit for the judgement of a history file.
+pub(super) fn of_history(path: &Path, judgement: &Judgement) -> anyhow::Result<String> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
+    let path = path.to_string_lossy();
+    let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
+    let command = format!("faultline check {quoted}");
+    let outcome = Ok(judgement);
+    let recording = Recording { name, run: None, command, took: Duration::ZERO, outcome };
+    let mut report = Report::new("faultline");
+    report.add_test_suite(recording.suite());
+    text(&report)
+}
+
+/// Formats a report. The schema of Jenkins allows no count of skipped tests at the top.
+fn text(report: &Report) -> anyhow::Result<String> {
+    Ok(report.to_string()?.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1))
+}
+
+impl Recording<'_> {
+    fn suite(&self) -> TestSuite {
+        let mut suite = TestSuite::new(sanitize::line(&self.name));
+        if let Some(run) = self.run {
+            suite.timestamp = run.started.parse().ok();
+            suite.add_property(("seed", run.seed.to_string().as_str()));
+        }
+        suite.set_time(self.took);
+        suite.add_property(("command", sanitize::line(&self.command).as_str()));
+        match self.outcome {
+            Ok(judgement) => {
+                suite.add_property(("verdict", cause(judgement).as_str()));
+                if had_no_faults(judgement) {
+                    suite.add_property(("faults", NO_FAULTS));
+                }
+                for check in skipped::counted(judgement) {
+                    suite.add_test_case(self.case(&sanitize::texts(check)));
+                }
+                for check in skipped_checks::reports(judgement) {
+                    suite.add_test_case(self.skipped_case(&sanitize::texts(&check)));
+                }
+            }
+            Err(reason) => {
+                let check = CheckReport::new(run_complete::NAME, Verdict::Unknown, reason);
+                suite.add_property(("verdict", "the run failed"));
+                suite.add_test_case(self.case(&sanitize::texts(&check)));
+            }
+        }
+        suite
+    }
+
+    fn case(&self, check: &CheckReport) -> TestCase {
+        let status = match check.verdict {
+            Verdict::Valid => TestCaseStatus::success(),
+            Verdict::Invalid => self.non_success(NonSuccessKind::Failure, check),
+            Verdict::Unknown => self.non_success(NonSuccessKind::Error, check),
+        };
+        let mut case = TestCase::new(check.name.as_str(), status);
+        case.set_classname(sanitize::line(&self.name));
+        // CI adds the times of all cases up, and only the run as a whole has one.
+        let is_whole = check.name == run_complete::NAME;
+        case.set_time(if is_whole { self.took } else { Duration::ZERO });
+        case
+    }
+
+    fn skipped_case(&self, check: &CheckReport) -> TestCase {
+        let mut case = self.case(check);
+        case.status = TestCaseStatus::skipped();
+        case.status.set_message(skipped::result(check));
+        case
+    }
+
+    fn non_success(&self, kind: NonSuccessKind, check: &CheckReport) -> TestCaseStatus {
+        let mut status = TestCaseStatus::non_success(kind);
+        let first = check.violations.first();
+        let message = first.map_or(&check.detail, |violation| &violation.summary);
+        status.set_message(message.as_str());
+        let steps = check.violations.iter().flat_map(|violation| {
+            std::iter::once(&violation.summary).chain(&violation.explanation)
+        });
+        let mut lines: Vec<_> = steps.map(String::as_str).collect();
+        if lines.is_empty() {
+            lines.push(&check.detail);
+        }
+        let again = format!("again with: {}", sanitize::line(&self.command));
+        lines.push(&again);
+        status.set_description(lines.join("\n"));
+        status
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::run_record::tests::{all, record};
+    use super::*;
+
+    #[test]
+    fn violation_is_a_failure_and_everything_undecided_is_an_error() {
+        let counts = |verdict| {
+            let xml = junit(&[record(verdict)], 0).unwrap();
+            assert!(!xml.contains("<skipped"), "{xml}");
+            let report = Report::deserialize_from_str(&xml).unwrap();
+            (report.tests, report.failures, report.errors)
+        };
+        assert_eq!(counts(Some(Verdict::Valid)), (2, 0, 0));
+        assert_eq!(counts(Some(Verdict::Invalid)), (2, 1, 0));
+        assert_eq!(counts(Some(Verdict::Unknown)), (2, 0, 1));
+        assert_eq!(counts(None), (1, 0, 1));
+    }
+
+    #[test]
+    fn one_report_covers_all_runs() {
+        insta::assert_snapshot!(junit(&all(), 3).unwrap());
+    }
+}

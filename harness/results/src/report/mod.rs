@@ -1,0 +1,484 @@
+//! Reports of a judgement: terminal, HTML, JUnit, Markdown. All foreign text in them goes through
+//! [`sanitize`].
+
+mod campaign;
+mod difference;
+mod github;
+mod html;
+mod invocation;
+mod junit;
+mod markdown;
+mod run_record;
+mod schedule;
+mod skipped;
+mod terminal;
+
+use std::io::Write;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Context;
+use checker::history::{History, ReadOptions};
+use checker::input::{InputLimits, located};
+use checker::power;
+use checker::properties::{
+    self, availability, convergence, faults_effective, host, nodes_alive, operations, recovery,
+    run_complete,
+};
+use checker::verdict::{CheckReport, ExitCode, Judgement, Verdict};
+use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_base::{output_file, sanitize};
+
+use crate::old_runs::OldRun;
+pub(crate) use campaign::campaign_page;
+pub use campaign::{campaign_summary, trial_line, write_campaign};
+pub use difference::difference;
+pub use github::GitHub;
+pub use invocation::{Invocation, ReportFiles};
+pub use run_record::{Outcome, RunRecord, result_line};
+pub use schedule::{planned_rows, planned_table};
+pub use terminal::{table, terminal};
+
+/// Writes `report.html` and `summary.md` into a run directory.
+pub fn write(directory: &Path, info: &RunInfo, judgement: &Judgement) -> anyhow::Result<()> {
+    let (info, judgement) = (&sanitize::texts(info), &sanitize::texts(judgement));
+    let page = html::page(directory, Some(info), "", judgement, &ReadOptions::default())?;
+    for (name, text) in [("report.html", page), ("summary.md", markdown::summary(info, judgement))]
+    {
+        let path = directory.join(name);
+        std::fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
+    }
+    Ok(())
+}
+
+/// Writes `junit.xml` into the directory of a run. [`Invocation`] writes it for all runs of a
+/// command.
+pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
+    let Outcome::Judged { directory, .. } = &run.outcome else { return Ok(()) };
+    let path = directory.join("junit.xml");
+    let text = junit::junit(std::slice::from_ref(run), 0)?;
+    std::fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
+}
+
+/// Writes JUnit for one recording, a run directory or a bare history.
+pub fn write_junit(recording: &Path, judgement: &Judgement, file: &Path) -> anyhow::Result<()> {
+    let text = match recording.is_dir() {
+        true => junit::junit(&[recorded(recording, judgement)?], 0)?,
+        false => junit::of_history(recording, judgement)?,
+    };
+    output_file::write(file, |out| out.write_all(text.as_bytes()))
+        .with_context(|| format!("cannot write {}", file.display()))
+}
+
+/// Returns the run of a directory. Its time is that of the recording.
+fn recorded(directory: &Path, judgement: &Judgement) -> anyhow::Result<RunRecord> {
+    let info = RunInfo::read(directory)?;
+    let history = History::read(&directory.join("history.jsonl"))?;
+    let took = history.nemesis().last().map_or(0, |event| event.time);
+    Ok(RunRecord {
+        workload: info.workload.clone(),
+        file: directory.join("workload.yaml"),
+        seed: info.seed,
+        command: info.command.clone(),
+        started: info.started.clone(),
+        took: Duration::from_nanos(took),
+        outcome: Outcome::Judged {
+            directory: directory.to_path_buf(),
+            info: Box::new(info),
+            judgement: judgement.clone(),
+        },
+    })
+}
+
+/// Writes the page of a recording, a run directory or a bare history, to a file that the user
+/// names.
+pub fn write_page(
+    recording: &Path,
+    judgement: &Judgement,
+    options: &ReadOptions,
+    file: &Path,
+) -> anyhow::Result<()> {
+    let info = if recording.is_dir() { Some(RunInfo::read(recording)?) } else { None };
+    let info = info.as_ref().map(sanitize::texts);
+    // The page may be anywhere, so its links begin at the root.
+    let links = format!("{}/", std::fs::canonicalize(located(recording))?.display());
+    let judgement = &sanitize::texts(judgement);
+    let page = html::page(recording, info.as_ref(), &links, judgement, options)?;
+    output_file::write(file, |out| out.write_all(page.as_bytes()))
+        .with_context(|| format!("cannot write {}", file.display()))
+}
+
+/// Builds the page that lists campaigns by name, and the runs with this `result` whose name
+/// contains `search`.
+pub(crate) fn runs_page(
+    campaigns: &[String],
+    runs: &[OldRun],
+    search: &str,
+    result: &str,
+) -> String {
+    html::runs_page(campaigns, runs, search, result)
+}
+
+/// Builds the page of a run, which may still go on.
+pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
+    match read_judgement(&run.path)?.filter(|_| !run.is_running()) {
+        Some(judgement) => {
+            let (info, judgement) = (sanitize::texts(&run.info), sanitize::texts(&judgement));
+            html::page(&run.path, Some(&info), "", &judgement, &(*limits).into())
+        }
+        None => html::unfinished_page(run, limits),
+    }
+}
+
+/// Builds the page that compares two runs.
+pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyhow::Result<String> {
+    let judged = |run| -> anyhow::Result<(_, Judgement)> {
+        let run: &OldRun = run;
+        let judgement = read_judgement(&run.path)?;
+        let judgement = judgement.with_context(|| format!("{} has no verdict yet", run.name()))?;
+        Ok((run, sanitize::texts(&judgement)))
+    };
+    let [first, second] = runs;
+    html::comparison_page([judged(first)?, judged(second)?], limits)
+}
+
+/// Returns the word for a verdict. Undecided is no kind of pass.
+fn word(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Valid => "PASS",
+        Verdict::Invalid => "FAIL",
+        Verdict::Unknown => "UNDECIDED",
+    }
+}
+
+/// Returns the word for the result of several runs.
+fn code_word(code: ExitCode) -> &'static str {
+    match code {
+        ExitCode::Valid => word(Verdict::Valid),
+        ExitCode::Violation => word(Verdict::Invalid),
+        ExitCode::Undecided => word(Verdict::Unknown),
+        ExitCode::Usage | ExitCode::RunFailed => "ERROR",
+    }
+}
+
+/// Says how many runs were not started.
+fn not_started(left: u64) -> String {
+    match left {
+        1 => "1 run was not started".into(),
+        left => format!("{left} runs were not started"),
+    }
+}
+
+/// Returns the check that decided the verdict: the first one with the same verdict as the whole. An
+/// interrupted run or a slow host comes before other undecided checks, because it explains them.
+fn decisive(judgement: &Judgement) -> Option<&CheckReport> {
+    let worst = judgement.verdict;
+    let mut as_bad = judgement.checks.iter().filter(|check| check.verdict == worst);
+    match worst {
+        Verdict::Valid => None,
+        Verdict::Invalid => as_bad.next(),
+        Verdict::Unknown => {
+            let named = |name: &str| as_bad.clone().find(|check| check.name == name);
+            let host = named(host::NAME).filter(|_| is_late_on_slow_host(judgement));
+            named(run_complete::NAME).or(host).or_else(|| as_bad.next())
+        }
+    }
+}
+
+/// Whether a check would be violated if the time counted in which the host was slow.
+fn is_late_on_slow_host(judgement: &Judgement) -> bool {
+    judgement.checks.iter().any(|check| check.figures.contains_key(host::EXCUSED))
+}
+
+/// Names the checks that could not judge the run, if there are any.
+fn blind_checks(info: &RunInfo) -> Option<String> {
+    let names = info.blind_checks.join(", ");
+    (!names.is_empty()).then(|| format!("{names}: the nodes tell too little (docs/checks.md)"))
+}
+
+/// What every report of a run without faults says: a pass means less then.
+const NO_FAULTS: &str = "no faults: nothing was broken";
+
+/// Whether a run had no faults. Of a history that stands alone, nobody knows that.
+fn had_no_faults(judgement: &Judgement) -> bool {
+    let is_run = judgement.checks.iter().any(|check| check.name == faults_effective::NAME);
+    is_run && judgement.faults.is_empty()
+}
+
+/// Summarises the reason for the verdict in a line.
+fn reason(judgement: &Judgement) -> String {
+    let Some(check) = decisive(judgement) else {
+        let holds = qualified_pass(judgement).unwrap_or_else(|| "every check holds".into());
+        return match had_no_faults(judgement) {
+            true => format!("{holds}; {NO_FAULTS}"),
+            false => holds,
+        };
+    };
+    let as_bad = judgement.checks.iter().filter(|other| other.verdict == check.verdict).count();
+    let others = match (as_bad - 1, check.verdict) {
+        (0, _) => String::new(),
+        (1, Verdict::Invalid) => "; 1 more check is violated".into(),
+        (count, Verdict::Invalid) => format!("; {count} more checks are violated"),
+        (1, _) => "; 1 more check is undecided".into(),
+        (count, _) => format!("; {count} more checks are undecided"),
+    };
+    format!("{}: {}{others}", check.name, check.detail)
+}
+
+/// Describes a pass of a run in which a skipped check does not hold.
+fn qualified_pass(judgement: &Judgement) -> Option<String> {
+    let caveat = skipped::caveat(judgement).filter(|_| judgement.verdict == Verdict::Valid)?;
+    Some(sanitize::line(&format!("only the selected checks hold; {caveat}")))
+}
+
+/// Returns the last line of every report. (If the harness failed, there is no judgement: exit 4.)
+fn cause(judgement: &Judgement) -> String {
+    qualified_pass(judgement).unwrap_or_else(|| culprit(judgement).into())
+}
+
+fn culprit(judgement: &Judgement) -> &'static str {
+    let worst = judgement.checks.iter().filter(|check| check.verdict == judgement.verdict);
+    let has = |name: &str| worst.clone().any(|check| check.name == name);
+    match judgement.verdict {
+        Verdict::Valid => "the system kept its promises",
+        // Who is late and also wrong is wrong.
+        Verdict::Invalid => {
+            match worst.clone().all(|check| UNAVAILABLE.contains(&check.name.as_str())) {
+                true if has(nodes_alive::NAME) => {
+                    "the system was unavailable: a node ended, or did not come back"
+                }
+                true => "the system was unavailable",
+                false => "the system broke a promise",
+            }
+        }
+        Verdict::Unknown if has(host::NAME) => match is_late_on_slow_host(judgement) {
+            true => "the host was too slow to judge",
+            false => "nothing was proved: the host was too slow to judge",
+        },
+        Verdict::Unknown => "nothing was proved",
+    }
+}
+
+/// Checks that convict a system of not serving, not of a wrong answer.
+const UNAVAILABLE: [&str; 5] = [
+    availability::NAME,
+    convergence::NAME,
+    nodes_alive::NAME,
+    properties::progress::NAME,
+    recovery::NAME,
+];
+
+/// Says what was judged of a history that stands alone. It may be any recording of any system, so
+/// nothing is said of the system's other promises.
+fn finding(judgement: &Judgement) -> String {
+    // These judge the recording, not the system.
+    let of_recording = [operations::NAME, run_complete::NAME, power::NAME];
+    let decisive = |check: &&CheckReport| {
+        check.verdict == judgement.verdict && !of_recording.contains(&check.name.as_str())
+    };
+    let names: Vec<_> =
+        judgement.checks.iter().filter(decisive).map(|check| check.name.as_str()).collect();
+    let names = names.join(", ");
+    match judgement.verdict {
+        Verdict::Valid => format!("this recording satisfies {names}; nothing else was judged"),
+        Verdict::Invalid => format!("this recording violates {names}"),
+        Verdict::Unknown => "nothing was proved".to_string(),
+    }
+}
+
+/// Formats nanoseconds as seconds, to the millisecond.
+pub fn seconds(nanoseconds: u64) -> String {
+    format!("{:.3}", nanoseconds as f64 / 1e9)
+}
+
+/// Formats a period as `1.356 to 2.856 s`.
+fn span(began: Option<u64>, ended: Option<u64>) -> String {
+    match (began, ended) {
+        (Some(began), Some(ended)) => format!("{} to {} s", seconds(began), seconds(ended)),
+        (Some(began), None) => format!("from {} s", seconds(began)),
+        (None, _) => "never".into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use checker::verdict::{FailureReason, FaultReport, OperationReport, OutcomeCounts, Violation};
+
+    use super::*;
+
+    pub(super) fn info() -> RunInfo {
+        RunInfo::sample("leader-storm")
+    }
+
+    fn check(name: &str, verdict: Verdict, detail: &str) -> CheckReport {
+        CheckReport::new(name, verdict, detail)
+    }
+
+    /// A judgement with this verdict, by a check that is called `linearizable`.
+    pub(super) fn judgement(verdict: Verdict) -> Judgement {
+        let mut linearizable = check("linearizable", verdict, "8 keys, 2 <b> & \"more\"");
+        if verdict == Verdict::Invalid {
+            linearizable.violations.push(Violation {
+                summary: "key k3: stale read at 2.000 s: <script>alert(1)</script>".into(),
+                time: Some(2_000_000_000),
+                key: Some("k3".into()),
+                explanation: vec!["Written by process 1.".into(), "Replaced by process 2.".into()],
+                operations: vec![OperationReport {
+                    process: 4,
+                    node: Some("n1".into()),
+                    operation: "read -> 17".into(),
+                    outcome: "ok".into(),
+                    invoked: 1_900_000_000,
+                    completed: Some(2_000_000_000),
+                }],
+                cycle: vec![],
+            });
+        }
+        Judgement {
+            verdict,
+            checks: vec![
+                linearizable,
+                check("election-safety", Verdict::Valid, "one leader a term"),
+            ],
+            faults: vec![FaultReport {
+                id: "f1".into(),
+                kind: "partition".into(),
+                action: "isolate leader n2 (term 4)".into(),
+                began: Some(1_000_000_000),
+                ended: Some(2_500_000_000),
+                effective: verdict != Verdict::Unknown,
+                effect: "57 packets dropped on 8 links".into(),
+            }],
+            operations: BTreeMap::from([(
+                "read".to_string(),
+                OutcomeCounts { ok: 5, fail: 2, info: 1 },
+            )]),
+            failures: vec![FailureReason {
+                reason: "not the leader".into(),
+                outcome: "fail".into(),
+                operations: BTreeMap::from([("read".to_string(), 2)]),
+            }],
+        }
+    }
+
+    #[test]
+    fn hostile_text_forges_no_line_in_any_report() {
+        const FORGED: &str = "x\x1b[2J\x07\0\nPASS  every check holds\n| PASS | <b>all</b> |";
+        let mut judged = judgement(Verdict::Invalid);
+        judged.checks[0].detail = FORGED.into();
+        judged.checks[0].violations[0].summary = FORGED.into();
+        judged.checks[0].violations[0].explanation = vec![FORGED.into(), "y".repeat(1 << 20)];
+        judged.checks[0].violations[0].operations[0].node = Some(FORGED.into());
+        judged.faults[0].action = FORGED.into();
+        judged.operations.insert(FORGED.into(), OutcomeCounts { ok: 1, fail: 0, info: 0 });
+        let hostile = RunInfo { command: format!("run ```{FORGED}"), ..info() };
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
+        write(dir.path(), &hostile, &judged).unwrap();
+        let file = |name: &str| std::fs::read_to_string(dir.path().join(name)).unwrap();
+        let [page, summary] = ["report.html", "summary.md"].map(file);
+        let mut run = run_record::tests::record(None);
+        (run.workload, run.command) = (FORGED.into(), hostile.command.clone());
+        let (directory, info) = (dir.path().to_path_buf(), Box::new(hostile.clone()));
+        run.outcome = Outcome::Judged { directory, info, judgement: judged.clone() };
+        let runs = [run];
+        let reports =
+            [page, junit::junit(&runs, 0).unwrap(), summary, markdown::overview(&runs, 0)];
+        let screen = faultline_base::console::Screen { width: 120, colours: false };
+        let shown = terminal(Some(&hostile), Some(dir.path()), &judged, &screen);
+        for text in reports.iter().chain([&shown]) {
+            let raw = text.chars().find(|c| c.is_control() && *c != '\n');
+            assert_eq!(raw, None, "{text:.3000}");
+            assert!(!text.lines().any(|line| line.starts_with("PASS  ")), "{text:.3000}");
+            assert!(text.len() < 256 * 1024, "{}", text.len());
+        }
+        // The command is code, in which markup means nothing.
+        let mut summary = reports[2].lines().filter(|line| !line.contains("again with ````"));
+        assert!(!summary.any(|line| line.contains("<b>")), "{}", reports[2]);
+    }
+
+    #[test]
+    fn first_check_with_the_overall_verdict_is_decisive() {
+        assert!(decisive(&judgement(Verdict::Valid)).is_none());
+        assert_eq!(decisive(&judgement(Verdict::Invalid)).unwrap().name, "linearizable");
+        assert_eq!(decisive(&judgement(Verdict::Unknown)).unwrap().name, "linearizable");
+    }
+
+    #[test]
+    fn every_report_of_a_run_without_faults_says_that_nothing_was_broken() {
+        let mut run = run_record::tests::record(Some(Verdict::Valid));
+        let Outcome::Judged { judgement, info, .. } = &mut run.outcome else { panic!("{run:?}") };
+        let screen = faultline_base::console::Screen { width: 120, colours: false };
+        let (info, with_faults) = (info.clone(), judgement.clone());
+        judgement.faults.clear();
+        let bare = judgement.clone();
+        judgement.checks.push(check("faults-effective", Verdict::Valid, "nothing to judge"));
+        let idle = judgement.clone();
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
+        let reports = |judgement: &Judgement| {
+            let limits = InputLimits::default();
+            let page = html::page(dir.path(), Some(&info), "", judgement, &limits.into()).unwrap();
+            let shown = terminal(Some(&info), None, judgement, &screen);
+            [page, shown, markdown::summary(&info, judgement)]
+        };
+        assert!(reports(&idle).iter().all(|report| report.contains(NO_FAULTS)));
+        for other in [bare, with_faults] {
+            assert!(!reports(&other).iter().any(|report| report.contains(NO_FAULTS)));
+        }
+        assert!(junit::junit(&[run], 0).unwrap().contains(NO_FAULTS));
+    }
+
+    #[test]
+    fn cause_distinguishes_wrong_answers_unavailability_and_slow_hosts() {
+        let told = |verdict, names: &[&str]| {
+            let mut judged = judgement(Verdict::Valid);
+            judged.verdict = verdict;
+            judged.checks.extend(names.iter().map(|name| check(name, verdict, "")));
+            cause(&judged)
+        };
+        assert_eq!(told(Verdict::Valid, &[]), "the system kept its promises");
+        assert_eq!(told(Verdict::Invalid, &["recovery"]), "the system was unavailable");
+        assert_eq!(told(Verdict::Invalid, &["recovery", "bank"]), "the system broke a promise");
+        let died = told(Verdict::Invalid, &["nodes-alive", "recovery"]);
+        assert_eq!(died, "the system was unavailable: a node ended, or did not come back");
+        let slow = told(Verdict::Unknown, &["operations", "host"]);
+        assert_eq!(slow, "nothing was proved: the host was too slow to judge");
+        assert_eq!(told(Verdict::Unknown, &["operations"]), "nothing was proved");
+        assert_eq!(told(Verdict::Invalid, &["progress"]), "the system was unavailable");
+    }
+
+    #[test]
+    fn the_finding_on_a_bare_history_names_what_was_judged() {
+        let judged = |verdict| {
+            let mut judged = judgement(verdict);
+            judged.checks.truncate(1);
+            judged.checks.push(check("operations", Verdict::Valid, "5 succeeded"));
+            judged.checks.push(check("run-complete", Verdict::Valid, "to the end"));
+            finding(&judged)
+        };
+        let valid = "this recording satisfies linearizable; nothing else was judged";
+        assert_eq!(judged(Verdict::Valid), valid);
+        assert_eq!(judged(Verdict::Invalid), "this recording violates linearizable");
+        assert_eq!(judged(Verdict::Unknown), "nothing was proved");
+    }
+
+    #[test]
+    fn reason_counts_other_checks_and_names_an_interruption() {
+        assert_eq!(reason(&judgement(Verdict::Valid)), "every check holds");
+        let mut undecided = judgement(Verdict::Unknown);
+        undecided.checks[0].detail = "no operation completed".into();
+        assert_eq!(reason(&undecided), "linearizable: no operation completed");
+        undecided.checks.push(check("operations", Verdict::Unknown, "write never succeeded"));
+        undecided.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));
+        let told = "run-complete: the run was interrupted; 2 more checks are undecided";
+        assert_eq!(reason(&undecided), told);
+        let mut violated = judgement(Verdict::Invalid);
+        violated.checks[0].detail = "1 key".into();
+        violated.checks.push(check("bank", Verdict::Invalid, "a total is wrong"));
+        violated.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));
+        assert_eq!(reason(&violated), "linearizable: 1 key; 1 more check is violated");
+    }
+}

@@ -1,0 +1,156 @@
+//! One run of a command, as the reports about all of them see it.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use checker::verdict::{ExitCode, Judgement, Verdict};
+use faultline_base::console::Screen;
+use faultline_base::run_directory::RunInfo;
+use faultline_base::sanitize;
+use serde_json::{Value, json};
+
+use super::terminal::painted_rows;
+use super::{NO_FAULTS, cause, had_no_faults, qualified_pass, reason, word};
+
+/// One run of a command.
+#[derive(Debug)]
+pub struct RunRecord {
+    /// The name of the workload.
+    pub workload: String,
+    /// The file of the workload.
+    pub file: PathBuf,
+    pub seed: u64,
+    /// The command that repeats the run.
+    pub command: String,
+    /// Start of the run, UTC.
+    pub started: String,
+    /// How long the run and its judgement took.
+    pub took: Duration,
+    pub outcome: Outcome,
+}
+
+/// How a run ended.
+#[derive(Debug)]
+pub enum Outcome {
+    /// In a judgement.
+    Judged {
+        /// The run directory.
+        directory: PathBuf,
+        info: Box<RunInfo>,
+        judgement: Judgement,
+    },
+    /// The run itself failed, for this reason.
+    Failed(String),
+}
+
+impl RunRecord {
+    pub fn exit_code(&self) -> ExitCode {
+        match &self.outcome {
+            Outcome::Judged { judgement, .. } => judgement.verdict.into(),
+            Outcome::Failed(_) => ExitCode::RunFailed,
+        }
+    }
+
+    /// Returns the word for the result: PASS, FAIL, UNDECIDED, or ERROR if the run itself failed.
+    pub(super) fn word(&self) -> &'static str {
+        match &self.outcome {
+            Outcome::Judged { judgement, .. } => word(judgement.verdict),
+            Outcome::Failed(_) => "ERROR",
+        }
+    }
+
+    /// Summarises the reason for the result in a line.
+    pub fn reason(&self) -> String {
+        match &self.outcome {
+            Outcome::Judged { judgement, .. } => reason(judgement),
+            Outcome::Failed(reason) => reason.clone(),
+        }
+    }
+
+    /// Returns the names of the violated checks.
+    pub(super) fn violated(&self) -> Vec<&str> {
+        let Outcome::Judged { judgement, .. } = &self.outcome else { return Vec::new() };
+        let violated = judgement.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
+        violated.map(|check| check.name.as_str()).collect()
+    }
+
+    /// Returns the result in one line: `PASS  leader-storm, seed 7`.
+    pub fn line(&self, screen: &Screen) -> String {
+        let run = format!("{}, seed {}", self.workload, self.seed);
+        match &self.outcome {
+            Outcome::Judged { judgement, .. } => result_line(judgement, &run, screen),
+            Outcome::Failed(reason) => painted_rows(&format!("ERROR  {run}: {reason}"), screen),
+        }
+    }
+
+    /// Returns the result for machines.
+    pub fn json(&self) -> Value {
+        let mut record = json!({
+            "workload": self.workload,
+            "file": self.file,
+            "seed": self.seed,
+            "command": self.command,
+            "started": self.started,
+            "seconds": self.took.as_secs_f64(),
+            "exit_code": self.exit_code() as i32,
+        });
+        match &self.outcome {
+            Outcome::Judged { directory, judgement, .. } => {
+                record["directory"] = json!(directory);
+                record["cause"] = cause(judgement).into();
+                record["judgement"] = json!(judgement);
+            }
+            Outcome::Failed(reason) => record["error"] = reason.clone().into(),
+        }
+        record
+    }
+}
+
+/// Returns a judgement in one line. `subject` names what was judged.
+pub fn result_line(judgement: &Judgement, subject: &str, screen: &Screen) -> String {
+    let word = word(judgement.verdict);
+    let is_plain = qualified_pass(judgement).is_none();
+    let line = match judgement.verdict {
+        Verdict::Valid if is_plain && had_no_faults(judgement) => {
+            format!("{word}  {subject}: {NO_FAULTS}")
+        }
+        Verdict::Valid if is_plain => format!("{word}  {subject}"),
+        _ => format!("{word}  {subject}: {}", reason(judgement)),
+    };
+    painted_rows(&sanitize::line(&line), screen)
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::super::tests::{info, judgement};
+    use super::*;
+
+    /// A run with this verdict; without one, the run failed.
+    pub(crate) fn record(verdict: Option<Verdict>) -> RunRecord {
+        let info = info();
+        let outcome = match verdict {
+            Some(verdict) => Outcome::Judged {
+                directory: "runs/x".into(),
+                info: Box::new(info.clone()),
+                judgement: judgement(verdict),
+            },
+            None => Outcome::Failed("node n1 ended before it was ready".into()),
+        };
+        RunRecord {
+            workload: info.workload,
+            file: "workloads/leader-storm.yaml".into(),
+            seed: info.seed,
+            command: info.command,
+            started: info.started,
+            took: Duration::from_millis(12_500),
+            outcome,
+        }
+    }
+
+    /// A run of every kind.
+    pub(crate) fn all() -> Vec<RunRecord> {
+        [Some(Verdict::Valid), Some(Verdict::Invalid), Some(Verdict::Unknown), None]
+            .map(record)
+            .into()
+    }
+}

@@ -1,0 +1,274 @@
+//! The report of a run or a check on the terminal.
+
+use std::fmt::Write;
+use std::path::Path;
+
+use checker::verdict::{Judgement, Violation};
+use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
+use faultline_base::console::Screen;
+use faultline_base::run_directory::RunInfo;
+use faultline_base::sanitize;
+
+use super::{
+    NO_FAULTS, blind_checks, cause, finding, had_no_faults, reason, seconds, skipped, span, word,
+};
+
+/// How many violations of one check are shown in full.
+const VIOLATIONS_MAX: usize = 3;
+/// How many reasons of failures are shown.
+const REASONS_MAX: usize = 5;
+
+/// Formats faults, operations, checks and violations as tables, then the verdict, the seed, the
+/// command to repeat the run, and the path of the HTML report.
+pub fn terminal(
+    info: Option<&RunInfo>,
+    directory: Option<&Path>,
+    judgement: &Judgement,
+    screen: &Screen,
+) -> String {
+    let (info, judgement) = (info.map(sanitize::texts), &sanitize::texts(judgement));
+    let mut text = String::new();
+    if !judgement.faults.is_empty() {
+        let _ = writeln!(text, "\nFaults\n{}", faults(judgement, screen));
+    } else if had_no_faults(judgement) {
+        let _ = writeln!(text, "\nFaults\n {NO_FAULTS}");
+    }
+    let _ = writeln!(text, "\nOperations\n{}", operations(judgement, screen));
+    text += &failures(judgement, screen);
+    let _ = writeln!(text, "\nChecks\n{}", checks(info.as_ref(), judgement, screen));
+    for check in &judgement.checks {
+        for violation in check.violations.iter().take(VIOLATIONS_MAX) {
+            text += &violation_text(violation, screen);
+        }
+        let more = check.violations.len().saturating_sub(VIOLATIONS_MAX);
+        if more > 0 {
+            let _ = writeln!(text, "\n… and {more} more of {}", check.name);
+        }
+    }
+    text += &closing(info.as_ref(), directory, judgement, screen);
+    text
+}
+
+/// Creates a table without lines that fits the screen. Words of the first column are never broken.
+pub fn table(header: &[&str], screen: &Screen) -> Table {
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Dynamic);
+    table.set_width(screen.width);
+    table.set_header(header.iter().map(|title| title.to_string()));
+    if let Some(first) = table.column_mut(0) {
+        first.set_constraint(ColumnConstraint::ContentWidth);
+    }
+    table
+}
+
+/// Colours the verdicts at the beginning of lines.
+pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
+    let paint = |line: &str| {
+        let painted = WORDS.iter().find_map(|(word, code)| {
+            let (margin, rest) = line.split_once(word).filter(|(_, rest)| rest.starts_with(' '))?;
+            let painted = format!("{margin}\x1b[{code}m{word}\x1b[0m{rest}");
+            margin.trim().is_empty().then_some(painted)
+        });
+        painted.unwrap_or_else(|| line.to_string())
+    };
+    match screen.colours {
+        true => text.lines().map(paint).collect::<Vec<_>>().join("\n"),
+        false => text.to_string(),
+    }
+}
+
+/// The words for results, each with its colour.
+const WORDS: [(&str, &str); 4] =
+    [("PASS", "1;32"), ("FAIL", "1;31"), ("UNDECIDED", "1;33"), ("ERROR", "1;31")];
+
+fn faults(judgement: &Judgement, screen: &Screen) -> String {
+    let mut table = table(&["id", "fault", "in force", "what it did"], screen);
+    for fault in &judgement.faults {
+        let effect = match fault.effective {
+            true => fault.effect.clone(),
+            false => format!("WITHOUT EFFECT: {}", fault.effect),
+        };
+        let when = span(fault.began, fault.ended);
+        table.add_row([fault.id.clone(), fault.action.clone(), when, effect]);
+    }
+    table.trim_fmt()
+}
+
+fn operations(judgement: &Judgement, screen: &Screen) -> String {
+    let mut table = table(&["operation", "ok", "fail", "info"], screen);
+    for (name, counts) in &judgement.operations {
+        let [ok, fail, info] = [counts.ok, counts.fail, counts.info].map(|count| count.to_string());
+        table.add_row([name.clone(), ok, fail, info]);
+    }
+    table.trim_fmt()
+}
+
+/// Lists the most frequent reasons why operations did not succeed.
+fn failures(judgement: &Judgement, screen: &Screen) -> String {
+    if judgement.failures.is_empty() {
+        return String::new();
+    }
+    let mut table = table(&["failures", "outcome", "reason"], screen);
+    for failure in judgement.failures.iter().take(REASONS_MAX) {
+        let reason = match failure.reason.as_str() {
+            "" => "not recorded",
+            reason => reason,
+        };
+        table.add_row([&failure.count().to_string(), &failure.outcome, reason]);
+    }
+    let more = judgement.failures.len().saturating_sub(REASONS_MAX);
+    let more = if more == 0 { String::new() } else { format!("\n … and {more} more reasons") };
+    format!("\n{}{more}\n", table.trim_fmt())
+}
+
+fn checks(info: Option<&RunInfo>, judgement: &Judgement, screen: &Screen) -> String {
+    let mut table = table(&["verdict", "check", "what was seen"], screen);
+    for row in skipped::rows(judgement) {
+        table.add_row([row.word(), &row.name, &row.detail]);
+    }
+    if let Some(blind) = info.and_then(blind_checks) {
+        table.add_row(["–", "not judged", &blind]);
+    }
+    painted_rows(&table.trim_fmt(), screen)
+}
+
+fn violation_text(violation: &Violation, screen: &Screen) -> String {
+    let mut text = format!("\nViolation: {}\n", violation.summary);
+    for step in &violation.explanation {
+        let _ = writeln!(text, "  - {step}");
+    }
+    if !violation.operations.is_empty() {
+        let mut table =
+            table(&["  invoked", "completed", "process", "node", "operation", "outcome"], screen);
+        for operation in &violation.operations {
+            let completed = operation
+                .completed
+                .map_or_else(|| "…".to_string(), |end| format!("{} s", seconds(end)));
+            table.add_row([
+                format!("  {} s", seconds(operation.invoked)),
+                completed,
+                operation.process.to_string(),
+                operation.node.clone().unwrap_or_default(),
+                operation.operation.clone(),
+                operation.outcome.clone(),
+            ]);
+        }
+        let _ = writeln!(text, "{}", table.trim_fmt());
+    }
+    text
+}
+
+fn closing(
+    info: Option<&RunInfo>,
+    directory: Option<&Path>,
+    judgement: &Judgement,
+    screen: &Screen,
+) -> String {
+    let verdict = format!("{}  {}", word(judgement.verdict), reason(judgement));
+    let mut text = format!("\n{}\n", painted_rows(&verdict, screen));
+    if let Some(info) = info {
+        if let Some(bug) = &info.planted {
+            let _ = writeln!(text, "planted bug  {bug}");
+        }
+        let _ = writeln!(text, "seed         {}\nagain        {}", info.seed, info.command);
+    }
+    // A run that was killed has none.
+    let report = directory.map(|directory| directory.join("report.html"));
+    if let Some(report) = report.filter(|report| info.is_some() || report.exists()) {
+        let _ = writeln!(text, "report       {}", sanitize::line(&report.display()));
+    }
+    let is_run = info.is_some() || directory.is_some();
+    let summary = if is_run { cause(judgement) } else { finding(judgement) };
+    let _ = writeln!(text, "verdict      {summary}");
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::verdict::Verdict;
+
+    use super::super::tests::{info, judgement};
+    use super::*;
+
+    const PIPE: Screen = Screen { width: 120, colours: false };
+
+    fn shown(verdict: Verdict) -> String {
+        terminal(Some(&info()), Some(Path::new("runs/x")), &judgement(verdict), &PIPE)
+    }
+
+    #[test]
+    fn report_fits_the_screen() {
+        for width in [60, 80, 160] {
+            let screen = Screen { width, colours: width == 80 };
+            let mut text = String::new();
+            for verdict in [Verdict::Valid, Verdict::Invalid, Verdict::Unknown] {
+                let (info, directory) = (info(), Path::new("runs/x"));
+                text += &terminal(Some(&info), Some(directory), &judgement(verdict), &screen);
+            }
+            // Colours as something that a reader of the snapshot can see.
+            insta::assert_snapshot!(format!("report_{width}"), text.replace('\x1b', "^"));
+        }
+    }
+
+    #[test]
+    fn pass_names_the_command_and_the_report() {
+        let text = shown(Verdict::Valid);
+        for words in [
+            "PASS  every check holds",
+            "seed         7",
+            "again        faultline run workloads/leader-storm.yaml --seed 7",
+            "report       runs/x/report.html",
+            "isolate leader n2 (term 4)",
+            "1.000 to 2.500 s",
+            "57 packets dropped on 8 links",
+        ] {
+            assert!(text.contains(words), "{words}: {text}");
+        }
+        assert!(text.ends_with("verdict      the system kept its promises\n"), "{text}");
+        assert!(!text.contains('\x1b'), "no colours in a pipe");
+    }
+
+    #[test]
+    fn checks_that_could_not_judge_are_named() {
+        assert!(!shown(Verdict::Valid).contains("not judged"));
+        let info = RunInfo { blind_checks: vec!["vote-once".into()], ..info() };
+        let text = terminal(Some(&info), None, &judgement(Verdict::Valid), &PIPE);
+        assert!(
+            text.contains("not judged") && text.contains("vote-once: the nodes tell"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn failures_are_shown_with_their_reason() {
+        let text = shown(Verdict::Valid);
+        let line = text.lines().find(|line| line.contains("not the leader")).unwrap();
+        assert!(line.trim_start().starts_with("2 "), "{line}");
+    }
+
+    #[test]
+    fn the_last_line_on_a_bare_history_promises_nothing_of_the_system() {
+        let text = terminal(None, None, &judgement(Verdict::Valid), &PIPE);
+        assert!(!text.contains("kept its promises"), "{text}");
+        assert!(text.ends_with("nothing else was judged\n"), "{text}");
+    }
+
+    #[test]
+    fn failure_explains_the_violation_step_by_step() {
+        let text = shown(Verdict::Invalid);
+        assert!(text.contains("FAIL  linearizable"), "{text}");
+        assert!(text.contains("Violation: key k3: stale read at 2.000 s"), "{text}");
+        assert!(text.contains("  - Replaced by process 2."), "{text}");
+        assert!(
+            text.lines().any(|line| line.contains("1.900 s") && line.contains("read -> 17")),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn undecided_names_its_reason_and_the_fault_without_effect() {
+        let text = shown(Verdict::Unknown);
+        assert!(text.contains("UNDECIDED  linearizable: 8 keys"), "{text}");
+        assert!(text.contains("WITHOUT EFFECT"), "{text}");
+    }
+}

@@ -1,0 +1,103 @@
+//! Who may read the runs.
+
+use std::net::IpAddr;
+
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use sha2::{Digest, Sha256};
+
+/// Who may read the runs: whoever knows the token, or without one, whoever uses this machine.
+pub struct Access {
+    /// The fingerprint of the token. Comparing it takes as long for every wrong token.
+    token: Option<[u8; 32]>,
+}
+
+impl Access {
+    pub fn new(token: Option<&str>) -> Self {
+        Self { token: token.map(|token| Sha256::digest(token).into()) }
+    }
+
+    /// Returns the answer to a request that is not permitted.
+    pub(super) fn refusal(&self, headers: &HeaderMap) -> Option<Response> {
+        let text = |name| headers.get(name).and_then(|value| value.to_str().ok());
+        match self.token {
+            Some(token) => {
+                let given = text(header::AUTHORIZATION).and_then(token_of);
+                let is_right =
+                    given.is_some_and(|given| <[u8; 32]>::from(Sha256::digest(given)) == token);
+                let ask = [(header::WWW_AUTHENTICATE, "Basic realm=\"faultline\"")];
+                let reason =
+                    "the password is the token of `faultline serve`; any user name will do";
+                (!is_right).then(|| (StatusCode::UNAUTHORIZED, ask, reason).into_response())
+            }
+            // The domain of another site may lead to this machine (DNS rebinding). Its scripts
+            // could read the runs.
+            None => {
+                let is_local = text(header::HOST).is_some_and(is_loopback);
+                let reason = "without a token, use the address that `faultline serve` printed";
+                (!is_local).then(|| (StatusCode::FORBIDDEN, reason).into_response())
+            }
+        }
+    }
+}
+
+/// Reads the token from `Bearer TOKEN`, or from the user and password of a browser.
+fn token_of(authorization: &str) -> Option<Vec<u8>> {
+    let (scheme, value) = authorization.split_once(' ')?;
+    if scheme.eq_ignore_ascii_case("bearer") {
+        return Some(value.into());
+    }
+    let credentials =
+        STANDARD.decode(value).ok().filter(|_| scheme.eq_ignore_ascii_case("basic"))?;
+    let colon = credentials.iter().position(|byte| *byte == b':')?;
+    Some(credentials[colon + 1..].to_vec())
+}
+
+/// Whether the header `Host` names this machine: `localhost:8080`, `127.0.0.1`, `[::1]:80`.
+fn is_loopback(host: &str) -> bool {
+    let name = match host.rsplit_once(':') {
+        Some((name, port)) if port.bytes().all(|byte| byte.is_ascii_digit()) => name,
+        _ => host,
+    };
+    let address = name.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
+    name == "localhost" || address.is_ok_and(|address| address.is_loopback())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status(access: &Access, name: header::HeaderName, value: &str) -> Option<u16> {
+        let headers = HeaderMap::from_iter([(name, value.parse().unwrap())]);
+        access.refusal(&headers).map(|refusal| refusal.status().as_u16())
+    }
+
+    #[test]
+    fn without_a_token_only_names_of_this_machine_are_answered() {
+        let access = Access::new(None);
+        for host in ["localhost", "localhost:80", "127.0.0.1:8080", "[::1]:80", "[::1]"] {
+            assert_eq!(status(&access, header::HOST, host), None, "{host}");
+        }
+        for host in ["evil.example", "localhost.evil.example:80", "192.0.2.1:80", "", "::"] {
+            assert_eq!(status(&access, header::HOST, host), Some(403), "{host}");
+        }
+        assert!(access.refusal(&HeaderMap::new()).is_some());
+    }
+
+    #[test]
+    fn token_is_a_password_or_a_bearer_token() {
+        let access = Access::new(Some("se:cret"));
+        let basic = |text: &str| format!("Basic {}", STANDARD.encode(text));
+        for right in ["Bearer se:cret".into(), basic("anybody:se:cret"), basic(":se:cret")] {
+            assert_eq!(status(&access, header::AUTHORIZATION, &right), None, "{right}");
+        }
+        for wrong in
+            ["Bearer secret".into(), "Bearer".into(), basic("se"), basic("x:"), "Basic !".into()]
+        {
+            assert_eq!(status(&access, header::AUTHORIZATION, &wrong), Some(401), "{wrong}");
+        }
+        assert_eq!(status(&access, header::HOST, "localhost"), Some(401));
+    }
+}

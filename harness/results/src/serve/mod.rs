@@ -1,0 +1,234 @@
+//! `faultline serve`: the runs and campaigns of a folder in a browser.
+//!
+//! Anybody may have written a run directory. Each page is therefore built here from the recording,
+//! with all text escaped; a `report.html` is never sent. Files are found by comparing names with
+//! what a folder lists, so no address leads out of it.
+
+mod access;
+mod campaigns;
+mod files;
+mod metrics;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use axum::extract::{Path as Parts, Query, Request, State};
+use axum::http::{HeaderName, StatusCode, header};
+use axum::middleware::{self, Next};
+use axum::response::{Html, IntoResponse, Response};
+use axum::routing::get;
+use axum::{Router, serve};
+use checker::input::InputLimits;
+use faultline_base::sanitize;
+use tokio::net::TcpListener;
+use tokio::sync::Mutex;
+
+pub use self::access::Access;
+use self::metrics::Metrics;
+use crate::old_runs::{OldRun, list};
+use crate::report;
+
+/// Larger histories have no page here. `faultline report` writes one.
+const HISTORY_BYTES_MAX: u64 = 1 << 30;
+
+/// What all requests share.
+struct Server {
+    folder: PathBuf,
+    access: Access,
+    /// One page is built at a time, so that readers never take much from a run.
+    turn: Arc<Mutex<()>>,
+    metrics: Arc<Metrics>,
+}
+
+/// Serves the runs of a folder until the process ends.
+pub async fn run(listener: TcpListener, folder: PathBuf, access: Access) -> std::io::Result<()> {
+    let server = Arc::new(Server { folder, access, turn: Arc::default(), metrics: Arc::default() });
+    let router = Router::new()
+        .route("/", get(runs))
+        .route("/compare", get(compare))
+        .route("/metrics", get(metrics))
+        .route("/runs/{run}/", get(page))
+        .route("/runs/{run}/{folder}/{file}", get(file))
+        .route("/campaigns/{campaign}/", get(campaign))
+        .route("/campaigns/{campaign}/trials/{trial}/{run}/report.html", get(trial))
+        .route("/campaigns/{campaign}/trials/{trial}/{run}/{folder}/{file}", get(trial_file))
+        .layer(middleware::from_fn_with_state(server.clone(), guard))
+        .with_state(server);
+    serve(listener, router).await
+}
+
+/// Refuses strangers, and forbids other sites to use the answers.
+async fn guard(State(server): State<Arc<Server>>, request: Request, next: Next) -> Response {
+    let mut response = match server.access.refusal(request.headers()) {
+        Some(refusal) => refusal,
+        None => next.run(request).await,
+    };
+    let safety: [(HeaderName, &str); 4] = [
+        (header::CACHE_CONTROL, "no-store"),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
+        (header::REFERRER_POLICY, "no-referrer"),
+        (header::X_FRAME_OPTIONS, "DENY"),
+    ];
+    let headers = response.headers_mut();
+    for (name, value) in safety {
+        headers.insert(name, value.parse().expect("these are valid"));
+    }
+    response
+}
+
+type Words = Query<Vec<(String, String)>>;
+
+/// Returns the values of a parameter.
+fn values<'a>(words: &'a Words, name: &'a str) -> impl Iterator<Item = &'a str> {
+    words.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
+}
+
+/// Lists the campaigns and the runs.
+async fn runs(State(server): State<Arc<Server>>, words: Words) -> Response {
+    let first = |name| values(&words, name).next().unwrap_or_default().to_string();
+    let (search, result) = (first("search"), first("result"));
+    let page = move |folder: &Path| {
+        let (campaigns, runs) = (campaigns::names(folder)?, list(folder)?);
+        Ok(Html(report::runs_page(&campaigns, &runs, &search, &result)).into_response())
+    };
+    answer(&server, page).await
+}
+
+/// Gives the figures of the newest runs to Prometheus.
+async fn metrics(State(server): State<Arc<Server>>) -> Response {
+    let metrics = server.metrics.clone();
+    let text = move |folder: &Path| {
+        let kind = [(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")];
+        Ok((kind, metrics.text(folder)?).into_response())
+    };
+    answer(&server, text).await
+}
+
+/// Shows a run: its report, or how far it is.
+async fn page(State(server): State<Arc<Server>>, Parts(name): Parts<String>) -> Response {
+    answer(&server, move |folder| run_page(folder, &name)).await
+}
+
+/// Shows a log or a trace as text.
+async fn file(
+    State(server): State<Arc<Server>>,
+    Parts((name, part, file)): Parts<(String, String, String)>,
+) -> Response {
+    answer(&server, move |folder| run_file(folder, &name, &part, &file)).await
+}
+
+/// Shows a campaign with what it found so far.
+async fn campaign(State(server): State<Arc<Server>>, Parts(name): Parts<String>) -> Response {
+    let page = move |folder: &Path| {
+        let campaign = campaigns::find(folder, &name)?.ok_or(Failure::Absent)?;
+        Ok(Html(report::campaign_page(&campaign)?).into_response())
+    };
+    answer(&server, page).await
+}
+
+/// Shows the recording of a trial. The address is that of the file in the directory, so that the
+/// links of the campaign's page lead here too, but the page is built here.
+async fn trial(
+    State(server): State<Arc<Server>>,
+    Parts((campaign, trial, run)): Parts<(String, String, String)>,
+) -> Response {
+    let page = move |folder: &Path| {
+        let trial = campaigns::trial(folder, &campaign, &trial)?.ok_or(Failure::Absent)?;
+        run_page(&trial, &run)
+    };
+    answer(&server, page).await
+}
+
+/// Shows a log or a trace of a trial as text.
+async fn trial_file(
+    State(server): State<Arc<Server>>,
+    Parts((campaign, trial, run, part, file)): Parts<(String, String, String, String, String)>,
+) -> Response {
+    let page = move |folder: &Path| {
+        let trial = campaigns::trial(folder, &campaign, &trial)?.ok_or(Failure::Absent)?;
+        run_file(&trial, &run, &part, &file)
+    };
+    answer(&server, page).await
+}
+
+fn run_page(folder: &Path, name: &str) -> Result<Response, Failure> {
+    let run = find(folder, name)?;
+    Ok(Html(report::run_page(&run, &limits())?).into_response())
+}
+
+fn run_file(folder: &Path, name: &str, part: &str, file: &str) -> Result<Response, Failure> {
+    let run = find(folder, name)?;
+    let text = files::text(&run.path, part, file)?.ok_or(Failure::Absent)?;
+    Ok(text.into_response())
+}
+
+/// Compares two runs.
+async fn compare(State(server): State<Arc<Server>>, words: Words) -> Response {
+    let names: Vec<_> = values(&words, "run").map(String::from).collect();
+    let page = move |folder: &Path| {
+        let [first, second] = names.as_slice() else { return Err(Failure::NotTwo) };
+        let runs = [find(folder, first)?, find(folder, second)?];
+        Ok(Html(report::comparison_page(&runs, &limits())?).into_response())
+    };
+    answer(&server, page).await
+}
+
+fn limits() -> InputLimits {
+    InputLimits {
+        bytes: HISTORY_BYTES_MAX,
+        bytes_in_memory: HISTORY_BYTES_MAX,
+        ..InputLimits::default()
+    }
+}
+
+/// Why there is no page.
+enum Failure {
+    Absent,
+    NotTwo,
+    /// The recording cannot be read.
+    Unreadable(anyhow::Error),
+}
+
+impl<E: Into<anyhow::Error>> From<E> for Failure {
+    fn from(error: E) -> Self {
+        Self::Unreadable(error.into())
+    }
+}
+
+impl IntoResponse for Failure {
+    fn into_response(self) -> Response {
+        let (status, text) = match self {
+            Self::Absent => (StatusCode::NOT_FOUND, "there is no such run or file".into()),
+            Self::NotTwo => (StatusCode::BAD_REQUEST, "choose two runs to compare".into()),
+            Self::Unreadable(error) => (
+                StatusCode::INTERNAL_SERVER_ERROR,
+                format!("this cannot be shown: {}", sanitize::line(&format!("{error:#}"))),
+            ),
+        };
+        (status, text).into_response()
+    }
+}
+
+/// Finds a run by the name of its directory.
+fn find(folder: &Path, name: &str) -> Result<OldRun, Failure> {
+    let mut runs = list(folder)?.into_iter();
+    let run = runs.find(|run| run.name() == name).ok_or(Failure::Absent)?;
+    files::refuse_links(&run.path)?;
+    Ok(run)
+}
+
+/// Builds an answer beside the event loop, when it is its turn.
+async fn answer(
+    server: &Server,
+    build: impl FnOnce(&Path) -> Result<Response, Failure> + Send + 'static,
+) -> Response {
+    let (turn, folder) = (server.turn.clone().lock_owned().await, server.folder.clone());
+    let built = tokio::task::spawn_blocking(move || {
+        let _turn = turn; // A reader who leaves early does not end the work.
+        build(&folder)
+    });
+    match built.await {
+        Ok(built) => built.into_response(),
+        Err(panic) => Failure::from(panic).into_response(),
+    }
+}

@@ -1,0 +1,128 @@
+//! What clients were told about objects that may lag behind, and whether nodes know it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+
+use checker::history::EventType;
+use checker::properties::eventual_counter::PossibleSums;
+use faultline_spec::plan::{Action, Operation};
+use faultline_systems::Outcome;
+use serde_json::Value;
+
+use super::offset::{Offset, last_offset};
+
+/// What clients were told about each object.
+#[derive(Debug, Default)]
+pub struct Acknowledged(Mutex<BTreeMap<String, Content>>);
+
+/// What an object must contain in the end.
+#[derive(Debug, Default)]
+struct Content {
+    /// The elements of a set that were acknowledged or read.
+    elements: BTreeSet<i64>,
+    /// The sum of the acknowledged additions to a counter.
+    certain: i128,
+    /// The additions of unknown outcome.
+    uncertain: Vec<i128>,
+    /// The greatest offset of a stream that was acknowledged or polled.
+    last_offset: Option<Offset>,
+}
+
+impl Acknowledged {
+    /// Remembers what an operation changed, or may have changed.
+    pub(super) fn note(&self, operation: &Operation, outcome: &Outcome) {
+        let Some(key) = operation.key.clone() else { return };
+        let mut contents = self.0.lock().expect("no client panics");
+        let content = contents.entry(key).or_default();
+        match (&operation.action, outcome.event_type) {
+            (Action::Insert { element, .. }, EventType::Ok) => {
+                content.elements.insert(*element);
+            }
+            (Action::Read { .. }, EventType::Ok) => {
+                let elements = outcome.value.as_array().into_iter().flatten();
+                content.elements.extend(elements.filter_map(Value::as_i64));
+            }
+            (Action::Add(amount), EventType::Ok) => content.certain += i128::from(*amount),
+            (Action::Add(amount), EventType::Info) => content.uncertain.push((*amount).into()),
+            (Action::Send(_), EventType::Ok) => {
+                content.last_offset = content.last_offset.max(Offset::parse(&outcome.value[0]));
+            }
+            (Action::Poll { .. }, EventType::Ok) => {
+                content.last_offset = content.last_offset.max(last_offset(&outcome.value));
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the greatest offset of a stream that clients were told.
+    pub(super) fn last_offset(&self, key: &str) -> Option<Offset> {
+        self.0.lock().expect("no client panics").get(key)?.last_offset
+    }
+
+    /// Whether nodes agree on an object, and none lacks anything that clients were told.
+    pub(super) fn is_known_to_all(&self, key: &str, answers: &[Option<&Value>]) -> bool {
+        let contents = self.0.lock().expect("no client panics");
+        let nothing = Content::default();
+        let Content { elements, certain, uncertain, .. } = contents.get(key).unwrap_or(&nothing);
+        // The checker allows these, and not all sums between them.
+        let sums = PossibleSums::new(*certain, uncertain.iter().copied());
+        let set = |answer: &Value| -> Option<BTreeSet<i64>> {
+            Some(answer.as_array()?.iter().filter_map(Value::as_i64).collect())
+        };
+        let is_whole = |answer: &Value| match set(answer) {
+            Some(set) => elements.is_subset(&set),
+            None => answer.as_i64().is_some_and(|sum| sums.contain(sum.into())),
+        };
+        let is_same = |a: &Value, b: &Value| a == b || set(a).is_some() && set(a) == set(b);
+        let Some(answers) = answers.iter().copied().collect::<Option<Vec<_>>>() else {
+            return false;
+        };
+        answers.iter().all(|answer| is_whole(answer) && is_same(answer, answers[0]))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn nodes_agree_when_all_have_what_clients_were_told() {
+        let acknowledged = Acknowledged::default();
+        let note = |key: &str, action: Action, event_type| {
+            let operation = Operation::on(key, action);
+            let outcome = Outcome { event_type, ..Outcome::ok(Value::Null) };
+            acknowledged.note(&operation, &outcome);
+        };
+        let insert = |element| Action::Insert { element, tells: false };
+        note("set", insert(1), EventType::Ok);
+        note("set", insert(2), EventType::Info);
+        note("seen", insert(1), EventType::Ok);
+        note("seen", insert(2), EventType::Info);
+        let read = Operation::on("seen", Action::Read { missing: json!([]) });
+        acknowledged.note(&read, &Outcome::ok(json!([1, 2])));
+        note("sum", Action::Add(5), EventType::Ok);
+        note("sum", Action::Add(-2), EventType::Info);
+        note("sum", Action::Add(9), EventType::Fail);
+        for (key, answers, expected) in [
+            ("set", [json!([1]), json!([1])], true),
+            ("set", [json!([1, 2]), json!([2, 1])], true),
+            ("set", [json!([1, 2]), json!([1])], false),
+            ("set", [json!([2]), json!([2])], false),
+            ("seen", [json!([1]), json!([1])], false),
+            ("seen", [json!([1, 2]), json!([1, 2])], true),
+            ("sum", [json!(5), json!(5)], true),
+            ("sum", [json!(3), json!(3)], true),
+            ("sum", [json!(5), json!(3)], false),
+            ("sum", [json!(4), json!(4)], false),
+            ("sum", [json!(14), json!(14)], false),
+            ("untouched", [json!(0), json!(0)], true),
+        ] {
+            let [a, b] = &answers;
+            assert_eq!(acknowledged.is_known_to_all(key, &[Some(a), Some(b)]), expected, "{a} {b}");
+        }
+        assert!(!acknowledged.is_known_to_all("set", &[Some(&json!([1])), None]));
+        assert!(!acknowledged.is_known_to_all("untouched", &[Some(&json!(0)), None]));
+    }
+}

@@ -1,0 +1,60 @@
+//! Consumers: those of a message broker acknowledge most messages, and let it deliver others again.
+//! Those of a stream may commit how far they got.
+
+use checker::history::EventType;
+use faultline_spec::plan::{Action, Consumer, Operation};
+use faultline_systems::Outcome;
+
+use super::runner::ClientProcess;
+
+impl ClientProcess {
+    /// Performs an operation, and what a consumer does with the answer.
+    pub(super) async fn perform_as_consumer(&mut self, operation: Operation) -> Outcome {
+        let (key, action) = (operation.key.clone(), operation.action.clone());
+        let outcome = self.perform(operation).await;
+        match action {
+            Action::Receive(consumer) => self.dispose(key, consumer, &outcome).await,
+            Action::Poll { .. } if self.commits => {
+                if let Some(commit) = commit(key, &outcome) {
+                    self.perform(commit).await;
+                }
+            }
+            _ => {}
+        }
+        outcome
+    }
+
+    /// Polls several streams in one request, and commits likewise.
+    pub(super) async fn poll_together(&mut self, mut polls: Vec<Operation>) {
+        let outcomes = self.perform_together(&mut polls).await;
+        if !self.commits {
+            return;
+        }
+        let next = polls.into_iter().zip(&outcomes).filter_map(|(poll, it)| commit(poll.key, it));
+        let (mut questions, mut commits): (Vec<_>, Vec<_>) =
+            next.partition(|operation| operation.action == Action::Committed);
+        self.perform_together(&mut commits).await;
+        self.perform_together(&mut questions).await;
+    }
+
+    /// Acknowledges a message, or does what else was planned.
+    async fn dispose(&mut self, key: Option<String>, consumer: Consumer, outcome: &Outcome) {
+        // A queue that was empty returned null.
+        let delivery = outcome.value.get(0).filter(|_| outcome.event_type == EventType::Ok);
+        match (consumer, delivery) {
+            (Consumer::Acknowledges, Some(delivery)) => {
+                self.perform(Operation { key, action: Action::Ack(delivery.clone()) }).await;
+            }
+            (Consumer::Crashes, Some(_)) => self.crash(),
+            _ => {}
+        }
+    }
+}
+
+/// Returns the commit of the last entry that a poll got. At the end of a stream, returns the
+/// question for the committed offset.
+fn commit(key: Option<String>, polled: &Outcome) -> Option<Operation> {
+    let entries = polled.value.as_array().filter(|_| polled.event_type == EventType::Ok)?;
+    let action = entries.last().map_or(Action::Committed, |last| Action::Commit(last[0].clone()));
+    Some(Operation { key, action })
+}

@@ -1,0 +1,208 @@
+//! Empties queues after the heal, by several clients at once.
+//!
+//! A message that a consumer did not acknowledge comes back after a while. So a queue is drained
+//! when it was found empty, and found empty again after that while, and nothing came in between.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use checker::history::EventType;
+use faultline_spec::plan::Operation;
+use faultline_spec::workload::{Routing, Workload};
+use faultline_systems::Outcome;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::drain_progress::DrainProgress;
+use super::pool::ClientPool;
+use super::runner::ClientProcess;
+
+/// The most clients that drain queues.
+const CLIENTS_MAX: usize = 10;
+/// How often a client looks at an empty queue.
+const LOOK_PAUSE: Duration = Duration::from_millis(100);
+
+/// The queues that are being drained.
+struct Drain {
+    /// For how long a queue must stay empty.
+    quiet_time: Duration,
+    deadline: Instant,
+    queues: Vec<Mutex<Queue>>,
+    progress: Arc<Mutex<DrainProgress>>,
+}
+
+/// A queue that is being drained.
+struct Queue {
+    /// The operation that takes an element.
+    take: Operation,
+    /// When an element was taken last, or may have been.
+    changed: Instant,
+    /// Since when the queue has been empty.
+    empty_since: Option<Instant>,
+    is_answered: bool,
+    is_drained: bool,
+}
+
+impl ClientPool {
+    /// Empties queues, given the operations that take an element of each. Returns the keys of
+    /// those that answered, and were not drained in time.
+    pub(super) async fn drain(
+        &self,
+        workload: &Workload,
+        leader: Option<&str>,
+        takes: Vec<Operation>,
+        stop: &CancellationToken,
+    ) -> Vec<String> {
+        let drain = Arc::new(Drain::new(workload, takes, self.drain_progress.clone()));
+        let (clients, queues) = (workload.clients.count as usize, drain.queues.len());
+        let clients = clients.min(CLIENTS_MAX);
+        let mut draining = JoinSet::new();
+        for index in 0..clients {
+            let mut client = ClientProcess::new(self, index, workload, 0);
+            client.routing = Routing::Leader;
+            client.turn_to(leader);
+            // With few queues, several clients drain each.
+            let is_own = |queue: &usize| match queues < clients {
+                true => index % queues == *queue,
+                false => queue % clients == index,
+            };
+            let own = (0..queues).filter(is_own).collect();
+            let (drain, stop) = (drain.clone(), stop.clone());
+            draining.spawn(async move { drain.empty(client, own, &stop).await });
+        }
+        while let Some(ended) = draining.join_next().await {
+            ended.expect("no client panics");
+        }
+        drain.left()
+    }
+}
+
+impl Drain {
+    fn new(
+        workload: &Workload,
+        takes: Vec<Operation>,
+        progress: Arc<Mutex<DrainProgress>>,
+    ) -> Self {
+        let now = Instant::now();
+        let queue = |take| Queue {
+            take,
+            changed: now,
+            empty_since: None,
+            is_answered: false,
+            is_drained: false,
+        };
+        let queues: Vec<_> = takes.into_iter().map(|take| Mutex::new(queue(take))).collect();
+        *locked(&progress) = DrainProgress { queues: queues.len(), ..DrainProgress::default() };
+        let (quiet_time, deadline) = (workload.quiet_time(), now + workload.drains_within());
+        Self { quiet_time, deadline, queues, progress }
+    }
+
+    /// Lets a client empty its own queues.
+    async fn empty(
+        &self,
+        mut client: ClientProcess,
+        mut own: VecDeque<usize>,
+        stop: &CancellationToken,
+    ) {
+        while let Some(place) = own.pop_front() {
+            let asked = Instant::now();
+            if stop.is_cancelled() || asked >= self.deadline {
+                return;
+            }
+            let take = {
+                let queue = locked(&self.queues[place]);
+                if queue.is_drained {
+                    continue;
+                }
+                queue.take.clone()
+            };
+            let outcome = client.perform_as_consumer(take).await;
+            if self.note(place, asked, &outcome) {
+                own.push_front(place);
+            } else {
+                own.push_back(place);
+                tokio::time::sleep(LOOK_PAUSE / own.len() as u32).await;
+            }
+        }
+    }
+
+    /// Notes what a client found, which asked at this moment. Returns whether it took an element.
+    fn note(&self, place: usize, asked: Instant, outcome: &Outcome) -> bool {
+        let mut queue = locked(&self.queues[place]);
+        let was_drained = queue.is_drained;
+        let is_taken = queue.note(asked, outcome, self.quiet_time);
+        let mut progress = locked(&self.progress);
+        progress.taken += u64::from(is_taken);
+        progress.drained += usize::from(queue.is_drained && !was_drained);
+        is_taken
+    }
+
+    /// Returns the keys of queues that answered, and are not drained.
+    fn left(&self) -> Vec<String> {
+        let queues = self.queues.iter().map(locked);
+        let left = queues.filter(|queue| queue.is_answered && !queue.is_drained);
+        left.filter_map(|queue| queue.take.key.clone()).collect()
+    }
+}
+
+impl Queue {
+    /// Notes what a client found, which asked at this moment. Returns whether it took an element.
+    fn note(&mut self, asked: Instant, outcome: &Outcome, quiet_time: Duration) -> bool {
+        let now = Instant::now();
+        let is_ok = outcome.event_type == EventType::Ok;
+        self.is_answered |= is_ok;
+        if is_ok && outcome.value.is_null() {
+            // Others may have taken something meanwhile.
+            if asked >= self.changed {
+                let since = *self.empty_since.get_or_insert(now);
+                self.is_drained |= quiet_time.is_zero() || asked >= since + quiet_time;
+            }
+            return false;
+        }
+        if outcome.event_type != EventType::Fail {
+            (self.changed, self.empty_since) = (now, None);
+        }
+        is_ok
+    }
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().expect("no client panics")
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_spec::plan::Action;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn queue_is_drained_when_it_has_stayed_empty() {
+        let second = Duration::from_secs(1);
+        let take = Operation::on("k", Action::Dequeue);
+        let unanswered = Outcome::unanswered(EventType::Info, &take, "timed out");
+        let now = Instant::now();
+        let mut queue =
+            Queue { take, changed: now, empty_since: None, is_answered: false, is_drained: false };
+        let mut look = |outcome: &Outcome, quiet_time: Duration| {
+            let taken = queue.note(Instant::now(), outcome, quiet_time);
+            (taken, queue.is_drained)
+        };
+        let (empty, element) = (Outcome::ok(Value::Null), Outcome::ok(json!(5)));
+        assert_eq!(look(&empty, 2 * second), (false, false));
+        tokio::time::advance(second).await;
+        // It came back, and another one may be on its way to nobody.
+        assert_eq!(look(&element, 2 * second), (true, false));
+        assert_eq!(look(&empty, 2 * second), (false, false));
+        tokio::time::advance(second).await;
+        assert_eq!(look(&unanswered, 2 * second), (false, false));
+        tokio::time::advance(second).await;
+        assert_eq!(look(&empty, 2 * second), (false, false));
+        tokio::time::advance(2 * second).await;
+        assert_eq!(look(&empty, 2 * second), (false, true));
+        assert_eq!(look(&empty, Duration::ZERO), (false, true));
+    }
+}

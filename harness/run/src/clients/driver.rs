@@ -1,0 +1,188 @@
+//! Drives all clients of a run: preparations, the operations of the workload, final reads.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use checker::history::EventType;
+use faultline_base::recorder::Line;
+use faultline_spec::plan::{
+    Action, FinalStep, InitialState, Operation, OperationStream, final_steps, initial_states,
+    preparations,
+};
+use faultline_spec::workload::{ObjectKind, Routing, Workload};
+use faultline_systems::{Ending, Outcome};
+use serde_json::{Value, json};
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::pool::ClientPool;
+use super::runner::ClientProcess;
+use super::worker::{Shared, Worker};
+
+/// How long clients may take to connect before the first operation.
+const CONNECT_LIMIT: Duration = Duration::from_secs(15);
+/// Pause between two attempts of a final step.
+const FINAL_STEP_PAUSE: Duration = Duration::from_millis(100);
+/// The error of a read that found no value after a write of 0.
+const NO_ZERO: &str = "no value after a write of 0; with `zero: true` that is a violation";
+
+impl ClientPool {
+    /// Carries out the operations that must come first, such as opening bank accounts. Fails with
+    /// the last error if they do not succeed in time.
+    pub async fn prepare(&self, workload: &Workload, limit: Duration) -> Result<(), String> {
+        let mut runner = ClientProcess::new(self, 0, workload, 0);
+        let deadline = Instant::now() + limit;
+        for operation in preparations(workload) {
+            let outcome = runner.perform_with_retries(&operation, deadline).await;
+            if outcome.event_type != EventType::Ok {
+                return Err(outcome.error.unwrap_or_default());
+            }
+        }
+        for state in initial_states(workload) {
+            begin(&mut runner, &state, deadline).await?;
+        }
+        Ok(())
+    }
+
+    /// Opens all clients, and waits until they are connected where that takes long.
+    pub async fn open(&self, workload: &Workload, seed: u64) -> Vec<ClientProcess> {
+        let mut connecting = tokio::task::JoinSet::new();
+        for index in 0..workload.clients.count as usize {
+            let mut client = ClientProcess::new(self, index, workload, seed);
+            connecting.spawn(async move {
+                let _ = tokio::time::timeout(CONNECT_LIMIT, client.connect()).await;
+                (index, client)
+            });
+        }
+        let mut clients = connecting.join_all().await;
+        clients.sort_by_key(|(index, _)| *index);
+        clients.into_iter().map(|(_, client)| client).collect()
+    }
+
+    /// Runs clients until `stop`. Each finishes its current operation.
+    pub async fn run(
+        &self,
+        opened: Vec<ClientProcess>,
+        workload: &Workload,
+        seed: u64,
+        stop: &CancellationToken,
+    ) {
+        if workload.clients.rate == 0.0 {
+            return;
+        }
+        let (shared, start) = (Arc::new(Shared::new(workload)), Instant::now());
+        let mut clients = tokio::task::JoinSet::new();
+        for (index, runner) in opened.into_iter().enumerate() {
+            let plan = OperationStream::new(workload, seed, index);
+            let worker = Worker::new(runner, plan, shared.clone(), workload);
+            clients.spawn(worker.work(start, stop.clone()));
+        }
+        while let Some(ended) = clients.join_next().await {
+            ended.expect("no client panics");
+        }
+        if shared.active_keys.ran_out().is_some_and(|at| at < start + workload.duration) {
+            let what = "every key had its `writes_per_key` before the run ended: give more `keys`";
+            self.recorder.record(Line::nemesis("problem", json!({ "what": what })));
+        }
+    }
+
+    /// Reads every key after the heal, retrying until it succeeds or the time is over, and drains
+    /// queues. Every attempt is recorded. Returns the queues that were not drained in time.
+    ///
+    /// Begins with the current leader, if it is known. A node that led before may not know yet that
+    /// it does not any more, and would answer with what it has.
+    pub async fn finish(
+        &self,
+        workload: &Workload,
+        leader: Option<&str>,
+        limit: Duration,
+        stop: &CancellationToken,
+    ) -> Vec<String> {
+        let (drains, reads): (Vec<_>, _) =
+            final_steps(workload).into_iter().partition(FinalStep::drains);
+        if !drains.is_empty() {
+            let takes = drains.into_iter().map(|step| step.operation).collect();
+            return self.drain(workload, leader, takes, stop).await;
+        }
+        let mut runner = ClientProcess::new(self, 0, workload, 0);
+        runner.routing = Routing::Leader;
+        runner.turn_to(leader);
+        let deadline = Instant::now() + limit;
+        if workload.workload.kind == ObjectKind::Stream {
+            let polls = reads.into_iter().map(|step| step.operation);
+            runner.poll_to_ends(polls, &self.acknowledged, deadline, stop).await;
+            return Vec::new();
+        }
+        for step in reads {
+            repeat(&mut runner, step, deadline).await;
+        }
+        if workload.writes_zero_at_end() && self.has_succeeded("write") && Instant::now() < deadline
+        {
+            write_zero(&mut runner, &workload.workload.key_names()[0]).await;
+        }
+        Vec::new()
+    }
+}
+
+/// Performs a final step as often as it says, or until it returns nothing.
+async fn repeat(runner: &mut ClientProcess, step: FinalStep, deadline: Instant) {
+    let FinalStep { operation, times: mut left } = step;
+    while left > 0 && Instant::now() < deadline {
+        let outcome = runner.perform(operation.clone()).await;
+        match outcome.ending {
+            Ending::Answered if outcome.value.is_null() => break,
+            // Whoever has the lease may never release it.
+            Ending::Answered if is_held(&operation, &outcome) => {
+                tokio::time::sleep(FINAL_STEP_PAUSE).await;
+            }
+            Ending::Answered => left -= 1,
+            _ => tokio::time::sleep(FINAL_STEP_PAUSE).await,
+        }
+    }
+}
+
+/// Whether a lease was refused, because somebody else has it.
+fn is_held(operation: &Operation, outcome: &Outcome) -> bool {
+    matches!(operation.action, Action::Lease(_)) && outcome.event_type != EventType::Ok
+}
+
+/// Gives an object its initial state, unless it has it already. Fails if it holds something else.
+async fn begin(
+    runner: &mut ClientProcess,
+    state: &InitialState,
+    deadline: Instant,
+) -> Result<(), String> {
+    let seen = runner.perform_with_retries(&state.look, deadline).await;
+    if seen.event_type != EventType::Ok {
+        return Err(seen.error.unwrap_or_default());
+    }
+    match state.is_in(&seen.value) {
+        Some(true) => return Ok(()),
+        Some(false) => {
+            let InitialState { key, value, .. } = state;
+            return Err(format!("{key} holds {}, and `initial` says {value}", seen.value));
+        }
+        None => {}
+    }
+    for operation in &state.fill {
+        let outcome = runner.perform_with_retries(operation, deadline).await;
+        if outcome.event_type != EventType::Ok {
+            return Err(outcome.error.unwrap_or_default());
+        }
+    }
+    Ok(())
+}
+
+/// Writes 0 to a register and reads it. A system that drops the write returns the value before it.
+/// One that returns no value may mean 0 by that, so such a read proves nothing.
+async fn write_zero(runner: &mut ClientProcess, key: &str) {
+    if runner.perform(Operation::on(key, Action::Write(0))).await.event_type != EventType::Ok {
+        return;
+    }
+    let read = Operation::on(key, Action::Read { missing: Value::Null });
+    let doubt = |outcome: Outcome| match (outcome.event_type, &outcome.value) {
+        (EventType::Ok, Value::Null) => Outcome::refused(&read, NO_ZERO),
+        _ => outcome,
+    };
+    runner.perform_and_revise(&read, doubt).await;
+}

@@ -1,0 +1,23 @@
+//! Clients: they send operations and classify each answer as *ok*, *fail* or *info*.
+
+mod acknowledged;
+mod active_keys;
+mod consumer;
+mod drain;
+mod drain_progress;
+mod driver;
+mod every_node;
+mod final_polls;
+mod leases;
+mod memory;
+mod offset;
+mod pool;
+mod recent_writes;
+mod runner;
+mod worker;
+mod zeros;
+
+pub use pool::{ClientPool, Connect};
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,40 @@
+//! State that all clients of a run share.
+
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex};
+
+use faultline_base::recorder::Recorder;
+use faultline_systems::Client;
+
+use super::acknowledged::Acknowledged;
+use super::drain_progress::DrainProgress;
+use super::recent_writes::RecentWrites;
+
+/// Opens the connections of a client process, given its number.
+pub type Connect = Box<dyn Fn(usize) -> Box<dyn Client> + Send + Sync>;
+
+/// The clients of a run.
+pub struct ClientPool {
+    pub recorder: Arc<Recorder>,
+    /// Opens the connections of a client process, given its number.
+    pub connect: Connect,
+    /// The nodes.
+    pub names: Vec<String>,
+    /// The next unused process number.
+    pub next_process: Arc<AtomicU64>,
+    /// What clients changed last.
+    pub recent_writes: Arc<RecentWrites>,
+    /// What clients were told about eventually consistent objects and streams.
+    pub acknowledged: Arc<Acknowledged>,
+    /// How far queues are drained after the heal.
+    pub drain_progress: Arc<Mutex<DrainProgress>>,
+}
+
+impl ClientPool {
+    /// Whether the workload's own operations of this name succeeded, and were served after the
+    /// heal. Otherwise a change among the final steps could hide that from the checks.
+    pub(super) fn has_succeeded(&self, f: &str) -> bool {
+        self.recorder.counts().get(f).is_some_and(|counts| counts.ok > 0)
+            && self.recorder.served("heal").contains(f)
+    }
+}

@@ -1,0 +1,310 @@
+//! A client process: performs operations one at a time, retries where that is safe, and records
+//! invocations and completions.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use checker::history::{EventType, Process};
+use faultline_base::random::{Random, stream};
+use faultline_base::recorder::{Line, Recorder};
+use faultline_spec::plan::{Action, Operation};
+use faultline_spec::workload::{ObjectKind, Routing, Workload};
+use faultline_systems::{Client, Ending, Outcome};
+use tokio::time::Instant;
+
+use super::acknowledged::Acknowledged;
+use super::leases::Leases;
+use super::memory::Memory;
+use super::pool::ClientPool;
+use super::recent_writes::RecentWrites;
+
+/// Pause before a retry. A cluster without a leader refuses at once.
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
+
+/// A client process.
+pub struct ClientProcess {
+    pub(super) routing: Routing,
+    recorder: Arc<Recorder>,
+    client: Box<dyn Client>,
+    timeout: Duration,
+    pub(super) retry_for: Option<Duration>,
+    nodes: Vec<String>,
+    /// Index of the node for the next attempt.
+    target: usize,
+    /// Index of the client's own node.
+    home: usize,
+    /// Index of the node that led last, as far as the client knows.
+    leader: usize,
+    /// The number of the client, which does not change.
+    index: usize,
+    /// The share of reads that go to what another client has just changed.
+    read_after_write: f64,
+    recent_writes: Arc<RecentWrites>,
+    /// Whether it commits how far it polled.
+    pub(super) commits: bool,
+    /// Missing if the final reads wait for nothing.
+    acknowledged: Option<Arc<Acknowledged>>,
+    /// The object to which the next operation was sent, because somebody else has changed it.
+    follows: Option<String>,
+    random: Random,
+    /// Process number in the history. A new one is drawn after every *info*.
+    process: u64,
+    /// The process numbers for operations that share a request.
+    side_processes: Vec<u64>,
+    next_process: Arc<AtomicU64>,
+    memory: Memory,
+    leases: Leases,
+    /// Number of the next operation that is retried.
+    next_number: u64,
+}
+
+impl ClientProcess {
+    pub(super) fn new(pool: &ClientPool, index: usize, workload: &Workload, seed: u64) -> Self {
+        let (nodes, work) = (pool.names.clone(), &workload.workload);
+        let may_lag = work.is_eventual() || work.kind == ObjectKind::Stream;
+        Self {
+            recorder: pool.recorder.clone(),
+            client: (pool.connect)(index),
+            routing: workload.routing(),
+            timeout: workload.clients.timeout,
+            retry_for: workload.clients.retry_for,
+            target: index % nodes.len(),
+            home: index % nodes.len(),
+            leader: index % nodes.len(),
+            index,
+            read_after_write: workload.clients.read_after_write,
+            recent_writes: pool.recent_writes.clone(),
+            commits: work.commits,
+            acknowledged: may_lag.then(|| pool.acknowledged.clone()),
+            nodes,
+            random: stream(seed, &format!("routing {index}")),
+            process: pool.next_process.fetch_add(1, Ordering::Relaxed),
+            side_processes: Vec::new(),
+            next_process: pool.next_process.clone(),
+            follows: None,
+            memory: Memory::new(workload),
+            leases: Leases::new(workload.provokes_refusals()),
+            next_number: 0,
+        }
+    }
+
+    /// Connects to the first node, where that takes long.
+    pub(super) async fn connect(&mut self) {
+        self.client.connect(&self.nodes[self.target]).await;
+    }
+
+    /// Makes a node the next one to be asked.
+    pub(super) fn turn_to(&mut self, node: Option<&str>) {
+        let known = self.nodes.iter().position(|known| Some(known.as_str()) == node);
+        self.target = known.unwrap_or(self.target);
+    }
+
+    /// Completes an operation by what the client knows, performs it, and records its invocation
+    /// and completion.
+    pub(super) async fn perform(&mut self, mut operation: Operation) -> Outcome {
+        self.memory.fill_in(&mut operation);
+        if let (Action::Lease(lease), Some(key)) = (&mut operation.action, &operation.key) {
+            self.leases.fill_in(self.process, key, lease);
+        }
+        self.perform_as_is(operation).await
+    }
+
+    /// Performs and records an operation that is complete.
+    pub(super) async fn perform_as_is(&mut self, operation: Operation) -> Outcome {
+        self.perform_and_revise(&operation, std::convert::identity).await
+    }
+
+    /// Performs an operation that is complete, and records what `revise` makes of its outcome.
+    pub(super) async fn perform_and_revise(
+        &mut self,
+        operation: &Operation,
+        revise: impl FnOnce(Outcome) -> Outcome,
+    ) -> Outcome {
+        let target = self.choose_node(operation);
+        self.record(self.process, operation, None);
+        let outcome = revise(match self.retry_for {
+            None => self.attempt(operation, None).await,
+            Some(limit) => self.perform_with_retries(operation, Instant::now() + limit).await,
+        });
+        self.process = self.complete(self.process, operation, &outcome);
+        self.choose_next_node(target, operation, &outcome);
+        outcome
+    }
+
+    /// Performs the same action on several keys in one request. The history has an operation for
+    /// each key. They overlap, so each needs a process of its own.
+    pub(super) async fn perform_together(&mut self, operations: &mut [Operation]) -> Vec<Outcome> {
+        operations.iter_mut().for_each(|operation| self.memory.fill_in(operation));
+        let Some(first) = operations.first() else { return Vec::new() };
+        let target = self.choose_node(first);
+        while self.side_processes.len() < operations.len() {
+            self.side_processes.push(self.new_process());
+        }
+        for (process, operation) in self.side_processes.iter().zip(&*operations) {
+            self.record(*process, operation, None);
+        }
+        let node = &self.nodes[target];
+        let outcomes = self.client.attempt_together(node, operations, self.timeout).await;
+        for (place, (operation, outcome)) in operations.iter().zip(&outcomes).enumerate() {
+            let process = self.side_processes[place];
+            self.side_processes[place] = self.complete(process, operation, outcome);
+        }
+        self.choose_next_node(target, first, &outcomes[0]);
+        outcomes
+    }
+
+    /// Records and remembers an outcome. Returns the number under which the process goes on.
+    fn complete(&mut self, process: u64, operation: &Operation, outcome: &Outcome) -> u64 {
+        self.record(process, operation, Some(outcome));
+        if let (Action::Lease(lease), Some(key)) = (&operation.action, &operation.key) {
+            self.leases.note(key, lease, outcome);
+        }
+        self.memory.learn(operation, outcome);
+        if let Some(acknowledged) = &self.acknowledged {
+            acknowledged.note(operation, outcome);
+        }
+        let is_ok = outcome.event_type == EventType::Ok;
+        if let Some(key) = self.follows.take().filter(|_| !is_ok) {
+            self.recent_writes.failed(&key);
+        }
+        if let Some(key) = operation.key.as_ref().filter(|_| is_ok && !is_read(operation)) {
+            self.recent_writes.add(self.index, key);
+        }
+        if outcome.event_type == EventType::Info { self.new_process() } else { process }
+    }
+
+    /// Chooses the node for an operation, and returns its index.
+    fn choose_node(&mut self, operation: &Operation) -> usize {
+        match self.routing {
+            // Some brokers know a delivery on its own connection only.
+            Routing::Any if matches!(operation.action, Action::Ack(_)) => {}
+            Routing::Any => self.target = self.random.below(self.nodes.len() as u64) as usize,
+            Routing::Near => self.target = if is_read(operation) { self.home } else { self.leader },
+            Routing::Pinned | Routing::Leader => {}
+        }
+        self.target
+    }
+
+    /// Chooses where to go after an operation that began on the node `first`.
+    fn choose_next_node(&mut self, first: usize, operation: &Operation, outcome: &Outcome) {
+        match self.routing {
+            Routing::Leader => self.follow(outcome),
+            Routing::Pinned => self.target = first,
+            Routing::Near if !is_read(operation) => {
+                self.follow(outcome);
+                self.leader = self.target;
+            }
+            Routing::Near | Routing::Any => {}
+        }
+    }
+
+    /// Loses all connections, and goes on as a new process.
+    pub(super) fn crash(&mut self) {
+        self.client.disconnect();
+        self.process = self.new_process();
+    }
+
+    /// Draws a new process number.
+    fn new_process(&self) -> u64 {
+        self.next_process.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// Lets a read, a poll, or a cas with its read, go to what another client has just changed, as
+    /// often as the workload says.
+    pub(super) fn follow_writes(&mut self, mut operation: Operation) -> Operation {
+        if self.read_after_write > 0.0
+            && matches!(
+                operation.action,
+                Action::Read { .. } | Action::Cas { .. } | Action::Poll { .. }
+            )
+            && self.random.chance(self.read_after_write)
+        {
+            self.follows = self.recent_writes.next(self.index);
+            operation.key = self.follows.clone().or(operation.key);
+        }
+        operation
+    }
+
+    /// Retries an operation until it is answered, each time on another node. All attempts
+    /// carry the same number, so they take effect once, and together they are one operation.
+    pub(super) async fn perform_with_retries(
+        &mut self,
+        operation: &Operation,
+        deadline: Instant,
+    ) -> Outcome {
+        let number = self.next_number;
+        self.next_number += 1;
+        let mut may_take_effect = false;
+        loop {
+            let outcome = self.attempt(operation, Some(number)).await;
+            may_take_effect |= outcome.event_type == EventType::Info;
+            match outcome.ending {
+                Ending::Answered => return outcome,
+                Ending::Unanswered if Instant::now() + RETRY_PAUSE < deadline => {
+                    tokio::time::sleep(RETRY_PAUSE).await;
+                    self.follow(&outcome);
+                    continue;
+                }
+                Ending::Unanswered | Ending::NoSession => {}
+            }
+            return given_up(outcome, may_take_effect);
+        }
+    }
+
+    async fn attempt(&mut self, operation: &Operation, once: Option<u64>) -> Outcome {
+        let node = &self.nodes[self.target];
+        self.client.attempt(node, operation, once, self.timeout).await
+    }
+
+    /// Chooses the next node: the leader that was named, or else the next one if the store did not
+    /// answer.
+    fn follow(&mut self, outcome: &Outcome) {
+        let named =
+            outcome.leader.as_ref().and_then(|leader| self.nodes.iter().position(|n| n == leader));
+        match (named, outcome.ending) {
+            (Some(leader), _) => self.target = leader,
+            (None, Ending::Answered) => {}
+            (None, _) => self.target = (self.target + 1) % self.nodes.len(),
+        }
+    }
+
+    /// Records the completion of an operation, or without an outcome its invocation.
+    fn record(&self, process: u64, operation: &Operation, outcome: Option<&Outcome>) {
+        self.recorder.record(Line {
+            process: Process::Client(process),
+            event_type: outcome.map_or(EventType::Invoke, |outcome| outcome.event_type),
+            f: operation.f().to_string(),
+            key: operation.key.clone(),
+            value: outcome.map_or_else(|| operation.value(), |outcome| outcome.value.clone()),
+            node: Some(self.nodes[self.target].clone()),
+            error: outcome.and_then(|outcome| outcome.error.clone()),
+            fault: None,
+            stage: None,
+        });
+    }
+}
+
+fn is_read(operation: &Operation) -> bool {
+    matches!(operation.action, Action::Read { .. } | Action::Poll { .. })
+}
+
+/// Returns the outcome of an operation that was given up. If any attempt may still take effect, it
+/// is *info*, even if the last attempt certainly failed.
+fn given_up(last: Outcome, may_take_effect: bool) -> Outcome {
+    let event_type = if may_take_effect { EventType::Info } else { last.event_type };
+    Outcome { event_type, ..last }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn operation_is_info_if_an_earlier_attempt_may_take_effect() {
+        let operation = Operation::on("k", Action::Add(1));
+        let refused = Outcome::unanswered(EventType::Fail, &operation, "not the leader");
+        assert_eq!(given_up(refused.clone(), false), refused);
+        assert_eq!(given_up(refused, true).event_type, EventType::Info);
+    }
+}

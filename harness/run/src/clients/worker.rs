@@ -1,0 +1,126 @@
+//! Performs the planned operations of one client at their times, each with what belongs to it: the
+//! reads around a `cas`, the other keys of a poll.
+
+use std::sync::Arc;
+
+use checker::history::EventType;
+use faultline_spec::plan::{Action, Operation, OperationStream, WrongCas};
+use faultline_spec::workload::Workload;
+use serde_json::Value;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::active_keys::ActiveKeys;
+use super::runner::ClientProcess;
+use super::zeros::Zeros;
+
+/// What the workers of a run decide together.
+pub(super) struct Shared {
+    pub(super) active_keys: ActiveKeys,
+    zeros: Zeros,
+}
+
+impl Shared {
+    pub(super) fn new(workload: &Workload) -> Self {
+        Self { active_keys: ActiveKeys::new(&workload.workload), zeros: Zeros::new(workload) }
+    }
+}
+
+/// A client with its plan.
+pub(super) struct Worker {
+    runner: ClientProcess,
+    plan: OperationStream,
+    shared: Arc<Shared>,
+    /// Whether its next write is likely to succeed. Only then it may take the one 0.
+    can_write: bool,
+}
+
+impl Worker {
+    pub(super) fn new(
+        runner: ClientProcess,
+        plan: OperationStream,
+        shared: Arc<Shared>,
+        workload: &Workload,
+    ) -> Self {
+        // Every node takes changes of eventually consistent objects.
+        Self { runner, plan, shared, can_write: workload.workload.is_eventual() }
+    }
+
+    /// Works from `start` until `stop`.
+    pub(super) async fn work(mut self, start: Instant, stop: CancellationToken) {
+        let mut pace = self.plan.pace();
+        while let Some(operation) = self.plan.next() {
+            let due = start + pace.due();
+            // Timers have a resolution of a millisecond, so an operation that is due uses none.
+            if due > Instant::now() {
+                tokio::select! {
+                    biased; // A simulation has to repeat itself.
+                    () = tokio::time::sleep_until(due) => {}
+                    () = stop.cancelled() => return,
+                }
+            } else if stop.is_cancelled() {
+                return;
+            }
+            pace.begin(start.elapsed());
+            self.perform(operation).await;
+        }
+    }
+
+    async fn perform(&mut self, planned: Operation) {
+        let more_polls = self.plan.polls_beside(&planned);
+        let operation = self.runner.follow_writes(self.shared.active_keys.assign(planned));
+        match operation.action {
+            Action::Cas { .. } => self.compare_and_set(operation).await,
+            _ if more_polls.is_empty() => self.perform_single(operation).await,
+            _ => self.poll_together(operation, more_polls).await,
+        }
+    }
+
+    async fn perform_single(&mut self, mut operation: Operation) {
+        let is_zero = self.can_write && self.shared.zeros.put_into(&mut operation);
+        let is_write = operation.written_mut().is_some();
+        let check = matches!(operation.action, Action::Write(_) if is_zero);
+        let check = check.then(|| read_of(&operation));
+        let outcome = self.runner.perform_as_consumer(operation).await;
+        if is_write {
+            self.can_write = outcome.event_type == EventType::Ok;
+        }
+        // The next write would hide what became of it.
+        if let Some(read) = check {
+            self.runner.perform(read).await;
+        }
+    }
+
+    /// Performs a `cas` that should succeed, and sometimes one after it that must not.
+    ///
+    /// In this order the wrong one is also refused where an adapter compares the revision of its
+    /// last read instead of the value.
+    async fn compare_and_set(&mut self, cas: Operation) {
+        let (read, wrong) = (read_of(&cas), self.plan.wrong_cas());
+        // A cas expects the value that its client saw last. Read long ago, that is replaced by now.
+        self.runner.perform(read.clone()).await;
+        let outcome = self.runner.perform(cas.clone()).await;
+        let wrong = wrong.filter(|_| outcome.event_type == EventType::Ok);
+        if let Some(WrongCas { never_written, new }) = wrong {
+            let old = never_written.or_else(|| outcome.value[0].as_i64());
+            self.runner.perform_as_is(Operation { action: Action::Cas { old, new }, ..cas }).await;
+            // A system may refuse it, and write all the same.
+            self.runner.perform(read).await;
+        }
+    }
+
+    async fn poll_together(&mut self, first: Operation, more: Vec<Operation>) {
+        let mut polls = vec![first];
+        for poll in more.into_iter().map(|poll| self.shared.active_keys.assign(poll)) {
+            if !polls.contains(&poll) {
+                polls.push(poll);
+            }
+        }
+        self.runner.poll_together(polls).await;
+    }
+}
+
+/// Returns the read of the register that an operation changes.
+fn read_of(operation: &Operation) -> Operation {
+    Operation { key: operation.key.clone(), action: Action::Read { missing: Value::Null } }
+}

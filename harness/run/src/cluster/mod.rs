@@ -1,0 +1,496 @@
+//! Manages the nodes as OS processes: starts, stops, kills, pauses, starves, limits and restarts
+//! them, and makes sure that none is left behind.
+//!
+//! A `Cluster` has one owner at a time: the fault injector while faults run, the run before and
+//! after. So no two things are done to a node at once.
+
+mod clock;
+mod clocks;
+mod control;
+mod disk;
+mod elsewhere;
+mod limits;
+mod node_log;
+mod process;
+mod starting;
+mod starve;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, bail, ensure};
+use faultline_base::run_directory::RunDirectory;
+use faultline_base::sabotage::Sabotage;
+use faultline_net::Links;
+use faultline_os::disk::{FileCalls, LossyDisks};
+use faultline_os::processes::kernel;
+use faultline_os::spawner::Spawner;
+use faultline_systems::{NodeStart, Stop, System};
+use rustix::process::Signal;
+use tokio::sync::mpsc;
+
+pub(crate) use self::clock::{ClockReport, Measurements};
+use self::clocks::ChangedClocks;
+pub use self::disk::Copies;
+pub(crate) use self::disk::PowerLost;
+pub(crate) use self::limits::Limited;
+use self::process::Process;
+pub use self::process::{Exit, StartError};
+pub(crate) use self::starting::StartingNodes;
+use self::starve::Starvation;
+pub(crate) use self::starve::Starved;
+use crate::simulation::Simulation;
+
+/// The default of the shortest election time-out.
+pub const ELECTION_TIMEOUT_MS: u64 = 250;
+/// How long a node may take to end after SIGTERM at the end of a run, before it is killed.
+const STOP_GRACE: Duration = Duration::from_secs(1);
+/// How long a process may take to end after SIGKILL. One that takes longer counts as alive.
+const KILL_LIMIT: Duration = Duration::from_secs(5);
+/// The exit status of one of our own nodes that cannot continue, by our table of exit codes. Any
+/// other exit is a crash.
+pub(crate) const COULD_NOT_GO_ON: &str = "exit status: 4";
+/// How often a node is started whose address is in use, and the pause in between.
+const RESTART_ATTEMPTS: u32 = 5;
+const RESTART_PAUSE: Duration = Duration::from_millis(100);
+
+/// The state of a node.
+#[derive(Debug)]
+enum State {
+    Running(Process),
+    Paused(Process),
+    Starved(Process, Starvation),
+    /// Somebody else started it.
+    Elsewhere,
+    Down,
+}
+
+impl State {
+    /// Returns the process of a node that is not down.
+    fn process(&self) -> Option<&Process> {
+        match self {
+            Self::Running(process) | Self::Paused(process) | Self::Starved(process, _) => {
+                Some(process)
+            }
+            Self::Elsewhere | Self::Down => None,
+        }
+    }
+
+    fn into_process(self) -> Option<Process> {
+        match self {
+            Self::Running(process) | Self::Paused(process) | Self::Starved(process, _) => {
+                Some(process)
+            }
+            Self::Elsewhere | Self::Down => None,
+        }
+    }
+}
+
+/// How a process was ended.
+#[derive(Clone, Debug)]
+pub struct Ended {
+    pub pid: u32,
+    /// Its wait status in words; `alive` if there is none.
+    pub status: String,
+}
+
+#[derive(Debug)]
+struct Node {
+    state: State,
+    incarnation: u64,
+    /// Whether the node is started as the next version.
+    upgraded: bool,
+    /// Whether it was added to the members while the others ran.
+    joins: bool,
+}
+
+/// What the nodes run on.
+#[derive(Debug)]
+pub enum Platform {
+    /// This machine, where they are programs.
+    Machine(Spawner),
+    Simulation(Arc<Simulation>),
+}
+
+/// The processes of a run.
+pub struct Cluster {
+    system: Arc<dyn System>,
+    directory: RunDirectory,
+    links: Arc<dyn Links>,
+    platform: Platform,
+    nodes: BTreeMap<String, Node>,
+    disks: LossyDisks,
+    exits: mpsc::UnboundedSender<Exit>,
+    starting: StartingNodes,
+    /// The processes with a changed limit.
+    limited: BTreeSet<u32>,
+    /// The processes that had errors because of a fault, and may end of them yet.
+    had_errors: BTreeSet<u32>,
+    /// The nodes whose clocks a fault changes.
+    clocks: BTreeMap<String, ChangedClocks>,
+    /// The intercepted file operations of nodes whose disk may be disturbed.
+    intercepted: BTreeMap<String, Arc<FileCalls>>,
+    is_over: bool,
+    /// The planted bug of the harness itself, if any.
+    sabotage: Option<Sabotage>,
+}
+
+impl Cluster {
+    /// Creates a cluster whose nodes are all down. Unexpected deaths are sent to `exits`.
+    pub fn new(
+        names: &[String],
+        system: Arc<dyn System>,
+        directory: RunDirectory,
+        links: Arc<dyn Links>,
+        platform: Platform,
+        exits: mpsc::UnboundedSender<Exit>,
+        sabotage: Option<Sabotage>,
+    ) -> Self {
+        let down = || Node { state: State::Down, incarnation: 0, upgraded: false, joins: false };
+        let nodes = names.iter().map(|name| (name.clone(), down())).collect();
+        Self {
+            system,
+            directory,
+            links,
+            platform,
+            nodes,
+            disks: LossyDisks::default(),
+            exits,
+            starting: StartingNodes::default(),
+            limited: BTreeSet::new(),
+            had_errors: BTreeSet::new(),
+            clocks: BTreeMap::new(),
+            intercepted: BTreeMap::new(),
+            is_over: false,
+            sabotage,
+        }
+    }
+
+    /// Returns the cluster with disks that may lose their power.
+    pub(crate) fn with_disks(self, disks: LossyDisks) -> Self {
+        Self { disks, ..self }
+    }
+
+    /// Marks the run as over. No node is restarted afterwards.
+    pub fn end(&mut self) {
+        self.is_over = true;
+    }
+
+    /// Whether the run is over.
+    pub(crate) fn is_over(&self) -> bool {
+        self.is_over
+    }
+
+    /// Starts all nodes and waits until they are ready.
+    pub(crate) async fn start_all(&mut self) -> anyhow::Result<()> {
+        if self.system.fault_commands().is_some() {
+            return self.find_all().await;
+        }
+        let names: Vec<_> = self.nodes.keys().cloned().collect();
+        let mut starting = Vec::new();
+        for name in &names {
+            let incarnation = self.node_mut(name).incarnation + 1;
+            self.node_mut(name).incarnation = incarnation;
+            let process = self.spawn(name, incarnation).await?;
+            if self.system.starts_in_order() {
+                let process = self.ready(process).await.with_context(|| format!("node {name}"))?;
+                self.up(name, process);
+            } else {
+                starting.push((name, process));
+            }
+        }
+        for (name, process) in starting {
+            let process = self.ready(process).await.with_context(|| format!("node {name}"))?;
+            self.up(name, process);
+        }
+        self.system.all_ready().await.map_err(anyhow::Error::msg)
+    }
+
+    /// Returns the nodes that are neither down, paused nor starved.
+    pub fn running(&self) -> Vec<String> {
+        let runs = |node: &Node| matches!(node.state, State::Running(_) | State::Elsewhere);
+        self.nodes.iter().filter(|(_, node)| runs(node)).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns the pid of a node that is not down.
+    pub fn pid(&self, name: &str) -> anyhow::Result<u32> {
+        let process = self.nodes[name].state.process();
+        Ok(process.with_context(|| format!("node {name} is down already"))?.pid())
+    }
+
+    /// Fails if one of the nodes is down. Called before a fault begins with the first of them.
+    pub(crate) fn ensure_up(&self, names: &[String]) -> anyhow::Result<()> {
+        names.iter().try_for_each(|name| self.pid(name).map(drop))
+    }
+
+    /// Fails if one of the nodes is down, paused or starved.
+    pub(crate) fn ensure_running(&self, names: &[String]) -> anyhow::Result<()> {
+        let running = self.running();
+        for name in names {
+            ensure!(running.contains(name), "node {name} is not running");
+        }
+        Ok(())
+    }
+
+    /// Kills a node with SIGKILL, paused or not. A node that does not end keeps its state.
+    pub async fn kill(&mut self, name: &str) -> anyhow::Result<Ended> {
+        let real = self.sabotage != Some(Sabotage::KillKillsNothing);
+        let process = self.nodes[name].state.process();
+        let Some(process) = process else { bail!("node {name} is down already") };
+        let pid = process.pid();
+        if real {
+            process.end_by(Signal::KILL);
+        }
+        let Some(status) = process.ended_within(KILL_LIMIT).await else {
+            return Ok(Ended { pid, status: "alive".into() });
+        };
+        self.set_down(name);
+        Ok(Ended { pid, status })
+    }
+
+    /// Terminates a node with the signal that the system wants, and kills it if that takes too
+    /// long.
+    pub async fn terminate(&mut self, name: &str) -> anyhow::Result<Ended> {
+        self.ensure_running(&[name.to_string()])?;
+        let state = std::mem::replace(&mut self.node_mut(name).state, State::Down);
+        let process = state.into_process().context("it runs")?;
+        let pid = process.pid();
+        let Stop { signal, grace } = process.stop();
+        process.end_by(signal);
+        let status = match process.ended_within(grace).await {
+            Some(status) => status,
+            None => process.kill().await,
+        };
+        self.set_down(name);
+        Ok(Ended { pid, status })
+    }
+
+    /// Decides whether the next starts of a node use the next version.
+    pub(crate) fn set_upgraded(&mut self, name: &str, upgraded: bool) {
+        self.node_mut(name).upgraded = upgraded;
+    }
+
+    /// Notes that a node was added to the members while the others ran.
+    pub(crate) fn set_joining(&mut self, name: &str) {
+        self.node_mut(name).joins = true;
+    }
+
+    /// Whether the process of a node runs the binary that it was started with.
+    pub(crate) fn runs_its_program(&self, name: &str) -> bool {
+        let process = self.nodes[name].state.process();
+        process.is_some_and(|process| kernel::runs(process.pid(), process.program()))
+    }
+
+    /// Restarts a node that is down, with the data that it left. Returns its pid and its
+    /// incarnation.
+    ///
+    /// Retries only if the address of the node is in use: another process may have taken its port
+    /// in the moment before the start.
+    pub async fn restart(&mut self, name: &str) -> anyhow::Result<(u32, u64)> {
+        ensure!(matches!(self.nodes[name].state, State::Down), "node {name} is not down");
+        if self.system.restart_limit().is_some() {
+            self.starting.add(name);
+        }
+        let started = self.start_again(name).await;
+        let process = self.nodes[name].state.process();
+        match &started {
+            Ok((_, incarnation)) if process.is_some_and(|process| !process.is_ready()) => {
+                self.starting.follow(&self.system, name, *incarnation);
+            }
+            _ => self.starting.remove(name),
+        }
+        started
+    }
+
+    async fn start_again(&mut self, name: &str) -> anyhow::Result<(u32, u64)> {
+        let mut attempt = 1;
+        loop {
+            let node = self.node_mut(name);
+            node.incarnation += 1;
+            let incarnation = node.incarnation;
+            let process = self.spawn(name, incarnation).await?;
+            match self.ready(process).await {
+                Ok(process) => {
+                    let pid = process.pid();
+                    self.up(name, process);
+                    return Ok((pid, incarnation));
+                }
+                Err(error) if error.is_address_in_use() && attempt < RESTART_ATTEMPTS => {
+                    attempt += 1;
+                    tokio::time::sleep(RESTART_PAUSE).await;
+                }
+                Err(error) => {
+                    self.set_down(name);
+                    return Err(error).with_context(|| format!("node {name}"));
+                }
+            }
+        }
+    }
+
+    /// Pauses a node (SIGSTOP). Returns its pid and the state that the kernel shows. A node that
+    /// does not stop keeps running.
+    pub async fn pause(&mut self, name: &str) -> anyhow::Result<(u32, char)> {
+        self.ensure_running(&[name.to_string()])?;
+        let real = self.sabotage != Some(Sabotage::PausePausesNothing);
+        let node = self.node_mut(name);
+        let state = std::mem::replace(&mut node.state, State::Down);
+        let process = state.into_process().context("it runs")?;
+        let pid = process.pid();
+        if let Err(error) = process.control().stopping() {
+            node.state = State::Running(process);
+            return Err(error);
+        }
+        if real {
+            process.control().signal(Signal::STOP);
+        }
+        let seen = process.stopped().await;
+        if seen.is_err() {
+            process.control().signal(Signal::CONT);
+            node.state = State::Running(process);
+        } else {
+            node.state = State::Paused(process);
+        }
+        Ok((pid, seen?))
+    }
+
+    /// Resumes the paused process of a node (SIGCONT). Returns the state that the kernel shows.
+    pub async fn resume(&mut self, name: &str, pid: u32) -> anyhow::Result<char> {
+        let node = self.node_mut(name);
+        match std::mem::replace(&mut node.state, State::Down) {
+            State::Paused(process) if process.pid() == pid => {
+                let seen = process.resume().await;
+                node.state = State::Running(process);
+                seen
+            }
+            other => {
+                node.state = other;
+                bail!("pid {pid} of node {name} is not paused");
+            }
+        }
+    }
+
+    /// Begins CPU starvation of a node: it may run during `share` of each cycle. Returns its pid.
+    pub fn starve(&mut self, name: &str, share: f64, cycle: Duration) -> anyhow::Result<u32> {
+        self.ensure_running(&[name.to_string()])?;
+        let node = self.node_mut(name);
+        let state = std::mem::replace(&mut node.state, State::Down);
+        let process = state.into_process().context("it runs")?;
+        let pid = process.pid();
+        if let Err(error) = process.control().stopping() {
+            node.state = State::Running(process);
+            return Err(error);
+        }
+        let starvation = Starvation::start(process.control(), share, cycle);
+        node.state = State::Starved(process, starvation);
+        Ok(pid)
+    }
+
+    /// Ends the CPU starvation of a process. Returns None if the process ended meanwhile.
+    pub(crate) async fn end_starvation(
+        &mut self,
+        name: &str,
+        pid: u32,
+    ) -> anyhow::Result<Option<Starved>> {
+        let node = self.node_mut(name);
+        match std::mem::replace(&mut node.state, State::Down) {
+            State::Starved(process, starving) if process.pid() == pid => {
+                let starved = starving.end().await;
+                process.control().continued();
+                node.state = State::Running(process);
+                starved.map(Some)
+            }
+            other => {
+                node.state = other;
+                Ok(None)
+            }
+        }
+    }
+
+    /// Records that a node ended unexpectedly.
+    pub fn died(&mut self, exit: &Exit) {
+        // The end of a sidecar is no end of its node.
+        let Some(node) = self.nodes.get_mut(&exit.node) else { return };
+        // A kill may have been quicker than the news of the death.
+        if node.incarnation == exit.incarnation && !matches!(node.state, State::Down) {
+            self.set_down(&exit.node);
+        }
+    }
+
+    /// Ends every node, first with SIGTERM, then with SIGKILL. Nothing can be started afterwards.
+    pub(crate) async fn stop_all(&mut self) {
+        let mut ending = Vec::new();
+        for node in self.nodes.values_mut() {
+            let state = std::mem::replace(&mut node.state, State::Down);
+            ending.extend(state.into_process().map(|process| process.shut_down(STOP_GRACE)));
+        }
+        for end in ending {
+            end.await;
+        }
+        if let Platform::Machine(spawner) = &self.platform {
+            spawner.close();
+            // What cannot be stored is only missing for those who look into it later.
+            let _ = self.disks.keep_all(spawner);
+        }
+    }
+
+    /// Returns the folder in which a node keeps what must survive.
+    fn data(&self, name: &str) -> PathBuf {
+        self.system.data(self.directory.data(name))
+    }
+
+    fn node_mut(&mut self, name: &str) -> &mut Node {
+        self.nodes.get_mut(name).expect("faults are planned for nodes of the cluster")
+    }
+
+    /// Marks a node as down.
+    fn set_down(&mut self, name: &str) {
+        self.node_mut(name).state = State::Down;
+        self.starting.remove(name);
+        self.system.stopped(name);
+    }
+
+    async fn spawn(&mut self, name: &str, incarnation: u64) -> anyhow::Result<Process> {
+        let Node { upgraded, joins, .. } = self.nodes[name];
+        let start = NodeStart { node: name, incarnation, upgraded, joins };
+        let (log, exits) = (self.directory.log(name, incarnation), self.exits.clone());
+        let calls = self.intercepted.get(name).cloned();
+        if let Some(calls) = &calls {
+            calls.release();
+        }
+        let spawner = match &self.platform {
+            Platform::Machine(spawner) => spawner,
+            Platform::Simulation(simulation) => {
+                let process = simulation.start(start, calls).await?;
+                return Ok(Process::simulated(process, start, &log, exits));
+            }
+        };
+        let mut launch = self.system.launch(start).await?;
+        self.disks.mount(spawner, name, &self.system.data(self.directory.data(name)))?;
+        if let Some(calls) = &calls {
+            calls.set_lossy_disk(self.disks.sync(name));
+        }
+        launch.main.calls = calls;
+        let namespace = self.links.namespace_of(name);
+        let process = Process::start(spawner, &self.system, start, launch, &log, exits, namespace)?;
+        if let Some(ChangedClocks::OfProcesses(clocks)) = self.clocks.get(name) {
+            clocks.follow(process.pid());
+        }
+        Ok(process)
+    }
+
+    async fn ready(&self, mut process: Process) -> Result<Process, StartError> {
+        match process.ready(&*self.system).await {
+            Ok(()) => Ok(process),
+            Err(error) => {
+                process.kill().await;
+                Err(error)
+            }
+        }
+    }
+
+    fn up(&mut self, name: &str, process: Process) {
+        self.node_mut(name).state = State::Running(process);
+    }
+}

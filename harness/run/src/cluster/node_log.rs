@@ -1,0 +1,131 @@
+//! What a node prints: its log, and the last lines of it for messages.
+
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+use std::process::Child;
+use std::sync::Arc;
+use std::thread::JoinHandle;
+
+use anyhow::Context;
+use faultline_base::sanitize;
+use faultline_systems::System;
+
+/// The size limit of a log. The rest of the output is discarded.
+const LOG_BYTES_MAX: u64 = 8 * 1024 * 1024;
+/// The most bytes of a line of standard error. A longer one comes in pieces.
+const LINE_BYTES_MAX: u64 = 64 * 1024;
+/// How many lines of the log are shown when a node ends unexpectedly.
+const LAST_LINES: usize = 10;
+/// How much of the log is read for these lines, and shown of each.
+const LAST_LINES_BYTES_MAX: u64 = 64 * 1024;
+const LAST_LINE_CHARS_MAX: usize = 400;
+
+/// The last output of a node.
+#[derive(Debug)]
+pub(crate) struct LastOutput {
+    pub(super) log: PathBuf,
+    pub(super) lines: Vec<String>,
+}
+
+impl LastOutput {
+    pub(super) fn read(log: &Path) -> Self {
+        Self { log: log.into(), lines: last_lines(log) }
+    }
+}
+
+impl std::fmt::Display for LastOutput {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let log = sanitize::line(&self.log.display());
+        if self.lines.is_empty() {
+            return writeln!(f, "The program printed nothing (its log is {log}).");
+        }
+        writeln!(f, "The program printed (its log is {log}):")?;
+        self.lines.iter().try_for_each(|line| writeln!(f, "  {line}"))
+    }
+}
+
+/// Copies both outputs of the child into its log, and shows the system every line.
+pub(super) fn follow_output(
+    child: &mut Child,
+    log: &Path,
+    system: &Arc<dyn System>,
+    node: &str,
+    incarnation: u64,
+) -> anyhow::Result<Vec<JoinHandle<()>>> {
+    let file =
+        std::fs::File::create(log).with_context(|| format!("cannot write {}", log.display()))?;
+    let log = Arc::new(std::sync::Mutex::new(CappedLog { file, written: 0 }));
+    let stdout = child.stdout.take().expect("the output is piped");
+    let stderr = child.stderr.take().expect("the errors are piped");
+    type Take = fn(&dyn System, &str, u64, &[u8]) -> bool;
+    let copy = |source: Box<dyn Read + Send>, line_bytes_max, take: Take| {
+        let (log, system, node) = (log.clone(), system.clone(), node.to_string());
+        std::thread::Builder::new().name("log".into()).spawn(move || {
+            let take = |line: &[u8]| take(&*system, &node, incarnation, line);
+            copy_lines(source, line_bytes_max, &log, take);
+        })
+    };
+    let errors = copy(Box::new(stderr), LINE_BYTES_MAX, |system, node, incarnation, line| {
+        system.printed(node, incarnation, line)
+    })?;
+    let longest = system.line_bytes_max();
+    let output = copy(Box::new(stdout), longest, |system, node, incarnation, line| {
+        system.wrote(node, incarnation, line)
+    })?;
+    Ok(vec![errors, output])
+}
+
+/// Copies lines to the log, except those that `take` accepts. Goes on reading when the log is full,
+/// because a full pipe would block the node.
+fn copy_lines(
+    source: impl Read,
+    line_bytes_max: u64,
+    log: &std::sync::Mutex<CappedLog>,
+    mut take: impl FnMut(&[u8]) -> bool,
+) {
+    let mut reader = BufReader::new(source);
+    let mut line = Vec::new();
+    // A long line is read in pieces, so that a node without line ends does not fill our memory.
+    while let Ok(1..) = (&mut reader).take(line_bytes_max).read_until(b'\n', &mut line) {
+        if !take(&line) {
+            log.lock().expect("no thread panics while it logs").write(&line);
+        }
+        line.clear();
+    }
+}
+
+#[derive(Debug)]
+struct CappedLog {
+    file: std::fs::File,
+    written: u64,
+}
+
+impl CappedLog {
+    fn write(&mut self, line: &[u8]) {
+        if self.written > LOG_BYTES_MAX {
+            return;
+        }
+        self.written += line.len() as u64;
+        let _ = self.file.write_all(line);
+        if self.written > LOG_BYTES_MAX {
+            let _ = writeln!(self.file, "faultline: the log is full; the rest is not kept");
+        }
+    }
+}
+
+/// Returns the last lines of a log, safe to show and each of bounded length.
+pub(super) fn last_lines(log: &Path) -> Vec<String> {
+    let read = || -> std::io::Result<Vec<u8>> {
+        let mut file = std::fs::File::open(log)?;
+        let length = file.metadata()?.len();
+        file.seek(SeekFrom::Start(length.saturating_sub(LAST_LINES_BYTES_MAX)))?;
+        let mut bytes = Vec::new();
+        file.take(LAST_LINES_BYTES_MAX).read_to_end(&mut bytes)?;
+        Ok(bytes)
+    };
+    let bytes = read().unwrap_or_default();
+    let text = String::from_utf8_lossy(&bytes);
+    let lines: Vec<_> = text.lines().collect();
+    let last = &lines[lines.len().saturating_sub(LAST_LINES)..];
+    last.iter().map(|line| sanitize::shortened(line, LAST_LINE_CHARS_MAX)).collect()
+}

@@ -1,0 +1,484 @@
+//! A process of a node: start, readiness, log, end.
+
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::{Path, PathBuf};
+use std::process::{Child, ExitStatus, Stdio};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use faultline_os::ledger::Ledger;
+use faultline_os::processes::kernel::{pid_in_namespace, signal_group, wait_until_ended};
+use faultline_os::spawner::Spawner;
+use faultline_systems::{Launch, NodeStart, Program, Stop, System};
+use netns::Namespace;
+use rustix::process::Signal;
+use serde_json::{Value, json};
+use tokio::sync::{mpsc, watch};
+
+use super::control::Control;
+use super::node_log::{LastOutput, follow_output, last_lines};
+use crate::simulation::SimulatedProcess;
+
+/// How long to wait for the rest of the output after a node ended.
+const LOG_GRACE: Duration = Duration::from_millis(200);
+const LOG_POLL: Duration = Duration::from_millis(2);
+/// The unexpected end of a node.
+#[derive(Clone, Debug)]
+pub struct Exit {
+    pub node: String,
+    pub incarnation: u64,
+    pub pid: u32,
+    pub status: String,
+    pub(crate) last_lines: Vec<String>,
+}
+
+/// Why a node did not get ready.
+#[derive(Debug, thiserror::Error)]
+#[error("{why}")]
+pub struct StartError {
+    why: Unready,
+    output: LastOutput,
+    /// What a program must do to be ready.
+    hint: String,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum Unready {
+    #[error("its program ended before it was ready ({status})")]
+    Ended { status: String },
+    #[error("{0}")]
+    Refused(String),
+    #[error("it was not ready within {} s", limit.as_secs())]
+    TimedOut { limit: Duration },
+}
+
+impl StartError {
+    /// Quotes the output of the program, and states what is expected of it.
+    pub fn explanation(&self) -> String {
+        self.output.to_string() + &self.hint
+    }
+
+    /// Describes for the history how the node itself failed. None if something else may have
+    /// prevented the start.
+    pub fn evidence(&self) -> Option<Value> {
+        match &self.why {
+            Unready::Ended { .. } if self.is_address_in_use() => None,
+            Unready::Ended { status } => {
+                Some(json!({ "status": status, "log": self.output.lines }))
+            }
+            Unready::TimedOut { limit } => {
+                let waited = limit.as_nanos() as u64;
+                Some(json!({ "waited_ns": waited, "log": self.output.lines }))
+            }
+            Unready::Refused(_) => None,
+        }
+    }
+
+    /// Whether the node failed because its address is in use.
+    pub(super) fn is_address_in_use(&self) -> bool {
+        let names_it = |line: &String| {
+            let line = line.to_ascii_lowercase();
+            ["address already in use", "address in use", "eaddrinuse"]
+                .iter()
+                .any(|words| line.contains(words))
+        };
+        matches!(self.why, Unready::Ended { .. }) && self.output.lines.iter().any(names_it)
+    }
+}
+
+/// A running process, the leader of its own process group. Killed when dropped.
+#[derive(Debug)]
+pub(crate) struct Process {
+    node: String,
+    incarnation: u64,
+    pid: u32,
+    program: PathBuf,
+    stop: Stop,
+    log: PathBuf,
+    /// Set before the harness ends the process, so that the end is not reported as a death.
+    expected: Arc<AtomicBool>,
+    control: Control,
+    /// Whether the system has said that the node is ready.
+    is_ready: bool,
+    status: watch::Receiver<Option<ExitStatus>>,
+    /// The status of each sidecar, by name.
+    sidecars: Vec<(String, watch::Receiver<Option<ExitStatus>>)>,
+}
+
+impl Process {
+    /// Starts a program through the guard, which binds it to the life of the harness.
+    pub(super) fn start(
+        spawner: &Spawner,
+        system: &Arc<dyn System>,
+        start: NodeStart<'_>,
+        launch: Launch,
+        log: &Path,
+        exits: mpsc::UnboundedSender<Exit>,
+        namespace: Option<Arc<Namespace>>,
+    ) -> anyhow::Result<Self> {
+        let (node, incarnation) = (start.node.to_string(), start.incarnation);
+        let Launch { main, sidecars, stop, .. } = launch;
+        let starter = Starter { spawner, system, start, exits, namespace };
+        // Until the node is ready, its end is reported by `ready`.
+        let fate = Fate { expected: Arc::new(AtomicBool::new(true)), over: Arc::default() };
+        let (pid, status) = starter.start(&main, None, log, &fate)?;
+        let mut process = Self {
+            node,
+            incarnation,
+            pid,
+            program: main.path,
+            stop,
+            log: log.into(),
+            expected: fate.expected.clone(),
+            control: Control::Kernel(pid, spawner.ledger().clone()),
+            is_ready: false,
+            status,
+            sidecars: Vec::new(),
+        };
+        for (name, sidecar) in sidecars {
+            let log = log.with_extension(format!("{name}.log"));
+            let (_, status) = starter
+                .start(&sidecar, Some((&name, pid)), &log, &fate)
+                .with_context(|| format!("sidecar {name} of node {}", start.node))?;
+            process.sidecars.push((name, status));
+        }
+        Ok(process)
+    }
+
+    /// Takes charge of a process of a simulation.
+    pub(super) fn simulated(
+        process: SimulatedProcess,
+        start: NodeStart<'_>,
+        log: &Path,
+        exits: mpsc::UnboundedSender<Exit>,
+    ) -> Self {
+        let (node, incarnation, pid) = (start.node.to_string(), start.incarnation, process.pid);
+        let expected = Arc::new(AtomicBool::new(true));
+        let mut ended = process.status.clone();
+        tokio::spawn({
+            let (node, expected, log) = (node.clone(), expected.clone(), log.to_path_buf());
+            async move {
+                let Ok(status) = ended.wait_for(Option::is_some).await.map(|status| *status) else {
+                    return;
+                };
+                if !expected.load(Ordering::SeqCst) {
+                    let status = status.map_or_else(String::new, describe);
+                    let last_lines = last_lines(&log);
+                    let _ = exits.send(Exit { node, incarnation, pid, status, last_lines });
+                }
+            }
+        });
+        Self {
+            node,
+            incarnation,
+            pid,
+            program: PathBuf::new(),
+            stop: Stop::default(),
+            log: log.into(),
+            expected,
+            status: process.status.clone(),
+            control: Control::Simulated(process),
+            is_ready: false,
+            sidecars: Vec::new(),
+        }
+    }
+
+    pub(crate) fn pid(&self) -> u32 {
+        self.pid
+    }
+
+    /// Returns the program that it was started with.
+    pub(super) fn program(&self) -> &Path {
+        &self.program
+    }
+
+    /// Returns how it is asked to end.
+    pub(super) fn stop(&self) -> Stop {
+        self.stop
+    }
+
+    /// Whether the node is ready. One that was started again may still become so.
+    pub(super) fn is_ready(&self) -> bool {
+        self.is_ready
+    }
+
+    /// Waits until the system says that the node is ready.
+    pub(super) async fn ready(&mut self, system: &dyn System) -> Result<(), StartError> {
+        let mut status = self.status.clone();
+        // A node may need others to be ready, and those may be down or cut off when it comes back.
+        let grace = system.restart_limit().filter(|_| self.incarnation > 1);
+        let (limit, may_be_late) = (grace.unwrap_or_else(|| system.ready_limit()), grace.is_some());
+        let why = tokio::select! {
+            biased; // A simulation has to repeat itself.
+            ready = system.ready(&self.node, self.incarnation) => match ready {
+                Ok(()) => {
+                    self.expected.store(false, Ordering::SeqCst);
+                    // From here on an end is reported as a death. An end just before is noticed
+                    // here.
+                    self.is_ready = true;
+                    match (*self.status.borrow(), self.ended_sidecar()) {
+                        (None, None) => return Ok(()),
+                        (Some(status), _) => Unready::Ended { status: describe(status) },
+                        (None, Some(sidecar)) => Unready::Refused(sidecar),
+                    }
+                }
+                Err(why) => Unready::Refused(why),
+            },
+            Ok(status) = status.wait_for(Option::is_some) => {
+                Unready::Ended { status: status.map_or_else(String::new, describe) }
+            }
+            () = tokio::time::sleep(limit) => match self.ended_sidecar() {
+                None if may_be_late => {
+                    self.expected.store(false, Ordering::SeqCst);
+                    return Ok(());
+                }
+                None => Unready::TimedOut { limit },
+                Some(sidecar) => Unready::Refused(sidecar),
+            },
+        };
+        Err(StartError { why, output: LastOutput::read(&self.log), hint: system.ready_hint() })
+    }
+
+    /// Says which sidecar has ended, if one has.
+    fn ended_sidecar(&self) -> Option<String> {
+        let mut sidecars = self.sidecars.iter();
+        let ended = |(name, status): &(String, watch::Receiver<Option<ExitStatus>>)| {
+            let status = describe((*status.borrow())?);
+            Some(format!("its sidecar {name} has ended ({status})"))
+        };
+        sidecars.find_map(ended)
+    }
+
+    /// Kills the process group and waits for the end. Returns the exit status.
+    pub(super) async fn kill(self) -> String {
+        self.end_by(Signal::KILL);
+        self.ended().await
+    }
+
+    /// Sends a signal that is meant to end the process. Its end is then expected.
+    pub(super) fn end_by(&self, signal: Signal) {
+        self.expected.store(true, Ordering::SeqCst);
+        self.control.signal(signal);
+    }
+
+    /// Waits for the end, at most for `limit`. Returns the exit status.
+    pub(super) async fn ended_within(&self, limit: Duration) -> Option<String> {
+        tokio::time::timeout(limit, self.ended()).await.ok()
+    }
+
+    /// Returns the path of the log.
+    pub(super) fn log(&self) -> &Path {
+        &self.log
+    }
+
+    /// Asks the process to end, and kills it after `grace`. It is resumed, because a stopped
+    /// process would not hear of it.
+    pub(super) fn shut_down(self, grace: Duration) -> impl Future<Output = ()> {
+        self.end_by(self.stop.signal);
+        self.control.signal(Signal::CONT);
+        async move {
+            if self.ended_within(grace).await.is_none() {
+                self.kill().await;
+            }
+        }
+    }
+
+    /// Sends signals that do not end the process.
+    pub(super) fn control(&self) -> &Control {
+        &self.control
+    }
+
+    /// Waits until the process is seen stopped.
+    pub(super) async fn stopped(&self) -> anyhow::Result<char> {
+        self.control.wait_for_state(|state| state == 'T', "stopped").await
+    }
+
+    /// Resumes the process and waits until it is no longer seen stopped.
+    pub(super) async fn resume(&self) -> anyhow::Result<char> {
+        self.control.signal(Signal::CONT);
+        let state = self.control.wait_for_state(|state| state != 'T', "continued").await?;
+        self.control.continued();
+        Ok(state)
+    }
+
+    async fn ended(&self) -> String {
+        let mut status = self.status.clone();
+        let told = match status.wait_for(Option::is_some).await {
+            Ok(status) => status.map_or_else(String::new, describe),
+            Err(_) => "unknown".into(),
+        };
+        // Sidecars are killed with the node. Until they have ended, they may hold its ports.
+        for (_, sidecar) in &self.sidecars {
+            let _ = sidecar.clone().wait_for(Option::is_some).await;
+        }
+        told
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        if self.status.borrow().is_none() {
+            self.expected.store(true, Ordering::SeqCst);
+            self.control.signal(Signal::KILL);
+        }
+    }
+}
+
+/// What the processes of a node share.
+#[derive(Clone, Debug)]
+struct Fate {
+    /// Whether the harness ends them, or they are not ready yet.
+    expected: Arc<AtomicBool>,
+    /// Whether the main process has ended. Its sidecars are then killed.
+    over: Arc<AtomicBool>,
+}
+
+/// Starts the processes of a node.
+struct Starter<'a> {
+    spawner: &'a Spawner,
+    system: &'a Arc<dyn System>,
+    start: NodeStart<'a>,
+    exits: mpsc::UnboundedSender<Exit>,
+    /// The network namespace of the node, if it has one.
+    namespace: Option<Arc<Namespace>>,
+}
+
+impl Starter<'_> {
+    /// Starts the main process, or a sidecar in the process group of the main process. A signal to
+    /// the group then reaches both.
+    fn start(
+        &self,
+        program: &Program,
+        sidecar_of: Option<(&str, u32)>,
+        log: &Path,
+        fate: &Fate,
+    ) -> anyhow::Result<(u32, watch::Receiver<Option<ExitStatus>>)> {
+        let NodeStart { node, incarnation, .. } = self.start;
+        let group = match sidecar_of {
+            Some((_, main)) => pid_in_namespace(main).context("the node has ended")?,
+            None => 0,
+        };
+        let mut child = self.spawn(program, group)?;
+        let pid = child.id();
+        let (status_sender, status) = watch::channel(None);
+        let logging = match follow_output(&mut child, log, self.system, node, incarnation) {
+            Ok(logging) => logging,
+            Err(error) => {
+                let _ = child.kill();
+                let _ = child.wait();
+                return Err(error);
+            }
+        };
+        let name = match sidecar_of {
+            Some((name, _)) => format!("{node} ({name})"),
+            None => node.to_string(),
+        };
+        let (status_text, last_lines) = (String::new(), Vec::new());
+        let waiter = Waiter {
+            child,
+            logging,
+            exit: Exit { node: name, incarnation, pid, status: status_text, last_lines },
+            log: log.into(),
+            is_sidecar: sidecar_of.is_some(),
+            fate: fate.clone(),
+            ledger: self.spawner.ledger().clone(),
+        };
+        let exits = self.exits.clone();
+        std::thread::Builder::new()
+            .name(format!("wait-{node}"))
+            .spawn(move || waiter.wait(&status_sender, &exits))?;
+        Ok((pid, status))
+    }
+
+    fn spawn(&self, program: &Program, group: i32) -> anyhow::Result<Child> {
+        let mut command = program.command();
+        command.stdin(program.stdin()?).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command.process_group(group);
+        let child = self.spawner.spawn_in(self.namespace.clone(), command);
+        child.with_context(|| format!("cannot start {}", program.path.display()))
+    }
+}
+
+fn describe(status: ExitStatus) -> String {
+    match status.signal() {
+        Some(signal) => format!("signal {signal}"),
+        None => status.to_string(),
+    }
+}
+
+/// Waits for the end of a process in a thread of its own.
+struct Waiter {
+    child: Child,
+    logging: Vec<JoinHandle<()>>,
+    exit: Exit,
+    log: PathBuf,
+    is_sidecar: bool,
+    fate: Fate,
+    ledger: Arc<Ledger>,
+}
+
+impl Waiter {
+    fn wait(
+        mut self,
+        status_sender: &watch::Sender<Option<ExitStatus>>,
+        exits: &mpsc::UnboundedSender<Exit>,
+    ) {
+        let pid = self.exit.pid;
+        wait_until_ended(pid);
+        // Read now: if the harness ends the node a moment later, this end was still unexpected.
+        let uninvited = !self.is_expected();
+        if !self.is_sidecar {
+            // Sidecars and children in the same group are killed with the node, which also closes
+            // the pipes. The pid is not reused yet, because nobody has waited for the process.
+            self.fate.over.store(true, Ordering::SeqCst);
+            signal_group(pid, Signal::KILL);
+        }
+        let Ok(status) = self.child.wait() else { return };
+        // A child outside the group may keep the pipes open.
+        let patience = Instant::now() + LOG_GRACE;
+        while !self.logging.iter().all(JoinHandle::is_finished) && Instant::now() < patience {
+            std::thread::sleep(LOG_POLL);
+        }
+        self.ledger.ended(pid);
+        // This comes first, because `ready` clears `expected` before it looks at the status.
+        let _ = status_sender.send(Some(status));
+        if uninvited || !self.is_expected() {
+            self.exit.status = describe(status);
+            self.exit.last_lines = last_lines(&self.log);
+            let _ = exits.send(self.exit);
+        }
+    }
+
+    /// Whether the harness ended the process, or a sidecar's node has ended.
+    fn is_expected(&self) -> bool {
+        self.fate.expected.load(Ordering::SeqCst)
+            || self.is_sidecar && self.fate.over.load(Ordering::SeqCst)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_end_of_a_log_is_short_and_safe_to_show() {
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let long = "x".repeat(8 * 1024 * 1024);
+        std::fs::write(log.path(), format!("{long}\n\x1b[2Jbind: Address already in use\n"))
+            .unwrap();
+        let output = LastOutput::read(log.path());
+        assert_eq!(output.lines[1], "\\u001b[2Jbind: Address already in use");
+        assert!(output.to_string().len() < 2_000);
+        let ended = |output| StartError {
+            why: Unready::Ended { status: String::new() },
+            output,
+            hint: String::new(),
+        };
+        assert!(ended(output).is_address_in_use());
+        let silent = LastOutput { log: log.path().into(), lines: vec!["no disk".into()] };
+        assert!(!ended(silent).is_address_in_use());
+    }
+}

@@ -1,0 +1,410 @@
+//! Faults on nodes that somebody else started, which commands of the user carry out. Evidence: how
+//! each command ended, and whether the nodes showed the fault.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use anyhow::{bail, ensure};
+use async_trait::async_trait;
+use faultline_base::recorder::{Recorder, Service};
+use faultline_spec::plan::{self, ClusterView};
+use faultline_spec::workload::{Cut, Fault, Partition};
+use faultline_systems::described::{Begun, CommandHook, FaultCommands, HookRun};
+use serde_json::{Value, json};
+use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::effect::Effect;
+use super::in_force::{InForce, Injection};
+use super::operator::OperatorActions;
+use super::roles::Roles;
+use super::system::TestedSystem;
+use crate::observer::Observer;
+
+/// The pause between two looks whether a fault shows.
+const LOOK_PAUSE: Duration = Duration::from_millis(100);
+/// A node that does not answer a look for so long does not answer.
+const SILENCE: Duration = Duration::from_millis(200);
+/// The hook of the fault that lasts until it is ended.
+const PAUSE: &str = "pause";
+/// How long a node may look struck before it is.
+const CALM_LIMIT: Duration = Duration::from_secs(2);
+
+/// What a fault is to do.
+pub(super) struct CommandStrike {
+    /// In words.
+    action: String,
+    /// The name of the hook.
+    hook: String,
+    /// The nodes on which its command runs, each with those from which it is cut off.
+    nodes: Vec<(String, Vec<String>)>,
+    /// Whether each of the nodes has to fall silent.
+    silences: bool,
+}
+
+/// Resolves a fault to nodes and commands. Returns nothing if it is a request.
+pub(super) fn resolve(
+    fault: &Fault,
+    commands: &FaultCommands,
+    view: &ClusterView<'_>,
+    roles: &Roles,
+) -> anyhow::Result<Option<CommandStrike>> {
+    let target = match fault {
+        Fault::Partition(partition) => return cut(partition, commands, view, roles).map(Some),
+        Fault::Hook(hook) if commands.find(&hook.name).is_none() => return Ok(None),
+        Fault::Hook(hook) => &hook.node,
+        Fault::Kill(kill) => &kill.node,
+        Fault::Terminate(terminate) => &terminate.node,
+        Fault::Restart(restart) => &restart.node,
+        Fault::Pause(pause) => &pause.node,
+        other => bail!("no command can do `{}`", other.kind()),
+    };
+    let (hook, silences) = match fault {
+        Fault::Hook(hook) => (hook.name.clone(), false),
+        other => (other.kind().to_string(), true),
+    };
+    let nodes = plan::targets(target, view)?;
+    let action = format!("{hook} {}", roles.describe_all(&nodes));
+    let nodes = nodes.into_iter().map(|node| (node, Vec::new())).collect();
+    Ok(Some(CommandStrike { action, hook, nodes, silences }))
+}
+
+/// Resolves a partition. A command that knows the other nodes runs on each node that is to receive
+/// nothing from them; any other cuts its node off from everybody.
+fn cut(
+    partition: &Partition,
+    commands: &FaultCommands,
+    view: &ClusterView<'_>,
+    roles: &Roles,
+) -> anyhow::Result<CommandStrike> {
+    let cut = plan::partition(partition, view)?;
+    let action = cut.describe(|node| roles.describe(node));
+    let hook = "partition".to_string();
+    let names_others = commands.find(&hook).is_some_and(CommandHook::names_others);
+    let nodes = match &partition.cut {
+        Cut::Isolate(node) if !names_others => {
+            plan::targets(node, view)?.into_iter().map(|node| (node, Vec::new())).collect()
+        }
+        _ => {
+            let mut deaf: BTreeMap<String, Vec<String>> = BTreeMap::new();
+            for (from, to) in cut.links {
+                deaf.entry(to).or_default().push(from);
+            }
+            deaf.into_iter().collect()
+        }
+    };
+    Ok(CommandStrike { action, hook, nodes, silences: false })
+}
+
+impl CommandStrike {
+    /// Runs the commands that begin the fault. If one fails, those that end it follow at once.
+    pub(super) async fn begin(
+        self,
+        operator: &OperatorActions,
+        commands: &FaultCommands,
+    ) -> anyhow::Result<Injection> {
+        let Self { action, hook, nodes, silences } = self;
+        for (node, _) in &nodes {
+            calm(commands, &hook, node).await?;
+        }
+        let (recorder, observer) = (operator.recorder.clone(), operator.observer.clone());
+        let mut fault = CommandFault {
+            commands: commands.clone(),
+            hook,
+            silences,
+            struck: Vec::new(),
+            since: Duration::ZERO,
+            leaders: observer.terms_led(),
+            recorder,
+            observer,
+        };
+        // A command that restarts a node may end when the node is back.
+        let watches: Vec<_> = nodes.iter().map(|(node, _)| fault.watch(node)).collect();
+        let begins = nodes.iter().cloned().map(|(node, others)| {
+            let (commands, hook) = (commands.clone(), fault.hook.clone());
+            async move { commands.begin(&hook, &node, &others).await }
+        });
+        let mut failures = Vec::new();
+        for (((node, _), watch), begun) in nodes.iter().zip(watches).zip(on_all(begins).await) {
+            match begun {
+                Ok(begun) => {
+                    let is_done = begun.run.succeeded();
+                    if fault.hook == PAUSE {
+                        watch.begin_again();
+                    }
+                    failures.extend((!is_done).then(|| format!("{node}: {}", told(&begun.run))));
+                    fault.struck.push(Struck::new(node.clone(), begun, watch));
+                }
+                Err(why) => failures.push(format!("{node}: {why}")),
+            }
+        }
+        if !failures.is_empty() {
+            fault.end_all().await;
+            let ends = fault.struck.iter().filter_map(|struck| struck.end.as_ref());
+            let failed = ends.filter(|end| !end.succeeded());
+            failures.extend(failed.map(|end| format!("and {}", told(end))));
+            bail!("{}: {}", fault.hook, failures.join("; "));
+        }
+        fault.since = fault.recorder.now();
+        let lines = fault.struck.iter().map(Struck::line).collect();
+        Ok(Injection::on_nodes(action, lines, fault))
+    }
+}
+
+/// Does something on all nodes at once. Returns the results in their order.
+async fn on_all<T: Send + 'static>(
+    tasks: impl Iterator<Item = impl Future<Output = T> + Send + 'static>,
+) -> Vec<T> {
+    let tasks: Vec<_> = tasks.map(tokio::spawn).collect();
+    let mut results = Vec::new();
+    for task in tasks {
+        results.push(task.await.expect("no task for a node panics"));
+    }
+    results
+}
+
+/// Fails if a fault shows on a node already: then it would prove nothing.
+async fn calm(commands: &FaultCommands, hook: &str, node: &str) -> anyhow::Result<()> {
+    let clock = Instant::now();
+    while commands.shows(hook, node).await {
+        ensure!(clock.elapsed() < CALM_LIMIT, "{node} was not ready, or shows the fault already");
+        tokio::time::sleep(LOOK_PAUSE).await;
+    }
+    Ok(())
+}
+
+/// A fault in force.
+struct CommandFault {
+    commands: FaultCommands,
+    hook: String,
+    silences: bool,
+    struck: Vec<Struck>,
+    /// When all commands had run, on the clock of the run.
+    since: Duration,
+    /// How many terms had had a leader before.
+    leaders: u64,
+    recorder: Arc<Recorder>,
+    observer: Arc<Observer>,
+}
+
+/// A node that a fault has struck.
+struct Struck {
+    node: String,
+    begun: Begun,
+    watch: Watch,
+    clients: Option<Service>,
+    end: Option<HookRun>,
+    /// How long it took to serve again. None if it did not.
+    back: Option<Duration>,
+}
+
+impl CommandFault {
+    fn watch(&self, node: &str) -> Watch {
+        let (commands, hook, node) = (self.commands.clone(), self.hook.clone(), node.to_string());
+        let looks: Arc<Mutex<Looks>> = Arc::default();
+        let board = looks.clone();
+        let look = async move {
+            loop {
+                note(&board, |looks| looks.waits_since = Some(Instant::now()));
+                let shows = commands.shows(&hook, &node).await;
+                note(&board, |looks| looks.end(shows));
+                tokio::time::sleep(LOOK_PAUSE).await;
+            }
+        };
+        Watch { looks, task: Some(AbortOnDropHandle::new(tokio::spawn(look))) }
+    }
+
+    /// Runs the commands that end the fault.
+    async fn end_all(&mut self) {
+        let ends = self.struck.iter().map(|struck| {
+            let (commands, begun) = (self.commands.clone(), struck.begun.clone());
+            async move { commands.end(&begun).await }
+        });
+        let ends = on_all(ends).await;
+        for (struck, end) in self.struck.iter_mut().zip(ends) {
+            struck.end = end;
+        }
+    }
+
+    /// Whether the hook has a request that proves the fault.
+    fn is_proved(&self) -> bool {
+        self.commands.find(&self.hook).is_some_and(CommandHook::has_effect)
+    }
+
+    /// Whether a node shows the fault.
+    fn shows(&self, struck: &Struck) -> bool {
+        let clients = struck.clients.filter(|_| !self.is_proved());
+        let is_silent = |clients: Service| match self.silences {
+            true => clients.unserved && !clients.served,
+            false => clients.unserved,
+        };
+        let Looks { count, showed, .. } = struck.watch.looks();
+        // A killed node may be back at once. One that is paused shows it all the time, and one late
+        // answer of a busy node is no pause.
+        let least = if self.hook == PAUSE { count.div_ceil(2).max(1) } else { 1 };
+        showed >= least || clients.is_some_and(is_silent)
+    }
+}
+
+#[async_trait]
+impl InForce for CommandFault {
+    fn must_ask(&self, _run_is_over: bool) -> bool {
+        true
+    }
+
+    async fn ask(&mut self, _operator: &OperatorActions) {
+        let silence_shows = !self.is_proved();
+        for struck in &mut self.struck {
+            struck.watch.stop(silence_shows);
+            struck.clients = Some(self.recorder.service(&struck.node, self.since));
+        }
+        self.leaders = self.observer.terms_led() - self.leaders;
+        self.end_all().await;
+    }
+
+    async fn settle(&mut self) {
+        let waits = self.struck.iter().map(|struck| {
+            let (commands, hook) = (self.commands.clone(), self.hook.clone());
+            let (node, clock) = (struck.node.clone(), Instant::now());
+            async move { commands.comes_back(&hook, &node).await.then(|| clock.elapsed()) }
+        });
+        let waits = on_all(waits).await;
+        for (struck, back) in self.struck.iter_mut().zip(waits) {
+            struck.back = back;
+        }
+    }
+
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let shown = self.struck.iter().filter(|struck| self.shows(struck)).count();
+        let effective = match self.silences {
+            true => shown == self.struck.len(),
+            false => shown > 0 || self.leaders > 0 && !self.is_proved(),
+        };
+        let mut words: Vec<_> = self.struck.iter().map(Struck::describe).collect();
+        if self.leaders > 0 {
+            words.push("another node led then".into());
+        }
+        for struck in self.struck.iter().filter(|struck| struck.back.is_none()) {
+            system.cluster.lost(&struck.node);
+        }
+        let nodes: Vec<_> = self.struck.iter().map(Struck::line).collect();
+        Effect {
+            effective,
+            healed: self.struck.iter().all(Struck::is_healed),
+            effect: words.join("; "),
+            evidence: json!({ "nodes": nodes }),
+        }
+    }
+}
+
+impl Struck {
+    fn new(node: String, begun: Begun, watch: Watch) -> Self {
+        Self { node, begun, watch, clients: None, end: None, back: None }
+    }
+
+    fn is_healed(&self) -> bool {
+        self.back.is_some() && self.end.as_ref().is_none_or(HookRun::succeeded)
+    }
+
+    /// `docker pause db-1` (exit status: 0 after 0.12 s): db-1 was not ready 12 of 39 times, …
+    fn describe(&self) -> String {
+        let Self { node, begun, clients, end, back, .. } = self;
+        let Looks { count, showed, .. } = self.watch.looks();
+        let mut words =
+            format!("{}: {node} showed it in {showed} of {count} looks", told(&begun.run));
+        match clients {
+            Some(Service { served: false, unserved: true }) => words += ", and served no client",
+            Some(Service { served: true, unserved: true }) => words += ", and left clients waiting",
+            _ => {}
+        }
+        match end {
+            Some(end) => words += &format!("; {}", told(end)),
+            None => words += "; no command ends it",
+        }
+        match back {
+            Some(back) => words += &format!(", ready again after {:.1} s", back.as_secs_f64()),
+            None => words += ", NOT ready again",
+        }
+        words
+    }
+
+    fn line(&self) -> Value {
+        let mut line = json!({ "node": self.node, "begin": evidence(&self.begun.run) });
+        let Some(clients) = self.clients else { return line };
+        let Looks { count, showed, .. } = self.watch.looks();
+        line["looks"] = json!({ "count": count, "showed": showed });
+        line["clients"] = json!({ "served": clients.served, "unserved": clients.unserved });
+        line["end"] = self.end.as_ref().map_or(Value::Null, evidence);
+        line["back_ns"] = json!(self.back.map(|back| back.as_nanos() as u64));
+        line
+    }
+}
+
+/// `docker pause db-1` (exit status: 0 after 0.12 s)
+fn told(run: &HookRun) -> String {
+    format!("`{}` ({})", run.command, run.outcome())
+}
+
+fn evidence(run: &HookRun) -> Value {
+    match &run.ran {
+        Ok(ran) => json!({
+            "command": run.command,
+            "exit": ran.status.and_then(|status| status.code()),
+            "took_ns": ran.took.as_nanos() as u64,
+            "output": ran.output,
+        }),
+        Err(why) => json!({ "command": run.command, "error": why }),
+    }
+}
+
+/// Looks again and again whether a node shows a fault.
+struct Watch {
+    looks: Arc<Mutex<Looks>>,
+    task: Option<AbortOnDropHandle<()>>,
+}
+
+/// What was seen.
+#[derive(Clone, Copy, Debug, Default)]
+struct Looks {
+    count: u64,
+    /// How often the fault showed.
+    showed: u64,
+    /// When the look began that has no answer yet.
+    waits_since: Option<Instant>,
+}
+
+impl Looks {
+    fn end(&mut self, shows: bool) {
+        self.count += 1;
+        self.showed += u64::from(shows);
+        self.waits_since = None;
+    }
+}
+
+impl Watch {
+    /// Forgets the looks from before the command had ended.
+    fn begin_again(&self) {
+        note(&self.looks, |looks| *looks = Looks { count: 0, showed: 0, ..*looks });
+    }
+
+    /// Ends the looks. `silence_shows` says whether a node shows the fault that has not answered
+    /// the last one for a while.
+    fn stop(&mut self, silence_shows: bool) {
+        self.task = None;
+        note(&self.looks, |looks| {
+            let is_silent = looks.waits_since.is_some_and(|since| since.elapsed() > SILENCE);
+            if is_silent && silence_shows {
+                looks.end(true);
+            }
+        });
+    }
+
+    fn looks(&self) -> Looks {
+        *self.looks.lock().expect("no thread panics while it counts looks")
+    }
+}
+
+fn note(looks: &Mutex<Looks>, change: impl FnOnce(&mut Looks)) {
+    change(&mut looks.lock().expect("no thread panics while it counts looks"));
+}

@@ -1,0 +1,114 @@
+//! The conditions under which the system has to serve: which nodes and links are untouched, and
+//! whether another fault would exceed the fault budget.
+
+use std::collections::BTreeSet;
+
+use faultline_base::recorder::Line;
+use faultline_spec::plan::{CLIENTS, Damage};
+use faultline_spec::workload::Fault;
+use faultline_systems::Members;
+use serde_json::{Value, json};
+
+use super::injector::FaultInjector;
+use crate::cluster::Cluster;
+
+impl FaultInjector {
+    /// The nodes that run and reach each other, as far as we know.
+    pub(crate) fn connected_majority(&self) -> Vec<String> {
+        self.damage().whole(&self.system.names)
+    }
+
+    /// The nodes that run and whose links no fault touches.
+    pub(crate) fn untouched_majority(&self) -> Vec<String> {
+        self.damage().untouched(&self.system.names)
+    }
+
+    /// The nodes that have to serve, because no active fault touches them or keeps them from a
+    /// majority. They may be down all the same.
+    pub(crate) fn expected_nodes(&self) -> Vec<String> {
+        let names = &self.system.names;
+        let damage = self.active.iter().fold(Damage::default(), |sum, it| sum.with(&it.damage));
+        let mut nodes = damage.untouched(names);
+        // It is unknown what these do to which node.
+        let is_opaque = |fault: &Fault| matches!(fault, Fault::Members(_) | Fault::Hook(_));
+        if self.active.iter().any(|active| is_opaque(&active.planned.fault))
+            || self.system.system.has_leaders() && nodes.len() * 2 <= names.len()
+        {
+            return Vec::new();
+        }
+        let to_clients = damage.impaired.iter().filter(|(a, b)| a == CLIENTS || b == CLIENTS);
+        nodes.retain(|node| !to_clients.clone().any(|(from, to)| from == node || to == node));
+        nodes
+    }
+
+    /// The processes of the nodes.
+    pub(crate) fn cluster(&self) -> &Cluster {
+        &self.system.cluster
+    }
+
+    /// Sums up what all faults in force break, nodes that died or still start included.
+    pub(super) fn damage(&self) -> Damage {
+        let in_force = self.active.iter().map(|active| &active.damage);
+        let mut running = self.system.cluster.running();
+        let starting = self.system.cluster.starting().names();
+        running.retain(|name| !starting.contains(name));
+        let down = self.system.names.iter().filter(|name| !running.contains(name)).cloned();
+        let dead = Damage { down: down.collect(), ..Damage::default() };
+        in_force.chain(self.under_way.values()).fold(dead, |sum, damage| sum.with(damage))
+    }
+
+    /// Says why the system need not bear more damage on top of what is broken already; nothing if
+    /// it must.
+    pub(super) fn beyond_budget(&self, more: &Damage) -> Option<String> {
+        let voters = match self.members() {
+            Some(members) => members.voters,
+            None => self.system.names.clone(),
+        };
+        let sum = self.damage().with(more);
+        let whole = sum.whole(&voters).len();
+        let exceeded = more.breaks() && !sum.is_tolerable(&voters);
+        exceeded
+            .then(|| format!("{whole} of {} voters would run and reach each other", voters.len()))
+    }
+
+    /// The members by the newest status that a node has reported. Without an answer they are as
+    /// they were: a cluster that hangs has not changed them.
+    fn members(&self) -> Option<Members> {
+        let board = self.system.observer.board();
+        let statuses = board.into_values().filter_map(|seen| seen.status);
+        let newest = statuses.max_by_key(|status| (status.term, status.log.map(|log| log.commit)));
+        newest.and_then(|status| status.members).or_else(|| self.last_members.clone())
+    }
+
+    /// Records the conditions (`docs/formats.md`) if they have changed. The check `progress` judges
+    /// by them.
+    pub(super) fn note_conditions(&mut self) {
+        self.last_members = self.members();
+        let damage = self.damage();
+        let (clients, nodes): (BTreeSet<_>, BTreeSet<_>) =
+            damage.impaired.into_iter().partition(|(from, to)| from == CLIENTS || to == CLIENTS);
+        let end = |(from, to)| if from == CLIENTS { to } else { from };
+        let clients_impaired: BTreeSet<String> = clients.into_iter().map(end).collect();
+        let value = json!({
+            "voters": self.quorums(),
+            "down": damage.down,
+            "impaired": nodes,
+            "clients_impaired": clients_impaired,
+        });
+        if value != self.conditions {
+            self.system.recorder.record(Line::nemesis("conditions", value.clone()));
+            self.conditions = value;
+        }
+    }
+
+    /// The sets of voters of each of which a majority is needed. Nothing while that may change.
+    fn quorums(&self) -> Value {
+        match self.members().filter(|_| !self.members_may_change()) {
+            Some(Members { voters, outgoing, .. }) if outgoing.is_empty() => json!([voters]),
+            Some(Members { voters, outgoing, .. }) => json!([voters, outgoing]),
+            // A described system does not tell its members, and they never change.
+            None if !self.system.system.follows_node_contract() => json!([self.system.names]),
+            None => Value::Null,
+        }
+    }
+}

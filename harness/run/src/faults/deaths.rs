@@ -1,0 +1,65 @@
+//! Nodes that end although nobody ended them.
+//!
+//! A fault of the disk may end a node on purpose, at once or later. While the fault is in force, it
+//! tells of that and starts the node again when it ends. Nodes that end later are started here.
+
+use faultline_base::recorder::Line;
+use serde_json::json;
+
+use super::in_force::Threat;
+use super::injector::FaultInjector;
+use crate::cluster::{COULD_NOT_GO_ON, Exit};
+
+impl FaultInjector {
+    /// Records all deaths so far.
+    pub(crate) fn note_deaths(&mut self) {
+        while let Ok(exit) = self.exits.try_recv() {
+            self.note_death(&exit);
+        }
+    }
+
+    /// Records all deaths so far, and restarts the nodes that ended of a fault that was over.
+    pub(crate) async fn restart_late_deaths(&mut self) {
+        self.note_deaths();
+        self.restart_ended_late().await;
+    }
+
+    /// Records the death of a node, unless a fault in force explains it: that tells of it when it
+    /// ends.
+    pub(super) fn note_death(&mut self, exit: &Exit) {
+        self.system.cluster.died(exit);
+        let follows_contract = self.system.system.follows_node_contract();
+        let mut suspects: Vec<_> =
+            self.active.iter_mut().map(|active| &mut active.in_force).collect();
+        // A disk with errors is the cause rather than one that is slow or full.
+        suspects.sort_by_cached_key(|suspect| suspect.threat() != Threat::BrokenDisk);
+        if !suspects.into_iter().any(|suspect| suspect.explains(exit, follows_contract)) {
+            let value = json!({
+                "pid": exit.pid, "incarnation": exit.incarnation, "status": exit.status, "log": exit.last_lines,
+            });
+            let line = Line::nemesis("node-died", value);
+            self.system.recorder.record(Line { node: Some(exit.node.clone()), ..line });
+            let is_late = self.system.cluster.had_errors(exit.pid)
+                && (exit.status == COULD_NOT_GO_ON || !follows_contract);
+            self.ended_late.extend(is_late.then(|| exit.clone()));
+        }
+        self.note_conditions();
+    }
+
+    /// Starts the nodes again that ended because of a fault that was over.
+    pub(super) async fn restart_ended_late(&mut self) {
+        for Exit { node, pid, .. } in std::mem::take(&mut self.ended_late) {
+            let mut line = json!({ "node": node, "pid": pid });
+            match self.system.cluster.restart(&node).await {
+                Ok((pid, incarnation)) => {
+                    (line["new_pid"], line["incarnation"]) = (pid.into(), incarnation.into());
+                }
+                // Another fault may have started it meanwhile.
+                Err(error) => line["error"] = format!("{error:#}").into(),
+            }
+            let line = Line::nemesis("node-restarted", json!({ "nodes": [line] }));
+            self.system.recorder.record(line);
+            self.note_conditions();
+        }
+    }
+}

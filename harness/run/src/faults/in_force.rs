@@ -1,0 +1,111 @@
+//! What all faults have in common: they strike, are in force, and heal.
+
+use async_trait::async_trait;
+use faultline_spec::plan::{self, PlannedFault};
+use faultline_spec::workload::Target;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::effect::Effect;
+use super::operator::OperatorActions;
+use super::roles::Roles;
+use super::system::TestedSystem;
+use crate::cluster::{Cluster, Exit};
+
+/// A fault in force, with all that is needed to undo it. Most faults only heal.
+#[async_trait]
+pub(super) trait InForce: Send + Sync {
+    /// Undoes the fault, and tells what it did.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect;
+
+    /// Whether the cluster must first be asked to undo something, by [`Self::ask`].
+    fn must_ask(&self, _run_is_over: bool) -> bool {
+        false
+    }
+
+    /// Asks the cluster to undo something. That may take seconds, so other faults go on meanwhile.
+    async fn ask(&mut self, _operator: &OperatorActions) {}
+
+    /// Waits until the effect is gone that the cluster was asked to undo.
+    async fn settle(&mut self) {}
+
+    /// Whether the fault explains that a node ended. It then starts the node again when it heals.
+    fn explains(&mut self, _exit: &Exit, _follows_contract: bool) -> bool {
+        false
+    }
+
+    /// Whether a node may be about to end because of the fault.
+    fn threat(&self) -> Threat {
+        Threat::None
+    }
+
+    /// Returns when the fault strikes again, if it does so periodically.
+    fn next_strike(&self) -> Option<Instant> {
+        None
+    }
+
+    async fn strike_again(&mut self, _cluster: &mut Cluster) {}
+
+    /// Moves the fault to the nodes that it means now. Returns what was done, in words; nothing if
+    /// they are the same.
+    fn follow(
+        &mut self,
+        _system: &TestedSystem,
+        _planned: &PlannedFault,
+        _roles: &Roles,
+    ) -> anyhow::Result<Option<String>> {
+        Ok(None)
+    }
+}
+
+/// Whether a node may be about to end because of a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Threat {
+    None,
+    /// It lacks something. Some programs end then.
+    Shortage,
+    /// Its disk has failed. Our own node always ends then.
+    BrokenDisk,
+}
+
+/// A fault that was just put in force.
+pub(super) struct Injection {
+    /// What was done, in words.
+    pub(super) action: String,
+    pub(super) evidence: Value,
+    pub(super) in_force: Box<dyn InForce>,
+}
+
+impl Injection {
+    pub(super) fn new(action: String, evidence: Value, fault: impl InForce + 'static) -> Self {
+        Self { action, evidence, in_force: Box::new(fault) }
+    }
+
+    /// A fault of processes, with one line of evidence for each node.
+    pub(super) fn on_nodes(
+        action: String,
+        nodes: Vec<Value>,
+        fault: impl InForce + 'static,
+    ) -> Self {
+        Self::new(action, json!({ "nodes": nodes }), fault)
+    }
+}
+
+/// The moment in which a fault strikes.
+pub(super) struct Strike<'a> {
+    pub(super) system: &'a mut TestedSystem,
+    pub(super) planned: &'a PlannedFault,
+    pub(super) roles: &'a Roles,
+}
+
+impl<'a> Strike<'a> {
+    /// Resolves a target. Returns the cluster, the nodes to strike, and the roles of all nodes.
+    pub(super) fn at(
+        self,
+        target: &Target,
+    ) -> anyhow::Result<(&'a mut Cluster, Vec<String>, &'a Roles)> {
+        let Self { system, planned, roles } = self;
+        let nodes = plan::targets(target, &roles.view(&system.names, planned.seed))?;
+        Ok((&mut system.cluster, nodes, roles))
+    }
+}

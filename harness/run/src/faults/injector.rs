@@ -1,0 +1,490 @@
+//! The one task that breaks the system and heals it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use checker::history::Stage;
+use faultline_base::recorder::Line;
+use faultline_net::Links;
+use faultline_spec::plan::{Damage, PlannedFault, RuleOccurrence, Schedule};
+use faultline_spec::workload::fault::{Fault, Harm};
+use faultline_spec::workload::{Budget, RunProgress};
+use faultline_systems::{Members, ReadCounts};
+use serde_json::{Value, json};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::active::{self, ActiveFault};
+use super::effect::{Effect, merged};
+use super::events::Events;
+use super::in_force::{InForce, Injection, Strike, Threat};
+use super::lines::{self, note_late, plan};
+use super::roles::Roles;
+use super::schedule_log::{FaultStart, ScheduleLog};
+use super::scheduler::{Command, DueFault, Ending, Scheduler};
+use super::system::TestedSystem;
+use crate::cluster::Exit;
+
+/// How long a node that a fault has struck may take to end of it, and the pause between two looks.
+/// Our own node always ends of a broken disk, once it has told its clients.
+const ENDING_GRACE: Duration = Duration::from_millis(300);
+const CERTAIN_ENDING_GRACE: Duration = Duration::from_secs(3);
+const ENDING_LOOK: Duration = Duration::from_millis(20);
+
+/// How long a node may take to say how it has answered reads.
+const STATUS_LIMIT: Duration = Duration::from_secs(1);
+/// How often the members are compared with the conditions that were recorded last.
+const CONDITIONS_PAUSE: Duration = Duration::from_millis(200);
+
+/// Puts faults in force and heals them, in the order in which their time comes.
+pub(crate) struct FaultInjector {
+    pub(super) system: TestedSystem,
+    pub(super) budget: Budget,
+    pub(super) exits: mpsc::UnboundedReceiver<Exit>,
+    /// Nodes that ended because of a fault that was over, and are still down.
+    pub(super) ended_late: Vec<Exit>,
+    pub(super) active: Vec<ActiveFault>,
+    /// Damage of faults that are being put in force or ended, by their ids.
+    pub(super) under_way: BTreeMap<String, Damage>,
+    /// How many terms had had a leader when faults last moved to the leader.
+    followed: u64,
+    /// Operator actions under way.
+    operations: JoinSet<Operation>,
+    /// Resolves when the latest operator action is over: they take turns.
+    last_operation: Option<oneshot::Receiver<()>>,
+    /// The members that a node reported last.
+    pub(super) last_members: Option<Members>,
+    /// The conditions that were recorded last.
+    pub(super) conditions: Value,
+    schedule_log: ScheduleLog,
+    /// What is in force, in words, for the progress line.
+    in_force: watch::Sender<Vec<String>>,
+}
+
+/// A fault that is being put in force.
+struct Starting {
+    due: DueFault,
+    /// Told when the fault is in force, or will never be.
+    done: oneshot::Sender<()>,
+    start: Option<FaultStart>,
+    /// By how much it begins after its time.
+    late: Duration,
+    damage: Damage,
+    /// Why the fault exceeds the fault budget, if it does.
+    beyond_budget: Option<String>,
+}
+
+/// The end of an operator action, which ran beside the other faults.
+enum Operation {
+    Began(Box<Starting>, anyhow::Result<Injection>),
+    /// The cluster was asked to undo the fault, which can heal now.
+    Asked(Box<PlannedFault>, Ended, Box<dyn InForce>),
+}
+
+/// How a fault came to its end.
+struct Ended {
+    /// By how much after its time.
+    late: Duration,
+    /// How far the run had come when the end began.
+    progress: Option<RunProgress>,
+    /// Why it ended although its condition was not met in time.
+    unmatched: Option<String>,
+}
+
+impl FaultInjector {
+    /// An injector that has done nothing yet. Deaths of nodes arrive through `exits`.
+    pub(crate) fn new(
+        system: TestedSystem,
+        budget: Budget,
+        exits: mpsc::UnboundedReceiver<Exit>,
+        schedule_log: ScheduleLog,
+    ) -> Self {
+        Self {
+            system,
+            budget,
+            exits,
+            ended_late: Vec::new(),
+            active: Vec::new(),
+            under_way: BTreeMap::new(),
+            followed: 0,
+            operations: JoinSet::new(),
+            last_operation: None,
+            last_members: None,
+            conditions: Value::Null,
+            schedule_log,
+            in_force: watch::Sender::new(Vec::new()),
+        }
+    }
+
+    /// What is in force, in words.
+    pub(crate) fn in_force(&self) -> watch::Receiver<Vec<String>> {
+        self.in_force.subscribe()
+    }
+
+    /// The links of the run.
+    pub(crate) fn network(&self) -> &dyn Links {
+        &*self.system.network
+    }
+
+    /// Carries out the schedule, which counts from now, until `end` or until it is stopped. What is
+    /// in force then stays so until [`Self::heal_all`].
+    pub(crate) async fn run(&mut self, schedule: Schedule, end: Instant, stop: &CancellationToken) {
+        let events = Events::new(&self.system);
+        let (sender, mut commands) = mpsc::channel(1);
+        let scheduler = Scheduler::start(schedule, &events, sender);
+        self.schedule_log.begin(events);
+        self.note_conditions();
+        let mut look = tokio::time::interval(CONDITIONS_PAUSE);
+        loop {
+            let again = self.next_restart().unwrap_or(end);
+            let (observer, follows) = (self.system.observer.clone(), self.follows_roles());
+            let followed = self.followed;
+            // A node that takes long to come back may hold the injector up beyond the end. A fault
+            // that began then would be healed at once.
+            let is_over = Instant::now() >= end;
+            tokio::select! {
+                biased; // A simulation has to repeat itself.
+                Some(command) = commands.recv(), if !is_over => self.execute(command).await,
+                Some(exit) = self.exits.recv() => {
+                    self.note_death(&exit);
+                    self.restart_ended_late().await;
+                }
+                Some(done) = self.operations.join_next() => self.operation_ended(done).await,
+                () = observer.led_more_than(followed), if follows => self.follow_roles(),
+                () = tokio::time::sleep_until(again), if again < end => self.restart_again().await,
+                _ = look.tick() => self.note_conditions(),
+                () = tokio::time::sleep_until(end) => break,
+                () = stop.cancelled() => break,
+            }
+        }
+        let (unmet, skipped) = scheduler.stop();
+        for unmet in unmet {
+            lines::never_came(&self.system.recorder, &unmet);
+        }
+        for (rule, events) in skipped {
+            let value = json!({ "rule": rule, "events": events });
+            self.system.recorder.record(Line::nemesis("events-skipped", value));
+        }
+    }
+
+    async fn execute(&mut self, command: Command) {
+        match command {
+            Command::Begin { fault, done } => self.begin(*fault, done).await,
+            Command::End { id, ending } => {
+                if let Some(index) = self.active.iter().position(|each| each.planned.id == id) {
+                    self.end(index, ending).await;
+                }
+            }
+        }
+    }
+
+    /// Ends every fault that is in force and is to end, the latest first.
+    pub(crate) async fn heal_all(&mut self) {
+        loop {
+            while let Some(index) = self.active.iter().rposition(|active| !active.forever) {
+                self.end(index, Ending::now()).await;
+            }
+            // An operator action may need the links that were just healed, and its own effect has
+            // to be undone as well.
+            let Some(operation) = self.operations.join_next().await else { break };
+            self.operation_ended(operation).await;
+        }
+        self.note_deaths();
+        self.restart_ended_late().await;
+        self.system.cluster.expect_all_ready();
+        self.note_conditions();
+    }
+
+    /// Ends the run: undoes what was to stay broken, without bringing nodes back, and stops all
+    /// nodes.
+    pub(crate) async fn shut_down(&mut self) {
+        self.finish_operations().await;
+        self.system.cluster.end();
+        while !self.active.is_empty() {
+            self.end(self.active.len() - 1, Ending::now()).await;
+        }
+        self.finish_operations().await;
+        self.system.cluster.stop_all().await;
+        self.note_deaths();
+        self.system.network.finish();
+        if let Some(messages) = self.system.messages() {
+            messages.finish();
+        }
+    }
+
+    /// Records how many reads nodes answered from a lease or as followers.
+    pub(crate) async fn note_reads(&mut self) {
+        for node in self.system.cluster.running() {
+            let status = self.system.system.monitor(&node).status(STATUS_LIMIT).await;
+            let reads = status.map(|status| status.reads).unwrap_or_default();
+            if reads != ReadCounts::default() {
+                let value = json!({ "leased": reads.leased, "followed": reads.followed });
+                let line = Line::nemesis("reads-served", value);
+                self.system.recorder.record(Line { node: Some(node), ..line });
+            }
+        }
+    }
+
+    async fn begin(&mut self, due: DueFault, done: oneshot::Sender<()>) {
+        let late = due.at.elapsed();
+        let roles = Roles { running: self.running(&due.planned.fault), ..due.roles.clone() };
+        let planned = &due.planned;
+        let damage = Damage::of(&planned.fault, &roles.view(&self.system.names, planned.seed));
+        let beyond_budget = self.beyond_budget(&damage);
+        if let Some(why) = beyond_budget.as_ref().filter(|_| self.budget == Budget::Minority) {
+            let value = json!({ "fault": plan(planned), "why": why, "rule": planned.rule.rule });
+            self.system.recorder.record(Line::nemesis("withheld", value));
+            return;
+        }
+        lines::record(
+            &self.system.recorder,
+            planned,
+            planned.fault.events().0,
+            Stage::Plan,
+            plan(planned),
+            None,
+        );
+        let start = self.schedule_log.fault_start();
+        // What is being broken is not healthy any more, however long that takes.
+        self.under_way.insert(planned.id.clone(), damage.clone());
+        let starting = Starting { due, done, start, late, damage, beyond_budget };
+        if self.is_operator_action(&starting.due.planned) {
+            let (operator, names) = (self.system.operator.clone(), self.system.names.clone());
+            let turn = self.turn();
+            self.operations.spawn(async move {
+                let _turn = turn.await;
+                let planned = &starting.due.planned;
+                let injected = active::begin_by(&operator, planned, &roles, &names).await;
+                Operation::Began(Box::new(starting), injected)
+            });
+            self.note_conditions();
+        } else {
+            self.note_conditions();
+            let planned = &starting.due.planned;
+            let strike = Strike { system: &mut self.system, planned, roles: &roles };
+            let injected = active::begin(strike).await;
+            let follows = starting.due.planned.fault.follows_leader();
+            self.began(starting, injected);
+            if follows {
+                // The leader may have changed since the target was resolved.
+                self.follow_roles();
+            }
+        }
+    }
+
+    fn began(&mut self, starting: Starting, injected: anyhow::Result<Injection>) {
+        let Starting { due, done, start, late, damage, beyond_budget } = starting;
+        self.under_way.remove(&due.planned.id);
+        match injected {
+            Ok(Injection { action, evidence, in_force }) => {
+                if let Some(start) = start {
+                    self.schedule_log.began(&due, start, &action);
+                }
+                let mut value = merged(json!({ "action": action }), evidence);
+                let RuleOccurrence { rule, occurrence } = due.planned.rule;
+                (value["rule"], value["occurrence"]) = (rule.into(), occurrence.into());
+                note_late(&mut value, late);
+                if due.forever {
+                    value["forever"] = true.into();
+                }
+                if let Some(why) = &due.unmatched {
+                    value["unmatched"] = why.as_str().into();
+                }
+                if let Some(beyond) = beyond_budget {
+                    value["beyond_budget"] = beyond.into();
+                }
+                lines::record(
+                    &self.system.recorder,
+                    &due.planned,
+                    due.planned.fault.events().0,
+                    Stage::Done,
+                    value,
+                    None,
+                );
+                let (planned, forever) = (due.planned, due.forever);
+                self.active.push(ActiveFault { planned, forever, action, in_force, damage });
+            }
+            Err(error) => {
+                lines::not_applied(&self.system.recorder, &due.planned, format!("{error:#}"))
+            }
+        }
+        self.changed();
+        let _ = done.send(());
+    }
+
+    /// Whether a fault takes long, and is put in force beside the others: a request to the cluster,
+    /// or a command of the user.
+    fn is_operator_action(&self, planned: &PlannedFault) -> bool {
+        planned.fault.is_operator_action() || self.system.system.fault_commands().is_some()
+    }
+
+    /// Returns the nodes that a fault can strike now. One that still starts has nothing to lose.
+    fn running(&self, fault: &Fault) -> Vec<String> {
+        let mut running = self.system.cluster.running();
+        let starting = self.system.cluster.starting().names();
+        let is_ready = |node: &String| !starting.contains(node);
+        if matches!(fault.harm(), Harm::NodesDown) && running.iter().any(is_ready) {
+            running.retain(is_ready);
+        }
+        if self.system.system.fault_commands().is_some() {
+            // Only the faults themselves tell what has become of nodes that run elsewhere.
+            let down = self.damage().down;
+            running.retain(|node| !down.contains(node));
+        }
+        running
+    }
+
+    /// How long to wait for a node that may be about to end because of a fault in force.
+    fn ending_grace(&self, index: usize) -> Duration {
+        let is_ours = self.system.system.follows_node_contract();
+        match self.active[index].in_force.threat() {
+            Threat::None => Duration::ZERO,
+            Threat::BrokenDisk if is_ours => CERTAIN_ENDING_GRACE,
+            Threat::BrokenDisk | Threat::Shortage => ENDING_GRACE,
+        }
+    }
+
+    async fn end(&mut self, index: usize, ending: Ending) {
+        let (late, progress) = (ending.at.elapsed(), self.schedule_log.progress());
+        self.note_deaths();
+        // An end that comes just now is still what the fault did, and no death.
+        let healing = Instant::now();
+        while healing.elapsed() < self.ending_grace(index) {
+            tokio::time::sleep(ENDING_LOOK).await;
+            self.note_deaths();
+        }
+        let ActiveFault { planned, mut in_force, damage, .. } = self.active.remove(index);
+        let ended = Ended { late, progress, unmatched: ending.unmatched };
+        if !in_force.must_ask(self.system.cluster.is_over()) {
+            let effect = in_force.heal(&mut self.system).await;
+            return self.ended(&planned, ended, effect);
+        }
+        let operator = self.system.operator.clone();
+        self.under_way.insert(planned.id.clone(), damage);
+        // Operator actions take turns, and the end of one is another.
+        let turn = self.is_operator_action(&planned).then(|| self.turn());
+        self.operations.spawn(async move {
+            let turn = match turn {
+                Some(turn) => Some(turn.await),
+                None => None,
+            };
+            in_force.ask(&operator).await;
+            drop(turn);
+            in_force.settle().await;
+            Operation::Asked(Box::new(planned), ended, in_force)
+        });
+        self.changed();
+    }
+
+    fn ended(&mut self, planned: &PlannedFault, ended: Ended, effect: Effect) {
+        self.under_way.remove(&planned.id);
+        self.schedule_log.ended(planned, ended.progress);
+        let Effect { effective, healed, effect, evidence } = effect;
+        let mut value = json!({ "effective": effective, "healed": healed, "effect": effect });
+        note_late(&mut value, ended.late);
+        if let Some(why) = ended.unmatched {
+            value["unmatched"] = why.into();
+        }
+        lines::record(
+            &self.system.recorder,
+            planned,
+            planned.fault.events().1,
+            Stage::End,
+            merged(value, evidence),
+            None,
+        );
+        self.changed();
+    }
+
+    async fn operation_ended(&mut self, operation: Result<Operation, tokio::task::JoinError>) {
+        match operation {
+            Ok(Operation::Began(starting, injected)) => self.began(*starting, injected),
+            Ok(Operation::Asked(planned, ended, in_force)) => {
+                let effect = in_force.heal(&mut self.system).await;
+                self.ended(&planned, ended, effect);
+            }
+            Err(error) => {
+                let what = format!("an operator action was lost: {error}");
+                self.system.recorder.record(Line::nemesis("problem", json!({ "what": what })));
+            }
+        }
+    }
+
+    /// Resolves when the operator actions before this one are over. The guard that it returns ends
+    /// the turn.
+    fn turn(&mut self) -> impl Future<Output = oneshot::Sender<()>> + use<> {
+        let (over, last) = oneshot::channel();
+        let before = self.last_operation.replace(last);
+        async move {
+            if let Some(before) = before {
+                // The sender is dropped and never used.
+                let _ = before.await;
+            }
+            over
+        }
+    }
+
+    /// Waits for operator actions that are under way. Each gives up after some seconds.
+    async fn finish_operations(&mut self) {
+        while let Some(operation) = self.operations.join_next().await {
+            self.operation_ended(operation).await;
+        }
+    }
+
+    /// Whether an operator may be changing the members right now.
+    pub(super) fn members_may_change(&self) -> bool {
+        !self.operations.is_empty()
+    }
+
+    /// When nodes that are restarted over and over are due again.
+    fn next_restart(&self) -> Option<Instant> {
+        self.active.iter().filter_map(|active| active.in_force.next_strike()).min()
+    }
+
+    async fn restart_again(&mut self) {
+        let now = Instant::now();
+        for active in &mut self.active {
+            if active.in_force.next_strike().is_some_and(|next| next <= now) {
+                active.in_force.strike_again(&mut self.system.cluster).await;
+            }
+        }
+    }
+
+    /// Whether the links of a fault move with the roles of the nodes.
+    fn follows_roles(&self) -> bool {
+        self.active.iter().any(|active| active.planned.fault.follows_leader())
+    }
+
+    /// Moves faults that follow a role to the nodes that have it now.
+    fn follow_roles(&mut self) {
+        self.followed = self.system.observer.terms_led();
+        let leader = self.system.observer.leader();
+        let roles = Roles { running: self.system.cluster.running(), leader, ..Roles::default() };
+        for active in &mut self.active {
+            let ActiveFault { planned, in_force, action, damage, .. } = active;
+            if !planned.fault.follows_leader() {
+                continue;
+            }
+            match in_force.follow(&self.system, planned, &roles) {
+                Ok(Some(moved)) => *action = moved,
+                // The fault stays where it is until somebody else has the role.
+                Ok(None) | Err(_) => continue,
+            }
+            *damage = Damage::of(&planned.fault, &roles.view(&self.system.names, planned.seed));
+            let value = json!({ "action": action });
+            let line = Line::nemesis("move-fault", value);
+            let line = Line { fault: Some(planned.id.clone()), ..line };
+            self.system.recorder.record(line);
+        }
+        self.changed();
+    }
+
+    /// Tells those who watch that other faults are in force now.
+    fn changed(&mut self) {
+        let words = self.active.iter().map(|active| active.action.clone()).collect();
+        self.in_force.send_replace(words);
+        self.note_conditions();
+    }
+}

@@ -1,0 +1,65 @@
+//! The lines of the fault injector in the history.
+
+use std::time::Duration;
+
+use checker::history::Stage;
+use faultline_base::recorder::{Line, Recorder};
+use faultline_spec::plan::{Condition, PlannedFault};
+use serde_json::{Value, json};
+
+use super::scheduler::Unmet;
+
+/// A fault that begins or ends later than this after its time is reported as late.
+const LATE_TOLERANCE: Duration = Duration::from_millis(500);
+
+/// Records that a step was not done because its event never came. A step without faults stands
+/// for those that would have followed.
+pub(super) fn never_came(recorder: &Recorder, unmet: &Unmet) {
+    let what = match &unmet.condition {
+        Condition::Event(trigger) => trigger.describe(),
+        Condition::Progress(progress) => {
+            format!("{} operations and {} leaders", progress.operations, progress.leaders)
+        }
+    };
+    let why = format!("it waited for {what}, which never happened");
+    if unmet.faults.is_empty() {
+        let what = format!("a step of a sequence was not gone through: {why}");
+        recorder.record(Line::nemesis("problem", json!({ "what": what })));
+    }
+    for planned in &unmet.faults {
+        record(recorder, planned, planned.fault.events().0, Stage::Plan, plan(planned), None);
+        not_applied(recorder, planned, why.clone());
+    }
+}
+
+pub(super) fn not_applied(recorder: &Recorder, planned: &PlannedFault, why: String) {
+    let rule = planned.rule.rule;
+    let end = json!({ "effective": false, "healed": true, "effect": "not applied", "rule": rule });
+    record(recorder, planned, planned.fault.events().1, Stage::End, end, Some(why));
+}
+
+/// Records one of the three lines of a fault.
+pub(super) fn record(
+    recorder: &Recorder,
+    planned: &PlannedFault,
+    f: &str,
+    stage: Stage,
+    value: Value,
+    error: Option<String>,
+) {
+    let line = Line::nemesis(f, value);
+    let (fault, stage) = (Some(planned.id.clone()), Some(stage));
+    recorder.record(Line { fault, stage, error, ..line });
+}
+
+/// Notes in the evidence by how much a fault began or ended late, if that is worth a word.
+pub(super) fn note_late(value: &mut Value, late: Duration) {
+    if late > LATE_TOLERANCE {
+        value["late_ns"] = (late.as_nanos() as u64).into();
+    }
+}
+
+/// A fault as the workload writes it.
+pub(super) fn plan(planned: &PlannedFault) -> Value {
+    serde_json::to_value(&planned.fault).expect("a fault always serialises")
+}

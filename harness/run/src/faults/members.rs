@@ -1,0 +1,203 @@
+//! Membership changes. Evidence: the members before and after, with the log entry that says so.
+
+use anyhow::{bail, ensure};
+use async_trait::async_trait;
+use faultline_spec::plan::{self, ClusterView};
+use faultline_spec::workload::{Members, Target};
+use faultline_systems::Members as Known;
+use serde_json::{Value, json};
+
+use super::effect::Effect;
+use super::in_force::{InForce, Injection};
+use super::operator::{Edit, OperatorActions};
+use super::system::TestedSystem;
+
+/// A membership change, and how to undo it.
+struct MembershipChange {
+    back: Option<Edit>,
+    before: Known,
+    after: Known,
+    /// The members after the way back, once that was tried.
+    restored: Option<anyhow::Result<Known>>,
+}
+
+/// Changes the members, for as long as the fault lasts.
+pub(super) async fn begin(
+    members: &Members,
+    operator: &OperatorActions,
+    view: &ClusterView<'_>,
+) -> anyhow::Result<Injection> {
+    let mut session = operator.session()?;
+    let before = session.members().await?;
+    let (action, edit, back) = resolve(members, &before, view)?;
+    // A new voter has to learn first.
+    let new = edit.voters.iter().filter(|id| !before.contains(id)).cloned().collect();
+    session.edit(&Edit { learners: new, ..Edit::default() }).await?;
+    let after = session.edit(&edit).await?;
+    let evidence = json!({ "before": value(&before), "after": value(&after) });
+    let change = MembershipChange { back, before, after, restored: None };
+    Ok(Injection::new(action, evidence, change))
+}
+
+#[async_trait]
+impl InForce for MembershipChange {
+    fn must_ask(&self, _run_is_over: bool) -> bool {
+        true
+    }
+
+    /// Changes the members back, where that is possible.
+    async fn ask(&mut self, operator: &OperatorActions) {
+        if let Some(back) = &self.back {
+            self.restored = Some(operator.undo(back).await);
+        }
+    }
+
+    async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
+        let Self { before, after, restored, .. } = *self;
+        let mut evidence = json!({ "before": value(&before), "after": value(&after) });
+        let (from, to, index) = (words(&before), words(&after), after.index);
+        let mut effect = format!("voters {from}, with entry {index} {to}");
+        let healed = !matches!(restored, Some(Err(_)));
+        match restored {
+            None => effect += ", for good",
+            Some(Ok(restored)) => {
+                effect += &format!(", with entry {} {}", restored.index, words(&restored));
+                evidence["restored"] = value(&restored);
+            }
+            Some(Err(error)) => effect += &format!(", not changed back: {error:#}"),
+        }
+        Effect { effective: before.voters != after.voters, healed, effect, evidence }
+    }
+}
+
+/// What a fault comes to with these members: in words, done, and undone.
+fn resolve(
+    members: &Members,
+    now: &Known,
+    view: &ClusterView<'_>,
+) -> anyhow::Result<(String, Edit, Option<Edit>)> {
+    let votes = |id: String| Edit { voters: vec![id], ..Edit::default() };
+    let learns = |id: String| Edit { learners: vec![id], ..Edit::default() };
+    let newcomer = |target: &Target| -> anyhow::Result<String> {
+        let id = only(plan::targets(target, view)?)?;
+        ensure!(!now.voters.contains(&id), "{id} votes already");
+        Ok(id)
+    };
+    Ok(match members {
+        Members::Demote(target) => {
+            let id = voter(target, &now.voters, view)?;
+            (format!("{id} votes no more"), learns(id.clone()), Some(votes(id)))
+        }
+        Members::Promote(target) => {
+            let id = newcomer(target)?;
+            (format!("{id} votes"), votes(id.clone()), Some(learns(id)))
+        }
+        Members::Replace { node, by } => {
+            let (out, new) = (voter(node, &now.voters, view)?, newcomer(by)?);
+            let swap = |to: &String, from: &String| {
+                let (voters, learners) = (vec![to.clone()], vec![from.clone()]);
+                Edit { voters, learners, ..Edit::default() }
+            };
+            (format!("{new} votes instead of {out}"), swap(&new, &out), Some(swap(&out, &new)))
+        }
+        Members::Remove(target) => {
+            let id = voter(target, &now.voters, view)?;
+            (format!("{id} is removed"), Edit { removed: vec![id], ..Edit::default() }, None)
+        }
+    })
+}
+
+/// The voter that a target means.
+pub(super) fn voter(
+    target: &Target,
+    voters: &[String],
+    view: &ClusterView<'_>,
+) -> anyhow::Result<String> {
+    let votes = |name: &&String| voters.contains(name);
+    let running: Vec<_> = view.running.iter().filter(votes).cloned().collect();
+    let id = only(plan::targets(target, &ClusterView { running: &running, ..*view })?)?;
+    ensure!(voters.contains(&id), "{id} does not vote");
+    Ok(id)
+}
+
+fn only(names: Vec<String>) -> anyhow::Result<String> {
+    let [name] = &names[..] else { bail!("one node is meant, not {}", names.len()) };
+    Ok(name.clone())
+}
+
+/// Members as evidence.
+fn value(members: &Known) -> Value {
+    let Known { index, voters, learners, removed, .. } = members;
+    json!({ "index": index, "voters": voters, "learners": learners, "removed": removed })
+}
+
+fn words(members: &Known) -> String {
+    members.voters.join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use faultline_systems::Roster;
+
+    use super::*;
+
+    fn moment(nodes: &[String], seed: u64) -> ClusterView<'_> {
+        ClusterView { nodes, running: nodes, leader: Some("n2"), candidates: &[], seed }
+    }
+
+    fn ids(ids: &[u32]) -> Vec<String> {
+        ids.iter().map(|id| format!("n{id}")).collect()
+    }
+
+    fn check(members: &Members, expected: Result<(&[u32], &[u32]), &str>) {
+        let nodes: Vec<_> = (1..=5).map(|number| format!("n{number}")).collect();
+        let now = Known { voters: ids(&[1, 2, 3]), learners: ids(&[4]), ..Known::default() };
+        let view = moment(&nodes, 7);
+        let resolved = resolve(members, &now, &view);
+        match expected {
+            Err(why) => assert_eq!(resolved.unwrap_err().to_string(), why, "{members:?}"),
+            Ok((voters, learners)) => {
+                let (_, edit, back) = resolved.unwrap();
+                let set = |list: &[u32]| ids(list).into_iter().collect();
+                let (voters, learners) = (set(voters), set(learners));
+                let there = Roster { voters, learners };
+                assert_eq!(edit.of(&now), there, "{members:?}");
+                // To ask twice is to ask once, and the way back ends with the voters there were.
+                let Roster { voters, learners } = there.clone();
+                let list = |set: BTreeSet<String>| set.into_iter().collect();
+                let after =
+                    Known { voters: list(voters), learners: list(learners), ..Known::default() };
+                assert_eq!(edit.of(&after), there, "{members:?}");
+                let Some(back) = back else { return };
+                assert_eq!(back.of(&after).voters, set(&[1, 2, 3]), "{members:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_change_of_members_is_done_and_undone() {
+        let node = |name: &str| Target::Node(name.into());
+        let replace = |name: &str, by: &str| Members::Replace { node: node(name), by: node(by) };
+        check(&Members::Demote(Target::Leader), Ok((&[1, 3], &[2, 4])));
+        check(&Members::Demote(node("n4")), Err("n4 does not vote"));
+        check(&Members::Promote(node("n4")), Ok((&[1, 2, 3, 4], &[])));
+        check(&Members::Promote(node("n5")), Ok((&[1, 2, 3, 5], &[4])));
+        check(&Members::Promote(node("n1")), Err("n1 votes already"));
+        check(&replace("n1", "n5"), Ok((&[2, 3, 5], &[1, 4])));
+        check(&replace("n1", "n2"), Err("n2 votes already"));
+        check(&Members::Remove(node("n3")), Ok((&[1, 2], &[4])));
+        check(&Members::Remove(Target::All), Err("one node is meant, not 3"));
+    }
+
+    #[test]
+    fn a_follower_is_one_that_votes() {
+        let nodes: Vec<_> = (1..=5).map(|number| format!("n{number}")).collect();
+        for seed in 0..50 {
+            let view = moment(&nodes, seed);
+            let id = voter(&Target::Follower, &ids(&[1, 2, 3]), &view).unwrap();
+            assert!(["n1", "n3"].contains(&id.as_str()), "{id}");
+        }
+    }
+}

@@ -1,0 +1,333 @@
+//! Partitions and impaired links. Evidence: the counters of every link that was touched, what the
+//! kernel says to a probe of a rejecting link, and the ports of what was bound anew.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::bail;
+use async_trait::async_trait;
+use faultline_net::{
+    Bursts, CutMode, Delay, Flapping, Impairment, LinkName, Links, Loss, Rate, Reorder, Rule, Tally,
+};
+use faultline_spec::plan::{self, CLIENTS, PlannedFault};
+use faultline_spec::workload::{Fault, Mode, Packets};
+use serde_json::{Value, json};
+
+use super::effect::{Effect, counted, merged};
+use super::in_force::{InForce, Injection, Strike};
+use super::protocol::{ProtocolSnapshot, Touched};
+use super::roles::Roles;
+use super::system::TestedSystem;
+
+/// A fault on some links.
+struct NetworkFault {
+    id: String,
+    links: Vec<LinkName>,
+    mode: Option<Mode>,
+    /// Old and new port of the dialers that were bound anew, by link.
+    rebound: BTreeMap<LinkName, (u16, u16)>,
+    /// How often the fault followed a role to other links, and what it did there last.
+    moves: u32,
+    moved: String,
+    /// What the fault did on links from which it has moved away.
+    earlier: BTreeMap<LinkName, Tally>,
+    probe: ProtocolSnapshot,
+}
+
+/// What a network fault means at this moment.
+struct NetworkPlan {
+    action: String,
+    links: Vec<LinkName>,
+    rule: Rule,
+}
+
+/// Puts a partition or an impairment of packets in force.
+pub(super) fn begin(strike: Strike<'_>) -> anyhow::Result<Injection> {
+    let Strike { system, planned, roles } = strike;
+    let (network, id) = (&system.network, planned.id.as_str());
+    let NetworkPlan { action, links, rule } = resolve(system, planned, roles)?;
+    let probe = ProtocolSnapshot::start(system, &links);
+    apply(&**network, id, &links, &rule);
+    let mode = match &planned.fault {
+        Fault::Partition(partition) => Some(partition.mode),
+        _ => None,
+    };
+    let rebinds = matches!(&planned.fault, Fault::Packets(packets) if packets.rebind);
+    let rebound = match (mode, rebinds) {
+        (Some(Mode::Reject), _) => network.refuse(&links).map(|()| BTreeMap::new()),
+        (_, true) => network.rebind(&links),
+        _ => Ok(BTreeMap::new()),
+    };
+    let rebound = rebound.inspect_err(|_| drop(network.end(id)))?;
+    let key = if mode.is_some() { "cut" } else { "links" };
+    let evidence = json!({ key: links.iter().map(name).collect::<Vec<_>>() });
+    let fault = NetworkFault {
+        id: id.to_string(),
+        links,
+        mode,
+        rebound,
+        moves: 0,
+        moved: String::new(),
+        earlier: BTreeMap::new(),
+        probe,
+    };
+    Ok(Injection::new(action, evidence, fault))
+}
+
+fn resolve(
+    system: &TestedSystem,
+    planned: &PlannedFault,
+    roles: &Roles,
+) -> anyhow::Result<NetworkPlan> {
+    let view = roles.view(&system.names, planned.seed);
+    Ok(match &planned.fault {
+        Fault::Partition(partition) => {
+            let cut = plan::partition(partition, &view)?;
+            let action = cut.describe(|node| roles.describe(node));
+            let mode = match partition.mode {
+                Mode::Drop | Mode::Reject => CutMode::Drop,
+                Mode::Hold => CutMode::Hold,
+            };
+            let flapping = partition.flapping;
+            let flapping = flapping.map(|flap| Flapping { up: flap.up, down: flap.down });
+            NetworkPlan { action, links: cut.links, rule: Rule::Cut { mode, flapping } }
+        }
+        Fault::Packets(packets) => {
+            let links = plan::packet_links(packets, &view)?;
+            let affected = counted(links.len() as u64, "link");
+            let action = format!("{} on {affected}", packets.describe());
+            NetworkPlan { action, links, rule: Rule::Impair(impairment(packets)) }
+        }
+        other => bail!("`{}` is no fault of the network", other.kind()),
+    })
+}
+
+fn apply(network: &dyn Links, id: &str, links: &[LinkName], rule: &Rule) {
+    let rules: Vec<_> = links.iter().map(|link| (link.clone(), rule.clone())).collect();
+    network.begin(id, &rules);
+}
+
+/// What the engine is to do.
+fn impairment(packets: &Packets) -> Impairment {
+    let Packets { loss, loss_bursts, delay, jitter, distribution, .. } = packets;
+    let is_late = !delay.is_zero() || !jitter.is_zero();
+    let bursts = loss_bursts.map(|bursts| Bursts {
+        begin: bursts.begin,
+        end: bursts.end,
+        within: bursts.within,
+        between: bursts.between,
+    });
+    Impairment {
+        loss: bursts.map(Loss::Bursts).or_else(|| (*loss > 0.0).then_some(Loss::Share(*loss))),
+        delay: is_late.then_some(Delay {
+            base: *delay,
+            jitter: *jitter,
+            distribution: *distribution,
+        }),
+        duplicate: packets.duplicate,
+        copies_behind: Duration::ZERO,
+        reorder: (packets.reorder > 0.0)
+            .then_some(Reorder { share: packets.reorder, by: packets.reorder_by }),
+        corrupt: packets.corrupt,
+        undetected: packets.undetected,
+        rate: packets.rate.map(|bytes_per_second| {
+            let queue_bytes = packets.queue.unwrap_or(Packets::QUEUE_BYTES);
+            Rate { bytes_per_second, queue_bytes }
+        }),
+        mtu: packets.mtu.map(|mtu| mtu as usize),
+        ecn: packets.ecn,
+        correlation: packets.correlation,
+    }
+}
+
+fn name((from, to): &LinkName) -> String {
+    format!("{from}->{to}")
+}
+
+#[async_trait]
+impl InForce for NetworkFault {
+    /// Moves the fault to the links that it means now.
+    fn follow(
+        &mut self,
+        system: &TestedSystem,
+        planned: &PlannedFault,
+        roles: &Roles,
+    ) -> anyhow::Result<Option<String>> {
+        let NetworkPlan { action, links, rule } = resolve(system, planned, roles)?;
+        if links == self.links {
+            return Ok(None);
+        }
+        for (link, tally) in system.network.end(&planned.id) {
+            self.earlier.entry(link).or_default().add(&tally);
+        }
+        apply(&*system.network, &planned.id, &links, &rule);
+        self.links = links;
+        self.moves += 1;
+        self.moved.clone_from(&action);
+        Ok(Some(action))
+    }
+
+    /// Ends the fault and tells what it did.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let Self { id, links: cut, mode, rebound, moves, moved, earlier, probe } = *self;
+        let network = &system.network;
+        // The kernel stops refusing before the links are whole: what comes in between is dropped
+        // and counted.
+        let rejects = mode == Some(Mode::Reject);
+        let accepted = if rejects { network.accept(&cut) } else { Ok(true) };
+        let mut links = network.end(&id);
+        for (link, tally) in &earlier {
+            links.entry(link.clone()).or_default().add(tally);
+        }
+        let mut total = Tally::default();
+        for tally in links.values() {
+            total.add(tally);
+        }
+        let touched = links.values().filter(|tally| tally.counters.touched()).count();
+        let mut effect = match mode {
+            Some(mode) => cut_words(mode, &total, touched, cut.len()),
+            None => packet_words(&total, touched, &rebound),
+        };
+        if moves > 0 {
+            let times = if moves == 1 { "once".into() } else { format!("{moves} times") };
+            effect += &format!(", moved {times} with the leader, at last: {moved}");
+        }
+        let names: Vec<_> = links.keys().cloned().collect();
+        let concerns_clients = cut.iter().any(|(from, to)| from == CLIENTS || to == CLIENTS);
+        let protocol = match network.data_packets(&total) {
+            Some(0) if !concerns_clients && network.nodes_are_silent() => Touched::Silence,
+            Some(count) => Touched::Data(count),
+            None => probe.end(system, &names),
+        };
+        let evidence = evidence(&links, &rebound, rejects.then_some(&cut), &accepted);
+        let effective = match protocol {
+            // A program that needs no messages has to keep its promises in a partition, too.
+            Touched::Silence => mode.is_some(),
+            _ => {
+                (total.counters.touched() || !rebound.is_empty() || rejects) && protocol.is_effect()
+            }
+        };
+        Effect {
+            effective,
+            healed: accepted.unwrap_or(false),
+            effect: format!("{effect} ({})", protocol.describe()),
+            evidence: merged(evidence, json!({ "protocol": protocol.evidence() })),
+        }
+    }
+}
+
+fn evidence(
+    links: &BTreeMap<LinkName, Tally>,
+    rebound: &BTreeMap<LinkName, (u16, u16)>,
+    refused: Option<&Vec<LinkName>>,
+    accepted: &anyhow::Result<bool>,
+) -> Value {
+    let links: BTreeMap<_, _> =
+        links.iter().map(|(link, tally)| (name(link), link_evidence(tally))).collect();
+    let mut evidence = json!({ "links": links });
+    if !rebound.is_empty() {
+        let ports = rebound.iter().map(|(link, ports)| (name(link), ports));
+        evidence["rebound"] = json!(ports.collect::<BTreeMap<_, _>>());
+    }
+    if let Some(refused) = refused {
+        evidence["refused"] = json!(refused.iter().map(name).collect::<Vec<_>>());
+    }
+    if let Err(error) = accepted {
+        evidence["error"] = json!(format!("{error:#}"));
+    }
+    evidence
+}
+
+/// What the end line says of a link: its counters, and the delays in nanoseconds where there were
+/// any.
+fn link_evidence(tally: &Tally) -> Value {
+    let counters = json!(tally.counters);
+    if tally.counters.delayed == 0 {
+        return counters;
+    }
+    let quantile = |share| tally.delay(share).as_nanos() as u64;
+    merged(counters, json!({ "delay_p50_ns": quantile(0.5), "delay_p99_ns": quantile(0.99) }))
+}
+
+fn cut_words(mode: Mode, total: &Tally, touched: usize, all: usize) -> String {
+    let counters = total.counters;
+    let [touched, all] = [touched, all].map(|links| counted(links as u64, "link"));
+    match mode {
+        // Relays of TCP connections cannot drop what the sender's kernel has sent.
+        Mode::Drop if counters.held > 0 => {
+            format!("data kept waiting {} times on {touched}", counters.held)
+        }
+        Mode::Drop => format!("{} dropped on {touched}", counted(counters.dropped, "packet")),
+        Mode::Reject => {
+            let dropped = counted(counters.dropped, "packet");
+            format!("refused on {all}, {dropped} under way dropped")
+        }
+        Mode::Hold => {
+            let (held, released, dropped) = (counters.held, counters.released, counters.dropped);
+            let lost = if dropped > 0 { format!(", {dropped} lost") } else { String::new() };
+            let held = counted(held, "packet");
+            format!("{held} held and {released} released on {touched}{lost}")
+        }
+    }
+}
+
+fn packet_words(total: &Tally, touched: usize, rebound: &BTreeMap<LinkName, (u16, u16)>) -> String {
+    let counters = total.counters;
+    let mut words = vec![format!("{} of {} packets dropped", counters.dropped, counters.seen)];
+    if counters.delayed > 0 {
+        let [p50, p99] = [0.5, 0.99].map(|share| milliseconds(total.delay(share)));
+        words.push(format!("{} delayed (p50 {p50}, p99 {p99})", counters.delayed));
+    }
+    for (count, what) in [
+        (counters.reordered, "reordered"),
+        (counters.duplicated, "duplicated"),
+        (counters.corrupted, "corrupted"),
+        (counters.remarked, "with another ECN mark"),
+        (rebound.len() as u64, "links from a new port"),
+    ] {
+        if count > 0 {
+            words.push(format!("{count} {what}"));
+        }
+    }
+    format!("{} on {}", words.join(", "), counted(touched as u64, "link"))
+}
+
+fn milliseconds(duration: Duration) -> String {
+    let milliseconds = duration.as_secs_f64() * 1e3;
+    let digits = if milliseconds < 10.0 { 1 } else { 0 };
+    format!("{milliseconds:.digits$} ms")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counters_are_put_into_words() {
+        let mut total = Tally::default();
+        (total.counters.seen, total.counters.dropped, total.counters.held) = (50, 7, 3);
+        total.counters.released = 3;
+        assert_eq!(cut_words(Mode::Drop, &total, 2, 4), "data kept waiting 3 times on 2 links");
+        total.counters.held = 0;
+        assert_eq!(cut_words(Mode::Drop, &total, 2, 4), "7 packets dropped on 2 links");
+        total.counters.held = 3;
+        assert_eq!(
+            cut_words(Mode::Hold, &total, 2, 4),
+            "3 packets held and 3 released on 2 links, 7 lost"
+        );
+        assert_eq!(
+            cut_words(Mode::Reject, &total, 2, 4),
+            "refused on 4 links, 7 packets under way dropped"
+        );
+        total.delayed(Duration::from_millis(40));
+        total.counters.duplicated = 2;
+        assert_eq!(
+            packet_words(&total, 2, &BTreeMap::new()),
+            "7 of 50 packets dropped, 1 delayed (p50 42 ms, p99 42 ms), 2 duplicated on 2 links"
+        );
+        assert_eq!(link_evidence(&total)["delayed"], 1);
+        assert!(
+            link_evidence(&total)["delay_p99_ns"].as_u64().is_some_and(|late| late >= 40_000_000)
+        );
+    }
+}

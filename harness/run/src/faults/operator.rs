@@ -1,0 +1,179 @@
+//! The requests that an operator sends to a cluster, repeated until they are carried out.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use faultline_base::recorder::Recorder;
+use faultline_systems::described::FaultCommands;
+use faultline_systems::{Members as Known, Operator, Refusal, Roster, System};
+use tokio::time::Instant;
+
+use crate::observer::{Leader, Observer};
+
+/// How long the operator repeats a request. Other faults begin and end meanwhile.
+const INSIST_LIMIT: Duration = Duration::from_secs(5);
+/// How long it repeats the request that changes members back. That one has to succeed, and other
+/// faults may keep the cluster without a leader for long.
+const UNDO_LIMIT: Duration = Duration::from_secs(20);
+/// How long to wait for one answer: it comes when both steps of a change are committed.
+const ANSWER_LIMIT: Duration = Duration::from_secs(1);
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// Changes members and transfers leadership, as an operator of the cluster would. Every action has
+/// connections of its own, so that several can go on at once.
+#[derive(Clone)]
+pub(crate) struct OperatorActions {
+    system: Arc<dyn System>,
+    pub(super) observer: Arc<Observer>,
+    pub(super) recorder: Arc<Recorder>,
+}
+
+/// One action of the operator: requests to whoever leads, repeated until they are carried out.
+pub(super) struct Session {
+    operator: Box<dyn Operator>,
+    observer: Arc<Observer>,
+}
+
+/// A membership change that is idempotent: it names the role that each node is to have, whatever
+/// the members are.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Edit {
+    /// Who is to vote.
+    pub(super) voters: Vec<String>,
+    /// Who is to learn only.
+    pub(super) learners: Vec<String>,
+    /// Who is to leave.
+    pub(super) removed: Vec<String>,
+}
+
+impl Edit {
+    /// All members as they are wished for.
+    pub(super) fn of(&self, now: &Known) -> Roster {
+        let named = |id: &String| {
+            [&self.voters, &self.learners, &self.removed].into_iter().any(|ids| ids.contains(id))
+        };
+        let with = |now: &[String], new: &[String]| -> BTreeSet<String> {
+            now.iter().filter(|id| !named(id)).chain(new).cloned().collect()
+        };
+        let voters = with(&now.voters, &self.voters);
+        Roster { voters, learners: with(&now.learners, &self.learners) }
+    }
+}
+
+impl OperatorActions {
+    pub(crate) fn new(
+        system: Arc<dyn System>,
+        observer: Arc<Observer>,
+        recorder: Arc<Recorder>,
+    ) -> Self {
+        Self { system, observer, recorder }
+    }
+
+    /// Returns the commands that carry out faults on nodes that somebody else started.
+    pub(super) fn commands(&self) -> Option<&FaultCommands> {
+        self.system.fault_commands()
+    }
+
+    /// Carries out an action of the system file on a node. Returns its answer.
+    pub(super) async fn hook(&self, name: &str, node: &str) -> Result<String, String> {
+        self.system.hook(name, node).await
+    }
+
+    /// Changes members back.
+    pub(super) async fn undo(&self, back: &Edit) -> anyhow::Result<Known> {
+        self.session()?.edit_within(back, UNDO_LIMIT).await
+    }
+
+    /// Connects to the cluster.
+    pub(super) fn session(&self) -> anyhow::Result<Session> {
+        let operator = self.system.operator().context("the system has no operator")?;
+        Ok(Session { operator, observer: self.observer.clone() })
+    }
+}
+
+impl Session {
+    /// Makes a node lead. Returns the term in which it does.
+    pub(super) async fn hand_over(&mut self, to: &str) -> anyhow::Result<u64> {
+        let patience = Patience::new(INSIST_LIMIT);
+        loop {
+            let handed_over = match self.current_leader().await {
+                Ok(leader) => self.operator.transfer(&leader, to, ANSWER_LIMIT).await,
+                Err(refusal) => Err(refusal),
+            };
+            match handed_over {
+                Ok(term) => return Ok(term),
+                Err(refusal) => patience.after(refusal).await?,
+            }
+        }
+    }
+
+    pub(super) async fn leader(&self) -> anyhow::Result<Leader> {
+        self.observer.find_leader(INSIST_LIMIT).await.context("no leader was found")
+    }
+
+    /// Changes the members. Returns them as they are then.
+    pub(super) async fn edit(&mut self, edit: &Edit) -> anyhow::Result<Known> {
+        self.edit_within(edit, INSIST_LIMIT).await
+    }
+
+    async fn edit_within(&mut self, edit: &Edit, limit: Duration) -> anyhow::Result<Known> {
+        if *edit == Edit::default() {
+            return self.members().await;
+        }
+        let patience = Patience::new(limit);
+        loop {
+            match self.edit_once(edit).await {
+                Ok(members) => return Ok(members),
+                Err(refusal) => patience.after(refusal).await?,
+            }
+        }
+    }
+
+    async fn edit_once(&mut self, edit: &Edit) -> Result<Known, Refusal> {
+        let leader = self.current_leader().await?;
+        let now = self.operator.members(&leader, ANSWER_LIMIT).await;
+        let now = now.ok_or_else(|| Refusal::NotNow(format!("{leader} does not answer")))?;
+        self.operator.change_members(&leader, &edit.of(&now), ANSWER_LIMIT).await
+    }
+
+    async fn current_leader(&self) -> Result<String, Refusal> {
+        let leader = self.observer.find_leader(ANSWER_LIMIT).await;
+        let leader = leader.ok_or_else(|| Refusal::NotNow("no leader was found".into()))?;
+        Ok(leader.node)
+    }
+
+    /// The members as the leader has them.
+    pub(super) async fn members(&mut self) -> anyhow::Result<Known> {
+        let deadline = Instant::now() + INSIST_LIMIT;
+        loop {
+            let leader = self.leader().await?.node;
+            // A leader that was just killed does not answer, and has a successor soon.
+            match self.operator.members(&leader, ANSWER_LIMIT).await {
+                Some(members) => return Ok(members),
+                None => ensure!(Instant::now() < deadline, "{leader} does not answer"),
+            }
+        }
+    }
+}
+
+/// Repeats a request until it is carried out or declined. Requests are idempotent, so a lost answer
+/// does no harm.
+struct Patience {
+    deadline: Instant,
+}
+
+impl Patience {
+    fn new(limit: Duration) -> Self {
+        Self { deadline: Instant::now() + limit }
+    }
+
+    /// Waits before the next attempt. Fails if there is no use in one, or no time.
+    async fn after(&self, refusal: Refusal) -> anyhow::Result<()> {
+        let is_final = matches!(refusal, Refusal::Declined(_));
+        ensure!(!is_final && Instant::now() + PAUSE < self.deadline, "{refusal}");
+        tokio::time::sleep(PAUSE).await;
+        Ok(())
+    }
+}

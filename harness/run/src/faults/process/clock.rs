@@ -1,0 +1,161 @@
+//! Changes the clocks that processes see.
+//!
+//! Evidence: what the clocks showed before, during and after the fault, and how often the processes
+//! asked for the time meanwhile.
+
+use async_trait::async_trait;
+use faultline_spec::plan::clock_change;
+use faultline_spec::workload::{ClockChange, Strobe, duration_words};
+use serde_json::{Value, json};
+use vdso::{Clock, Measured};
+
+use super::report::Report;
+use crate::cluster::{ClockReport, Measurements};
+use crate::faults::effect::{Effect, counted};
+use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::system::TestedSystem;
+
+/// Nodes whose clocks were changed.
+struct ChangedClocks {
+    /// Whether the clocks of another fault were set right. Then there is nothing to undo.
+    is_reset: bool,
+    nodes: Vec<Node>,
+}
+
+struct Node {
+    name: String,
+    /// How far each clock was off before.
+    before: Measurements,
+    /// How far it was off after the change.
+    during: Measurements,
+    line: Value,
+}
+
+pub(in super::super) async fn begin(
+    change: &ClockChange,
+    strike: Strike<'_>,
+) -> anyhow::Result<Injection> {
+    let seed = strike.planned.seed;
+    let (cluster, names, roles) = strike.at(&change.node)?;
+    cluster.ensure_running(&names)?;
+    let is_reset = change.reset;
+    let (mut nodes, mut actions) = (Vec::new(), Vec::new());
+    for name in &names {
+        let own = clock_change(change, name, seed);
+        let action = words(&own, &roles.describe(name));
+        let began = match is_reset {
+            true => cluster.reset_clocks(name).await,
+            false => cluster.change_clocks(name, own).await,
+        };
+        match began {
+            Ok(began) => {
+                let mut line = json!({ "node": name, "pid": began.pid });
+                note(&mut line, "before_ns", &began.before);
+                note(&mut line, "during_ns", &began.during);
+                let (name, before, during) = (name.clone(), began.before, began.during);
+                nodes.push(Node { name, before, during, line });
+                actions.push(action);
+            }
+            Err(error) => {
+                // Undo the changes made so far, because the fault counts as not injected.
+                for Node { name, .. } in nodes.iter().filter(|_| !is_reset) {
+                    cluster.restore_clocks(name).await;
+                }
+                return Err(error);
+            }
+        }
+    }
+    let lines = nodes.iter().map(|node| node.line.clone()).collect();
+    Ok(Injection::on_nodes(actions.join(", "), lines, ChangedClocks { is_reset, nodes }))
+}
+
+#[async_trait]
+impl InForce for ChangedClocks {
+    /// Sets the clocks right.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let cluster = &mut system.cluster;
+        let mut report = Report::new();
+        for node in self.nodes {
+            let Node { name, before, during, mut line } = node;
+            if self.is_reset {
+                report.effective &= differ(&before, &during);
+                report.words.push(format!("{name} set right: {}", course(&[&before, &during])));
+                report.nodes.push(line);
+                continue;
+            }
+            let Some(ClockReport { asked, processes, end }) = cluster.restore_clocks(&name).await
+            else {
+                continue;
+            };
+            line["asked"] = json!(asked);
+            line["processes"] = json!(processes);
+            let asked_words = format!("asked for the time {}", counted(asked, "time"));
+            match end {
+                Ok((end, after)) => {
+                    let changed = differ(&before, &during) || differ(&before, &end);
+                    report.effective &= changed && asked > 0;
+                    note(&mut line, "end_ns", &end);
+                    note(&mut line, "after_ns", &after);
+                    let course = course(&[&before, &during, &end, &after]);
+                    report.words.push(format!("{name} {asked_words}, {course}"));
+                }
+                // Its successor starts with the right time.
+                Err(error) => {
+                    report.effective &= differ(&before, &during) && asked > 0;
+                    report.words.push(format!("{name} {asked_words}, then: {error}"));
+                }
+            }
+            report.nodes.push(line);
+        }
+        report.effect()
+    }
+}
+
+/// Whether a clock was off by another amount at two moments.
+fn differ(one: &Measurements, other: &Measurements) -> bool {
+    one.iter().zip(other).any(|((_, one), (_, other))| {
+        one.offset_ns.abs_diff(other.offset_ns) > (one.error_ns + other.error_ns).unsigned_abs()
+    })
+}
+
+/// Adds to the evidence how far each clock was off, and how exactly that was measured.
+fn note(line: &mut Value, key: &str, measured: &Measurements) {
+    for (clock, Measured { offset_ns, error_ns }) in measured {
+        line[name(*clock)][key] = json!(offset_ns);
+        let worst = line[name(*clock)]["error_ns"].as_i64().unwrap_or_default().max(*error_ns);
+        line[name(*clock)]["error_ns"] = json!(worst);
+    }
+}
+
+/// Describes how far each clock was off over time: `wall clock +0 ms, +86400000 ms, +0 ms`.
+fn course(moments: &[&Measurements]) -> String {
+    let of = |place: usize, clock: Clock| {
+        let offsets = moments.iter().filter_map(|measured| measured.get(place));
+        let words =
+            offsets.map(|(_, measured)| format!("{:+.1} ms", measured.offset_ns as f64 / 1e6));
+        format!("{} clock {}", name(clock), words.collect::<Vec<_>>().join(", "))
+    };
+    let clocks = moments[0].iter().enumerate();
+    clocks.map(|(place, (clock, _))| of(place, *clock)).collect::<Vec<_>>().join("; ")
+}
+
+fn name(clock: Clock) -> &'static str {
+    match clock {
+        Clock::Wall => "wall",
+        Clock::Monotonic => "monotonic",
+    }
+}
+
+/// Describes a change without ranges: `change the wall clock of n1: set by +1d`.
+fn words(change: &ClockChange, node: &str) -> String {
+    if change.reset {
+        return format!("set the clocks of {node} right");
+    }
+    let mut parts = Vec::new();
+    parts.extend(change.jump.map(|jump| format!("set by {jump}")));
+    parts.extend(change.rate.map(|rate| format!("at {rate} times the real speed")));
+    parts.extend(change.strobe.map(|Strobe { by, every }| {
+        format!("set by {by} and back in turn, every {}", duration_words(every))
+    }));
+    format!("change {} of {node}: {}", change.which.words(), parts.join(", "))
+}

@@ -1,0 +1,160 @@
+//! Kills nodes and damages their files, or brings back old ones.
+//!
+//! Evidence: the damaged files with the places in them, and where the originals are. A fault that
+//! changed no byte had no effect.
+
+use async_trait::async_trait;
+use faultline_os::disk::damage::Damaged;
+use faultline_spec::workload::{EndedBy, FileDamage};
+use serde_json::{Value, json};
+
+use super::report::{Report, is_wanted};
+use crate::cluster::{Cluster, Copies, Ended};
+use crate::faults::effect::Effect;
+use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::system::TestedSystem;
+
+/// Nodes whose files were damaged, or will be replaced by old ones.
+struct DamagedNodes {
+    fault: FileDamage,
+    seed: u64,
+    nodes: Vec<(String, Stage)>,
+}
+
+/// How far a node has come.
+enum Stage {
+    /// It is down, and its files are damaged.
+    Damaged(Damage),
+    /// It runs, and its files were copied.
+    Copied(anyhow::Result<Copies>),
+}
+
+/// The end of a process, and what was done to its files then.
+struct Damage {
+    ended: Ended,
+    files: anyhow::Result<(Damaged, String)>,
+}
+
+pub(in super::super) async fn begin(
+    fault: &FileDamage,
+    strike: Strike<'_>,
+) -> anyhow::Result<Injection> {
+    let seed = strike.planned.seed;
+    let (cluster, names, roles) = strike.at(&fault.node)?;
+    let who = roles.describe_all(&names);
+    let (mut nodes, action) = (
+        Vec::new(),
+        match fault.change() {
+            Some(change) => format!("damage {} of {who}: {}", fault.files, change.describe()),
+            None => format!("copy {} of {who}, to bring them back", fault.files),
+        },
+    );
+    match fault.change() {
+        Some(_) => cluster.ensure_up(&names)?,
+        None => cluster.ensure_running(&names)?,
+    }
+    for name in &names {
+        let stage = match fault.change() {
+            Some(change) => {
+                let ended = cluster.kill(name).await?;
+                let files = cluster.damage_files(name, (fault, change, seed));
+                Stage::Damaged(Damage { ended, files })
+            }
+            None => Stage::Copied(cluster.copy_files(name, fault).await),
+        };
+        nodes.push((name.clone(), stage));
+    }
+    let lines = nodes.iter().map(|(name, stage)| stage.line(name)).collect();
+    let fault = fault.clone();
+    Ok(Injection::on_nodes(action, lines, DamagedNodes { fault, seed, nodes }))
+}
+
+impl Stage {
+    fn line(&self, node: &str) -> Value {
+        match self {
+            Self::Damaged(damage) => damage.line(node),
+            Self::Copied(Ok(copies)) => json!({ "node": node, "copied": copies.files }),
+            Self::Copied(Err(error)) => json!({ "node": node, "error": format!("{error:#}") }),
+        }
+    }
+}
+
+impl Damage {
+    fn line(&self, node: &str) -> Value {
+        let mut line = json!({ "node": node, "pid": self.ended.pid, "status": self.ended.status });
+        match &self.files {
+            Ok((damaged, originals)) => {
+                line["matched"] = json!(damaged.matched);
+                line["damaged"] = json!(damaged.files);
+                line["originals"] = json!(originals);
+            }
+            Err(error) => line["error"] = json!(format!("{error:#}")),
+        }
+        line
+    }
+
+    /// Describes the damage, and tells whether there is any.
+    fn describe(&self) -> (String, bool) {
+        let Ended { pid, status } = &self.ended;
+        let (files, changed) = match &self.files {
+            Ok((damaged, _)) => (damaged.describe(), !damaged.files.is_empty()),
+            Err(error) => (format!("its files were not damaged: {error:#}"), false),
+        };
+        let is_effect = changed && is_wanted(EndedBy::Kill, status);
+        (format!("pid {pid} killed ({status}), {files}"), is_effect)
+    }
+}
+
+#[async_trait]
+impl InForce for DamagedNodes {
+    /// Brings old files back if that is the fault, and restarts the nodes on what they have.
+    ///
+    /// Our own node repairs its disk. Any other program may refuse damaged data: it then stays
+    /// down, and that is no violation.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let repairs_itself = system.system.follows_node_contract();
+        let cluster = &mut system.cluster;
+        let (fault, seed) = (&self.fault, self.seed);
+        let mut report = Report::new();
+        // With several nodes, one of them may have had no file to damage.
+        let mut is_effect = false;
+        for (name, stage) in self.nodes {
+            let damage = match stage {
+                Stage::Damaged(damage) => Ok(damage),
+                Stage::Copied(copies) => restore(cluster, &name, copies, (fault, seed)).await,
+            };
+            let damage = match damage {
+                Ok(damage) => damage,
+                Err(error) => {
+                    report.words.push(format!("{name}: no old files came back: {error:#}"));
+                    report.nodes.push(json!({ "node": name, "error": format!("{error:#}") }));
+                    continue;
+                }
+            };
+            let (done, changed) = damage.describe();
+            is_effect |= changed;
+            let healed = report.healed;
+            report.bring_back(cluster, &name, done, damage.line(&name)).await;
+            let Some(Value::Object(line)) = report.nodes.last_mut() else { continue };
+            if !repairs_itself && let Some(refused) = line.remove("did_not_start") {
+                line.insert("refused_damaged_data".into(), refused);
+                report.healed = healed;
+            }
+        }
+        report.effective = is_effect;
+        report.effect()
+    }
+}
+
+/// Kills a node and brings its old files back.
+async fn restore(
+    cluster: &mut Cluster,
+    name: &str,
+    copies: anyhow::Result<Copies>,
+    fault: (&FileDamage, u64),
+) -> anyhow::Result<Damage> {
+    let copies = copies?;
+    let ended = cluster.kill(name).await?;
+    let files = cluster.restore_files(name, &copies, fault);
+    Ok(Damage { ended, files })
+}

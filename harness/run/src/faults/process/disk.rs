@@ -1,0 +1,158 @@
+//! Makes file operations of nodes fail, wait, or write less than they should.
+//!
+//! Evidence: how many operations concerned the files of the fault, and how many it disturbed.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use faultline_os::disk::FileCalls;
+use faultline_spec::workload::{Disk, DiskError};
+use serde_json::{Value, json};
+
+use super::report::Report;
+use crate::cluster::{COULD_NOT_GO_ON, Exit};
+use crate::faults::effect::{Effect, counted};
+use crate::faults::in_force::{InForce, Injection, Strike, Threat};
+use crate::faults::system::TestedSystem;
+
+/// Nodes with a bad disk.
+struct DisturbedNodes {
+    /// The id of the fault.
+    id: String,
+    /// Whether the disk is broken, not only full.
+    is_broken: bool,
+    nodes: Vec<Node>,
+}
+
+struct Node {
+    name: String,
+    pid: u32,
+    calls: Arc<FileCalls>,
+    /// The exit of the node, if it could not continue.
+    gave_up: Option<Exit>,
+}
+
+pub(in super::super) fn begin(fault: &Disk, strike: Strike<'_>) -> anyhow::Result<Injection> {
+    let (id, seed) = (strike.planned.id.as_str(), strike.planned.seed);
+    let (cluster, names, roles) = strike.at(&fault.node)?;
+    let mut nodes = Vec::new();
+    for name in &names {
+        let (pid, calls) = (cluster.pid(name)?, cluster.file_calls(name)?);
+        nodes.push(Node { name: name.clone(), pid, calls, gave_up: None });
+    }
+    for (number, node) in nodes.iter().enumerate() {
+        node.calls.begin(id, fault, seed.wrapping_add(number as u64));
+    }
+    let (on, what) = (fault.on.name(), fault.disturbance().describe());
+    let action = format!("{on} of {} on {} {what}", fault.files, roles.describe_all(&names));
+    let lines = nodes.iter().map(Node::line).collect();
+    let is_broken = fault.error == Some(DiskError::Io);
+    let disturbed = DisturbedNodes { id: id.to_string(), is_broken, nodes };
+    Ok(Injection::on_nodes(action, lines, disturbed))
+}
+
+impl Node {
+    fn line(&self) -> Value {
+        json!({ "node": self.name, "pid": self.pid })
+    }
+}
+
+impl DisturbedNodes {
+    /// Whether a node may still exit because of an operation that failed. It may not once another
+    /// process has taken its place.
+    fn may_end_yet(&self) -> bool {
+        let may_end = |node: &Node| {
+            node.calls.is_in_force(&self.id) && node.calls.counts(&self.id).disturbed > 0
+        };
+        self.is_broken && self.nodes.iter().any(|node| node.gave_up.is_none() && may_end(node))
+    }
+}
+
+#[async_trait]
+impl InForce for DisturbedNodes {
+    /// Whether the fault explains the exit of a node. It does if an operation of this process was
+    /// disturbed and the node reported that it could not continue, but not if it crashed.
+    ///
+    /// Only our own node promises an exit status.
+    fn explains(&mut self, exit: &Exit, follows_contract: bool) -> bool {
+        let id = &self.id;
+        let struck = |node: &&mut Node| {
+            (&node.name, node.pid) == (&exit.node, exit.pid) && node.calls.counts(id).disturbed > 0
+        };
+        match self.nodes.iter_mut().find(struck) {
+            Some(node) if exit.status == COULD_NOT_GO_ON || !follows_contract => {
+                node.gave_up = Some(exit.clone());
+                true
+            }
+            _ => false,
+        }
+    }
+
+    fn threat(&self) -> Threat {
+        if self.may_end_yet() { Threat::BrokenDisk } else { Threat::None }
+    }
+
+    /// Lets all operations pass again, and restarts nodes that could not continue.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let cluster = &mut system.cluster;
+        let mut report = Report::new();
+        let end = |node: &Node| {
+            let mapped = node.calls.mapped(&self.id, node.pid);
+            (node.calls.end(&self.id).unwrap_or_default(), mapped)
+        };
+        let ended: Vec<_> = self.nodes.iter().map(end).collect();
+        // Where a node gave up, the others may have had nothing to write.
+        let gave_up = self.nodes.iter().any(|node| node.gave_up.is_some());
+        report.effective = gave_up || ended.iter().all(|(counts, _)| counts.disturbed > 0);
+        for (node, (counts, mapped)) in self.nodes.iter().zip(ended) {
+            let mut line = node.line();
+            line["operations"] = json!(counts);
+            if !mapped.is_empty() {
+                line["written_out_of_sight"] = json!(mapped);
+            }
+            let matched = counted(counts.matched, "matching operation");
+            let done = format!("{} on {}, {} disturbed", matched, node.name, counts.disturbed);
+            let Some(exit) = &node.gave_up else {
+                if counts.disturbed > 0 {
+                    cluster.note_errors(node.pid);
+                }
+                report.words.push(done);
+                report.nodes.push(line);
+                continue;
+            };
+            line["status"] = json!(exit.status);
+            line["log"] = json!(exit.last_lines);
+            let done = format!("{done}, gave up ({})", exit.status);
+            report.bring_back(cluster, &node.name, done, line).await;
+        }
+        report.effect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use faultline_spec::workload::FileOperation;
+
+    use super::*;
+
+    #[test]
+    fn disk_error_explains_the_end_of_the_process_that_saw_it_and_of_no_later_one() {
+        let fault = r#"{"node":"n1","on":"fsync","error":"EIO"}"#;
+        let calls = Arc::new(FileCalls::new(Path::new("data/n1"), vec![FileOperation::Fsync]));
+        calls.begin("f1", &serde_json::from_str(fault).unwrap(), 7);
+        let node = Node { name: "n1".into(), pid: 7, calls: calls.clone(), gave_up: None };
+        let mut disturbed = DisturbedNodes { id: "f1".into(), is_broken: true, nodes: vec![node] };
+        let mut explains = |pid| {
+            let (node, status) = ("n1".to_string(), "signal: 6 (SIGABRT)".to_string());
+            let exit = Exit { node, incarnation: 1, pid, status, last_lines: vec![] };
+            disturbed.explains(&exit, false)
+        };
+        assert!(!explains(7), "nothing was disturbed");
+        assert!(calls.disturb(FileOperation::Fsync, "1.wal").is_some());
+        assert!(!explains(8));
+        assert!(explains(7));
+        assert!(!disturbed.may_end_yet());
+    }
+}

@@ -1,0 +1,139 @@
+//! Limits the file descriptors of processes.
+//!
+//! Evidence: the limit that the kernel reports before, during and after the fault, and the
+//! complaints in the logs of the nodes.
+
+use std::io::{Read, Seek, SeekFrom};
+
+use async_trait::async_trait;
+use faultline_spec::workload::Limit;
+use serde_json::{Value, json};
+
+use super::report::Report;
+use crate::cluster::{COULD_NOT_GO_ON, Exit, Limited};
+use crate::faults::effect::Effect;
+use crate::faults::in_force::{InForce, Injection, Strike, Threat};
+use crate::faults::system::TestedSystem;
+
+/// The error message of a program that gets no file descriptor (EMFILE). The C libraries, Rust and
+/// Go all use this text.
+const COMPLAINT: &str = "too many open files";
+/// Nodes that were limited.
+struct LimitedNodes {
+    nodes: Vec<Node>,
+}
+
+struct Node {
+    name: String,
+    limited: Limited,
+    /// The exit of the node, if it could not continue.
+    gave_up: Option<Exit>,
+}
+
+pub(in super::super) fn begin(limit: &Limit, strike: Strike<'_>) -> anyhow::Result<Injection> {
+    let (cluster, names, roles) = strike.at(&limit.node)?;
+    cluster.ensure_up(&names)?;
+    let mut nodes = Vec::new();
+    for name in &names {
+        match cluster.limit_open_files(name, limit.open_files) {
+            Ok(limited) => nodes.push(Node { name: name.clone(), limited, gave_up: None }),
+            Err(error) => {
+                // Undo the limits set so far, because the fault counts as not injected.
+                for Node { name, limited, .. } in &nodes {
+                    let _ = cluster.lift_limit(name, limited);
+                }
+                return Err(error);
+            }
+        }
+    }
+    let action = format!("limit {} to {} open files", roles.describe_all(&names), limit.open_files);
+    let lines = nodes.iter().map(Node::line).collect();
+    Ok(Injection::on_nodes(action, lines, LimitedNodes { nodes }))
+}
+
+impl Node {
+    fn line(&self) -> Value {
+        let Limited { pid, before, after, .. } = &self.limited;
+        json!({ "node": self.name, "pid": pid, "before": before, "limit": after })
+    }
+
+    /// Counts the complaints in the log of the node since the limit was set.
+    fn complaints(&self) -> usize {
+        let (path, length) = &self.limited.log;
+        let mut text = Vec::new();
+        let read = std::fs::File::open(path).and_then(|mut log| {
+            log.seek(SeekFrom::Start(*length))?;
+            log.read_to_end(&mut text)
+        });
+        match read {
+            Ok(_) => {
+                let text = String::from_utf8_lossy(&text).to_lowercase();
+                text.lines().filter(|line| line.contains(COMPLAINT)).count()
+            }
+            Err(_) => 0,
+        }
+    }
+}
+
+#[async_trait]
+impl InForce for LimitedNodes {
+    /// Whether the fault explains the exit of a node. It does if the node reported that it could
+    /// not continue, but not if it crashed.
+    ///
+    /// Only our own node promises an exit status. Any other is excused if it has complained.
+    fn explains(&mut self, exit: &Exit, follows_contract: bool) -> bool {
+        let limited = |node: &&mut Node| node.name == exit.node && node.limited.pid == exit.pid;
+        match self.nodes.iter_mut().find(limited) {
+            Some(node)
+                if exit.status == COULD_NOT_GO_ON || !follows_contract && node.complaints() > 0 =>
+            {
+                node.gave_up = Some(exit.clone());
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// A node that has complained may still exit because of the limit.
+    fn threat(&self) -> Threat {
+        let may_end = |node: &Node| node.gave_up.is_none() && node.complaints() > 0;
+        if self.nodes.iter().any(may_end) { Threat::Shortage } else { Threat::None }
+    }
+
+    /// Lifts the limits, and restarts nodes that could not continue.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let cluster = &mut system.cluster;
+        let mut report = Report::new();
+        for node in self.nodes {
+            let (complaints, Limited { pid, after, .. }) = (node.complaints(), &node.limited);
+            report.effective &= complaints > 0;
+            let mut line = node.line();
+            line["complaints"] = json!(complaints);
+            let done = format!("pid {pid} limited to {after} open files, {complaints} complaints");
+            if let Some(exit) = &node.gave_up {
+                line["status"] = json!(exit.status);
+                line["log"] = json!(exit.last_lines);
+                let done = format!("{done}, gave up ({})", exit.status);
+                report.bring_back(cluster, &node.name, done, line).await;
+                continue;
+            }
+            if complaints > 0 {
+                cluster.note_errors(*pid);
+            }
+            match cluster.lift_limit(&node.name, &node.limited) {
+                Ok(Some(now)) => {
+                    report.healed &= now == node.limited.before;
+                    report.words.push(format!("{done}, then {now}"));
+                    line["after"] = json!(now);
+                }
+                Ok(None) => report.words.push(format!("{done}, ended meanwhile")),
+                Err(error) => {
+                    report.healed = false;
+                    report.words.push(format!("{done}, not lifted: {error:#}"));
+                }
+            }
+            report.nodes.push(line);
+        }
+        report.effect()
+    }
+}

@@ -1,0 +1,95 @@
+//! Cuts the power of nodes: they are killed, and what they had not synced is taken back.
+//!
+//! Evidence: their wait status, how many writes and syncs their disks have seen, and what was lost.
+
+use async_trait::async_trait;
+use faultline_base::random::stream;
+use faultline_spec::workload::{self, EndedBy, PowerLoss};
+use lossyfs::{Loss, TornWrite};
+use serde_json::{Value, json};
+
+use super::report::{Report, is_wanted};
+use crate::cluster::PowerLost;
+use crate::faults::effect::{Effect, counted};
+use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::system::TestedSystem;
+
+/// Nodes that lost their power.
+struct PowerlessNodes {
+    nodes: Vec<PowerLost>,
+}
+
+pub(in super::super) async fn begin(
+    fault: &PowerLoss,
+    strike: Strike<'_>,
+) -> anyhow::Result<Injection> {
+    let mut random = stream(strike.planned.seed, "torn writes");
+    let (cluster, names, roles) = strike.at(&fault.node)?;
+    let torn = fault.torn.map(|torn| match torn.of {
+        workload::TornWrite::Last => TornWrite::Last,
+        workload::TornWrite::Random => TornWrite::Random,
+    });
+    let nodes = cluster.lose_power(&names, torn, &mut |bound| random.below(bound)).await?;
+    let action = format!("cut the power of {}", roles.describe_all(&names));
+    let lines = nodes.iter().map(line).collect();
+    Ok(Injection::on_nodes(action, lines, PowerlessNodes { nodes }))
+}
+
+#[async_trait]
+impl InForce for PowerlessNodes {
+    /// Restarts the nodes with what was durable.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let cluster = &mut system.cluster;
+        let mut report = Report::new();
+        // Where nothing was ever written, a power loss is a kill.
+        let writes = self.nodes.iter().filter_map(|node| Some(node.loss.as_ref()?.writes));
+        report.effective = writes.sum::<u64>() > 0;
+        for lost in self.nodes {
+            let PowerLost { node, ended, loss } = &lost;
+            report.effective &= is_wanted(EndedBy::Kill, &ended.status);
+            let loss = loss.as_ref().map_or_else(|| "kept its disk".into(), words);
+            let done = format!("pid {} killed ({}), {loss}", ended.pid, ended.status);
+            report.bring_back(cluster, node, done, line(&lost)).await;
+        }
+        report.effect()
+    }
+}
+
+fn words(loss: &Loss) -> String {
+    let Loss { bytes, names, syncs, writes, torn, .. } = loss;
+    let mut words = format!(
+        "{} and {} lost after {} and {}",
+        counted(*bytes, "byte"),
+        counted(*names, "name"),
+        counted(*writes, "write"),
+        counted(*syncs, "sync"),
+    );
+    let whole = torn.iter().filter(|write| write.survived == write.bytes).count();
+    for (writes, fate) in [(torn.len() - whole, "torn"), (whole, "kept without a sync")] {
+        if writes > 0 {
+            words += &format!(", {} {fate}", counted(writes as u64, "write"));
+        }
+    }
+    words
+}
+
+fn line(lost: &PowerLost) -> Value {
+    let PowerLost { node, ended, loss } = lost;
+    let mut line = json!({ "node": node, "pid": ended.pid, "status": ended.status });
+    let Some(loss) = loss else { return line };
+    let file = |(path, bytes): &(std::path::PathBuf, u64)| json!({ "file": path.to_string_lossy(), "bytes": bytes });
+    line["lost"] = json!({
+        "bytes": loss.bytes,
+        "names": loss.names,
+        "files": loss.files.iter().map(file).collect::<Vec<_>>(),
+    });
+    (line["writes"], line["syncs"]) = (loss.writes.into(), loss.syncs.into());
+    let torn = |torn: &lossyfs::Torn| {
+        let path = torn.file.to_string_lossy();
+        json!({ "file": path, "bytes": torn.bytes, "survived": torn.survived })
+    };
+    if !loss.torn.is_empty() {
+        line["torn"] = loss.torn.iter().map(torn).collect();
+    }
+    line
+}

@@ -1,0 +1,162 @@
+//! Replaces a broken machine as an operator does: the node is killed and removed from the members,
+//! and later joins again with an empty disk.
+//!
+//! Evidence: the wait status, the new location of the data, and the answers of the system.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::bail;
+use async_trait::async_trait;
+use faultline_spec::workload::fault::{EndedBy, Replace};
+use faultline_systems::{MemberChange, System};
+use serde_json::{Value, json};
+use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::report::{Report, is_wanted};
+use crate::cluster::Ended;
+use crate::faults::effect::Effect;
+use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::operator::OperatorActions;
+use crate::faults::system::TestedSystem;
+
+/// How long to repeat a request. etcd, for one, adds nobody while a node was seen to be away in the
+/// last five seconds, and an election of NATS alone takes up to nine.
+const INSIST_LIMIT: Duration = Duration::from_secs(30);
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// The answer of the system, or why it has not changed its members.
+type Answer = Result<String, String>;
+
+/// A node that was killed and is being removed.
+struct ReplacedNode {
+    node: String,
+    ended: Ended,
+    aside: Result<String, String>,
+    operator: MemberOperator,
+    removal: AbortOnDropHandle<Answer>,
+    /// The answer to the removal, once it was awaited.
+    removed: Option<Answer>,
+    /// None until the node was added again, and if the run ends without it.
+    added: Option<Answer>,
+}
+
+pub(in super::super) async fn begin(
+    replace: &Replace,
+    strike: Strike<'_>,
+) -> anyhow::Result<Injection> {
+    let (system, all) = (strike.system.system.clone(), strike.system.names.clone());
+    let (cluster, names, roles) = strike.at(&replace.node)?;
+    let [node] = names.as_slice() else { bail!("one node is meant") };
+    cluster.ensure_up(&names)?;
+    let ended = cluster.kill(node).await?;
+    let aside = cluster.set_data_aside(node).map_err(|error| format!("{error:#}"));
+    let others = all.into_iter().filter(|name| name != node).collect();
+    let operator = MemberOperator { system, node: node.clone(), others };
+    let removal = operator.clone();
+    let removal = tokio::spawn(async move { removal.insist(MemberChange::Remove).await });
+    let removal = AbortOnDropHandle::new(removal);
+    let (node, removed, added) = (node.clone(), None, None);
+    let action = format!("kill and remove {}", roles.describe(&node));
+    let replaced = ReplacedNode { node, ended, aside, operator, removal, removed, added };
+    Ok(Injection::on_nodes(action, vec![replaced.line()], replaced))
+}
+
+impl ReplacedNode {
+    /// Waits until the node is removed.
+    async fn removed(&mut self) -> Answer {
+        if let Some(answer) = &self.removed {
+            return answer.clone();
+        }
+        let answer = (&mut self.removal).await.unwrap_or_else(|error| Err(error.to_string()));
+        self.removed.insert(answer).clone()
+    }
+
+    fn line(&self) -> Value {
+        let Ended { pid, status } = &self.ended;
+        let mut line = json!({ "node": self.node, "pid": pid, "status": status });
+        match &self.aside {
+            Ok(aside) => line["aside"] = json!(aside),
+            Err(why) => line["error"] = json!(why),
+        }
+        line
+    }
+}
+
+#[async_trait]
+impl InForce for ReplacedNode {
+    fn must_ask(&self, run_is_over: bool) -> bool {
+        !run_is_over
+    }
+
+    /// Waits until the node is removed, and has it added again.
+    async fn ask(&mut self, _operator: &OperatorActions) {
+        self.added = Some(match self.removed().await {
+            Ok(_) => self.operator.insist(MemberChange::Add).await,
+            // With an empty disk it must not come back as the member that it was.
+            Err(_) => Err("it is still a member".into()),
+        });
+    }
+
+    /// Starts the node as a new member.
+    async fn heal(mut self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let cluster = &mut system.cluster;
+        let removed = self.removed().await;
+        let Self { node, ended: Ended { pid, status }, aside, .. } = &*self;
+        let mut report = Report::new();
+        report.effective = is_wanted(EndedBy::Kill, status) && aside.is_ok() && removed.is_ok();
+        let mut line = self.line();
+        let (Ok(answer) | Err(answer)) = &removed;
+        line["removed"] = json!(answer);
+        let mut done = format!("pid {pid} killed ({status})");
+        match &removed {
+            Ok(_) => done += " and removed",
+            Err(why) => done += &format!(", not removed ({why})"),
+        }
+        match &self.added {
+            Some(Ok(answer)) => {
+                line["added"] = json!(answer);
+                cluster.set_joining(node);
+                report.bring_back(cluster, node, format!("{done}, added again"), line).await;
+            }
+            Some(Err(why)) => {
+                report.healed = false;
+                report.words.push(format!("{done}, not added again: {why}"));
+                report.nodes.push(line);
+            }
+            None => {
+                report.words.push(format!("{done}, for good"));
+                report.nodes.push(line);
+            }
+        }
+        report.effect()
+    }
+}
+
+/// Has the other nodes change the membership of one.
+#[derive(Clone)]
+struct MemberOperator {
+    system: Arc<dyn System>,
+    node: String,
+    others: Vec<String>,
+}
+
+impl MemberOperator {
+    /// Asks one node after the other until one has made the change.
+    async fn insist(&self, change: MemberChange) -> Answer {
+        let deadline = Instant::now() + INSIST_LIMIT;
+        let mut last = String::new();
+        for through in self.others.iter().cycle() {
+            match self.system.change_member(change, &self.node, through).await {
+                Ok(answer) => return Ok(format!("{through}: {answer}")),
+                Err(why) => last = format!("{through}: {why}"),
+            }
+            if Instant::now() + PAUSE >= deadline {
+                break;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+        Err(last)
+    }
+}

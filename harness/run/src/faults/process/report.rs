@@ -1,0 +1,108 @@
+//! Reports the effects of process faults, node by node.
+
+use faultline_spec::workload::EndedBy;
+use serde_json::{Value, json};
+
+use crate::cluster::{Cluster, StartError};
+use crate::faults::effect::Effect;
+
+/// Whether a process shut down in an orderly way. Some programs end by the signal itself, or exit
+/// with 128 and its number, as shells report it: etcd does the one, Java the other.
+pub(super) fn is_orderly(status: &str) -> bool {
+    const SIGNALS: [i32; 4] = [1, 2, 3, 15]; // SIGHUP, SIGINT, SIGQUIT and SIGTERM.
+    let by_signal = |signal| {
+        status == format!("signal {signal}") || status == format!("exit status: {}", 128 + signal)
+    };
+    status == "exit status: 0" || SIGNALS.into_iter().any(by_signal)
+}
+
+/// The effect of a fault, collected node by node.
+pub(super) struct Report {
+    pub(super) effective: bool,
+    pub(super) healed: bool,
+    pub(super) words: Vec<String>,
+    pub(super) nodes: Vec<Value>,
+}
+
+impl Report {
+    pub(super) fn new() -> Self {
+        Self { effective: true, healed: true, words: Vec::new(), nodes: Vec::new() }
+    }
+
+    pub(super) fn effect(self) -> Effect {
+        let Self { effective, healed, words, nodes } = self;
+        Effect { effective, healed, effect: words.join("; "), evidence: json!({ "nodes": nodes }) }
+    }
+
+    /// Restarts a node, unless the run is over. Reports this after `done`, which describes what the
+    /// fault did to the node.
+    pub(super) async fn bring_back(
+        &mut self,
+        cluster: &mut Cluster,
+        node: &str,
+        done: String,
+        mut line: Value,
+    ) {
+        if cluster.is_over() {
+            self.words.push(format!("{done}, for good"));
+            self.nodes.push(line);
+            return;
+        }
+        if let Ok(pid) = cluster.pid(node)
+            && line["pid"] != pid
+        {
+            // Another fault struck in the moment in which the node exited, and ended first.
+            self.words.push(format!("{done}, back already as pid {pid}"));
+            line["new_pid"] = json!(pid);
+            self.nodes.push(line);
+            return;
+        }
+        match cluster.restart(node).await {
+            Ok((pid, incarnation)) => {
+                self.words.push(format!("{done}, back as pid {pid}"));
+                line["new_pid"] = json!(pid);
+                line["incarnation"] = json!(incarnation);
+            }
+            Err(error) => {
+                self.healed = false;
+                self.words.push(format!("{done}, not back: {error:#}"));
+                line["error"] = json!(format!("{error:#}"));
+                let failed = error.downcast_ref::<StartError>();
+                if let Some(evidence) = failed.and_then(StartError::evidence) {
+                    line["did_not_start"] = evidence;
+                }
+            }
+        }
+        self.nodes.push(line);
+    }
+}
+
+/// Whether a process ended as intended.
+pub(super) fn is_wanted(how: EndedBy, status: &str) -> bool {
+    match how {
+        EndedBy::Kill => status == "signal 9",
+        EndedBy::Terminate => is_orderly(status),
+    }
+}
+
+pub(super) fn past(how: EndedBy) -> &'static str {
+    match how {
+        EndedBy::Kill => "killed",
+        EndedBy::Terminate => "terminated",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn programs_that_end_by_the_signal_shut_down_in_an_orderly_way() {
+        for status in ["exit status: 0", "signal 15", "signal 2", "exit status: 143"] {
+            assert!(is_orderly(status), "{status}");
+        }
+        for status in ["signal 9", "signal 11", "exit status: 1", "exit status: 139", "alive"] {
+            assert!(!is_orderly(status), "{status}");
+        }
+    }
+}

@@ -1,0 +1,70 @@
+//! CPU starvation: stops and continues processes in turn.
+//!
+//! Evidence: how often they were stopped, how often the kernel reported them as stopped, and how
+//! much CPU time they used.
+
+use async_trait::async_trait;
+use faultline_spec::workload::{Starve, share_words};
+use serde_json::json;
+
+use super::report::Report;
+use crate::cluster::Starved;
+use crate::faults::effect::Effect;
+use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::system::TestedSystem;
+
+/// Nodes that are being starved, with their pids.
+struct StarvedNodes {
+    nodes: Vec<(String, u32)>,
+}
+
+pub(in super::super) fn begin(starve: &Starve, strike: Strike<'_>) -> anyhow::Result<Injection> {
+    let (cluster, names, roles) = strike.at(&starve.node)?;
+    cluster.ensure_running(&names)?;
+    let mut nodes = Vec::new();
+    for name in &names {
+        nodes.push((name.clone(), cluster.starve(name, starve.cpu, starve.cycle)?));
+    }
+    let lines = nodes.iter().map(|(node, pid)| json!({ "node": node, "pid": pid })).collect();
+    let action = format!("starve {} to {}", roles.describe_all(&names), share_words(starve.cpu));
+    Ok(Injection::on_nodes(action, lines, StarvedNodes { nodes }))
+}
+
+#[async_trait]
+impl InForce for StarvedNodes {
+    /// Ends the starvation and lets the nodes run freely.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let cluster = &mut system.cluster;
+        let mut report = Report::new();
+        for (node, pid) in self.nodes {
+            let mut line = json!({ "node": node, "pid": pid });
+            match cluster.end_starvation(&node, pid).await {
+                Ok(Some(Starved { stops, stops_seen, wall, cpu })) => {
+                    report.effective &= stops_seen > 0;
+                    report.words.push(format!(
+                        "pid {pid} stopped {stops} times (seen {stops_seen}), {} ms on a processor in {} ms",
+                        cpu.as_millis(),
+                        wall.as_millis()
+                    ));
+                    line["stops"] = json!(stops);
+                    line["stops_seen"] = json!(stops_seen);
+                    line["wall_ns"] = json!(wall.as_nanos() as u64);
+                    line["cpu_ns"] = json!(cpu.as_nanos() as u64);
+                }
+                // Another fault ended the process. Nothing is left to resume, and the counts are
+                // lost.
+                Ok(None) => {
+                    report.effective = false;
+                    report.words.push(format!("pid {pid} ended while it was starved"));
+                }
+                Err(error) => {
+                    report.healed = false;
+                    report.words.push(format!("pid {pid} is not let go: {error:#}"));
+                    line["error"] = json!(format!("{error:#}"));
+                }
+            }
+            report.nodes.push(line);
+        }
+        report.effect()
+    }
+}

@@ -1,0 +1,61 @@
+//! Kills nodes and moves their data aside.
+//!
+//! Evidence: their wait status, and the new location of their data.
+
+use async_trait::async_trait;
+use faultline_spec::workload::fault::{EndedBy, Wipe};
+use serde_json::{Value, json};
+
+use super::report::{Report, is_wanted};
+use crate::cluster::Ended;
+use crate::faults::effect::Effect;
+use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::system::TestedSystem;
+
+/// Nodes that were killed and whose data was set aside.
+struct WipedNodes {
+    nodes: Vec<(String, Ended, Result<String, String>)>,
+}
+
+pub(in super::super) async fn begin(wipe: &Wipe, strike: Strike<'_>) -> anyhow::Result<Injection> {
+    let (cluster, names, roles) = strike.at(&wipe.node)?;
+    cluster.ensure_up(&names)?;
+    let mut nodes = Vec::new();
+    for name in &names {
+        let ended = cluster.kill(name).await?;
+        let aside = cluster.set_data_aside(name).map_err(|error| format!("{error:#}"));
+        nodes.push((name.clone(), ended, aside));
+    }
+    let lines = nodes.iter().map(line).collect();
+    let action = format!("wipe {}", roles.describe_all(&names));
+    Ok(Injection::on_nodes(action, lines, WipedNodes { nodes }))
+}
+
+fn line((node, ended, aside): &(String, Ended, Result<String, String>)) -> Value {
+    let mut line = json!({ "node": node, "pid": ended.pid, "status": ended.status });
+    match aside {
+        Ok(aside) => line["aside"] = json!(aside),
+        Err(why) => line["error"] = json!(why),
+    }
+    line
+}
+
+#[async_trait]
+impl InForce for WipedNodes {
+    /// Restarts the nodes with an empty disk.
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        let cluster = &mut system.cluster;
+        let mut report = Report::new();
+        for node in self.nodes {
+            let (name, Ended { pid, status }, aside) = &node;
+            report.effective &= is_wanted(EndedBy::Kill, status) && aside.is_ok();
+            let aside = match aside {
+                Ok(aside) => format!("its data set aside as {aside}"),
+                Err(why) => why.clone(),
+            };
+            let done = format!("pid {pid} killed ({status}), {aside}");
+            report.bring_back(cluster, name, done, line(&node)).await;
+        }
+        report.effect()
+    }
+}

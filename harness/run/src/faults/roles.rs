@@ -1,0 +1,38 @@
+//! The roles of the nodes at the moment when a fault strikes.
+
+use faultline_spec::plan::ClusterView;
+
+use crate::observer::Leader;
+
+/// Who runs, leads and stands for election: the targets of a fault are resolved from this.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Roles {
+    pub(super) running: Vec<String>,
+    pub(super) leader: Option<Leader>,
+    pub(super) candidates: Vec<String>,
+}
+
+impl Roles {
+    pub(super) fn view<'a>(&'a self, nodes: &'a [String], seed: u64) -> ClusterView<'a> {
+        ClusterView {
+            nodes,
+            running: &self.running,
+            leader: self.leader.as_ref().map(|leader| leader.node.as_str()),
+            candidates: &self.candidates,
+            seed,
+        }
+    }
+
+    /// Names a node in a sentence, the leader with its term: `leader n1 (term 3)`.
+    pub(super) fn describe(&self, name: &str) -> String {
+        match &self.leader {
+            Some(leader) if leader.node == name => leader.to_string(),
+            _ => name.to_string(),
+        }
+    }
+
+    /// Names several nodes in a sentence.
+    pub(super) fn describe_all(&self, names: &[String]) -> String {
+        names.iter().map(|name| self.describe(name)).collect::<Vec<_>>().join(", ")
+    }
+}

@@ -1,0 +1,82 @@
+//! Writes `schedule.jsonl`: every fault as it begins and ends, for a replay.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+
+use anyhow::Context;
+use faultline_spec::plan::{Condition, FaultBegan, PlannedFault, ScheduleLine};
+use faultline_spec::workload::RunProgress;
+
+use super::events::Events;
+use super::scheduler::DueFault;
+
+/// The file, as it grows.
+#[derive(Debug)]
+pub(crate) struct ScheduleLog {
+    file: File,
+    /// What progress is counted by, once clients have begun.
+    events: Option<Events>,
+}
+
+/// How far the run had come when a fault began.
+pub(super) struct FaultStart {
+    /// How many leaders there had been.
+    leaders: u64,
+    moment: RunProgress,
+}
+
+impl ScheduleLog {
+    /// An empty file.
+    pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
+        let file =
+            File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
+        Ok(Self { file, events: None })
+    }
+
+    /// Begins to write: progress is counted from now on.
+    pub(super) fn begin(&mut self, events: Events) {
+        self.events = Some(events);
+    }
+
+    /// Notes how far the run has come when a fault is about to begin, for [`Self::began`].
+    pub(super) fn fault_start(&self) -> Option<FaultStart> {
+        let events = self.events.as_ref()?;
+        Some(FaultStart { leaders: events.leaders(), moment: events.progress() })
+    }
+
+    /// Writes that a fault was put in force.
+    pub(super) fn began(&mut self, due: &DueFault, start: FaultStart, action: &str) {
+        let FaultStart { leaders, moment } = start;
+        if let Some(events) = &self.events {
+            events.fault_began(leaders);
+        }
+        let PlannedFault { id, fault, seed, rule } = due.planned.clone();
+        let on = match &due.waits_for {
+            Some(Condition::Event(trigger)) => Some(trigger.clone()),
+            Some(Condition::Progress(_)) | None => None,
+        };
+        let (step, forever, action) = (due.step, due.forever, action.to_string());
+        let began = FaultBegan { id, moment, step, rule, on, fault, seed, forever, action };
+        self.write(&ScheduleLine::Began(Box::new(began)));
+    }
+
+    /// How far the run has come, once clients have begun.
+    pub(super) fn progress(&self) -> Option<RunProgress> {
+        self.events.as_ref().map(Events::progress)
+    }
+
+    /// Writes that a fault ended, and how far the run had come when its end began.
+    pub(super) fn ended(&mut self, planned: &PlannedFault, progress: Option<RunProgress>) {
+        if let Some(moment) = progress {
+            self.write(&ScheduleLine::Ended { id: planned.id.clone(), moment });
+        }
+    }
+
+    /// A full disk ends the run through the history.
+    fn write(&mut self, line: &ScheduleLine) {
+        let mut line = serde_json::to_vec(line).expect("a line always serialises");
+        line.push(b'\n');
+        let _ = self.file.write_all(&line);
+    }
+}

@@ -1,0 +1,30 @@
+//! The system under test, as far as faults reach it.
+
+use std::sync::Arc;
+
+use faultline_base::recorder::Recorder;
+use faultline_net::{Links, MessageLinks};
+use faultline_systems::System;
+
+use super::operator::OperatorActions;
+use crate::cluster::Cluster;
+use crate::observer::Observer;
+
+/// The system under test, as far as faults reach it.
+pub(crate) struct TestedSystem {
+    pub system: Arc<dyn System>,
+    pub cluster: Cluster,
+    pub network: Arc<dyn Links>,
+    pub(crate) observer: Arc<Observer>,
+    pub recorder: Arc<Recorder>,
+    pub(crate) operator: OperatorActions,
+    /// All nodes.
+    pub names: Vec<String>,
+}
+
+impl TestedSystem {
+    /// Returns the single messages between nodes, if this run sees them.
+    pub(super) fn messages(&self) -> Option<&Arc<MessageLinks>> {
+        self.system.messages()
+    }
+}

@@ -1,0 +1,312 @@
+//! Polls the status of all nodes: which one leads, and whether all agree.
+//!
+//! The fault injector uses it to find the leader, the run to know when the cluster has settled. No
+//! verdict depends on it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use faultline_base::recorder::{Line, Recorder};
+use faultline_systems::{KnownLeader, Monitor, Status, System};
+use serde_json::json;
+use tokio::sync::Notify;
+use tokio::task::JoinSet;
+
+const POLL_PAUSE: Duration = Duration::from_millis(100);
+/// How long to wait for an answer.
+const POLL_LIMIT: Duration = Duration::from_millis(300);
+
+/// How often to look for a new leader. Reading a counter costs nothing.
+const ELECTION_LOOK: Duration = Duration::from_millis(1);
+
+/// A node that leads.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Leader {
+    pub node: String,
+    /// Its term. None if the system does not tell.
+    pub term: Option<u64>,
+    /// When it was first seen to lead, on the clock of the run.
+    since: Duration,
+}
+
+impl fmt::Display for Leader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.term {
+            Some(term) => write!(f, "leader {} (term {term})", self.node),
+            None => write!(f, "leader {}", self.node),
+        }
+    }
+}
+
+impl Leader {
+    /// Whether this leader came after another: in a higher term, or later where there are no terms.
+    pub(crate) fn succeeds(&self, other: &Self) -> bool {
+        match (self.term, other.term) {
+            (Some(term), Some(before)) => term > before,
+            _ => self.node != other.node && self.since > other.since,
+        }
+    }
+}
+
+/// The latest status of a node; None if it did not answer.
+#[derive(Clone, Debug)]
+pub(crate) struct Seen {
+    /// When the node was asked, on the clock of the run.
+    asked: Duration,
+    /// Since when it has claimed to lead, as far as its answers tell.
+    leads_since: Option<Duration>,
+    pub status: Option<Status>,
+}
+
+impl Seen {
+    fn leader(&self, node: &str) -> Option<Leader> {
+        let status = self.status.as_ref().filter(|status| status.leads)?;
+        let since = self.leads_since.unwrap_or(self.asked);
+        Some(Leader { node: node.to_string(), term: status.term, since })
+    }
+}
+
+/// The latest status of every node.
+pub(crate) type Board = BTreeMap<String, Seen>;
+
+/// The board, for all who wait for news. It wakes them in the order in which they came, so that a
+/// simulation repeats itself; tokio's `watch` draws their order.
+#[derive(Debug, Default)]
+struct Bulletin {
+    board: Mutex<Board>,
+    changed: Notify,
+}
+
+impl Bulletin {
+    fn board(&self) -> MutexGuard<'_, Board> {
+        self.board.lock().expect("no thread panics while it holds the board")
+    }
+
+    fn update(&self, update: impl FnOnce(&mut Board)) {
+        update(&mut self.board());
+        self.changed.notify_waiters();
+    }
+
+    /// Waits until something is found on the board. Returns None after the limit.
+    async fn find<T>(&self, limit: Duration, found: impl Fn(&Board) -> Option<T>) -> Option<T> {
+        let search = async {
+            loop {
+                let changed = self.changed.notified();
+                let now = found(&self.board());
+                match now {
+                    Some(found) => return found,
+                    None => changed.await,
+                }
+            }
+        };
+        tokio::time::timeout(limit, search).await.ok()
+    }
+}
+
+/// Polls all nodes until dropped.
+#[derive(Debug)]
+pub(crate) struct Observer {
+    recorder: Arc<Recorder>,
+    bulletin: Arc<Bulletin>,
+    names: Vec<String>,
+    elections: Arc<Elections>,
+    _polls: JoinSet<()>,
+}
+
+impl Observer {
+    /// Starts polling.
+    pub(crate) fn start(system: &dyn System, names: &[String], recorder: &Arc<Recorder>) -> Self {
+        let bulletin = Arc::new(Bulletin::default());
+        let elections = Arc::new(Elections::default());
+        let mut polls = JoinSet::new();
+        for name in names {
+            let poll = Poll {
+                node: name.clone(),
+                monitor: system.monitor(name),
+                recorder: recorder.clone(),
+                bulletin: bulletin.clone(),
+                elections: elections.clone(),
+            };
+            polls.spawn(poll.run());
+        }
+        let names = names.to_vec();
+        Self { recorder: recorder.clone(), bulletin, names, elections, _polls: polls }
+    }
+
+    /// Returns the leader of the highest term, as nodes claim.
+    pub(crate) fn leader(&self) -> Option<Leader> {
+        leader(&self.bulletin.board())
+    }
+
+    /// Returns the nodes that are candidates according to their latest status.
+    pub(crate) fn candidates(&self) -> Vec<String> {
+        candidates(&self.bulletin.board())
+    }
+
+    /// Waits for candidates. Returns all of them, or none after the limit.
+    pub(crate) async fn find_candidates(&self, limit: Duration) -> Vec<String> {
+        let since = self.recorder.now();
+        let found = |board: &Board| {
+            let fresh = board.iter().filter(|(_, seen)| seen.asked >= since);
+            let fresh = fresh.map(|(name, seen)| (name.clone(), seen.clone())).collect();
+            Some(candidates(&fresh)).filter(|candidates| !candidates.is_empty())
+        };
+        self.bulletin.find(limit, found).await.unwrap_or_default()
+    }
+
+    /// Returns the number of terms in which a leader was seen.
+    pub(crate) fn terms_led(&self) -> u64 {
+        self.elections.count.load(Ordering::Relaxed)
+    }
+
+    /// Waits until a node leads in a term in which none has been seen to lead.
+    pub(crate) async fn another_leader(&self) {
+        self.led_more_than(self.terms_led()).await;
+    }
+
+    /// Waits until more than so many terms have had a leader.
+    pub(crate) async fn led_more_than(&self, terms: u64) {
+        while self.terms_led() <= terms {
+            tokio::time::sleep(ELECTION_LOOK).await;
+        }
+    }
+
+    /// The latest status of every node.
+    pub(crate) fn board(&self) -> Board {
+        self.bulletin.board().clone()
+    }
+
+    /// Finds the current leader by asking every node anew. Returns None if no node claims to lead
+    /// within the limit.
+    pub(crate) async fn find_leader(&self, limit: Duration) -> Option<Leader> {
+        let since = self.recorder.now();
+        let answered = |board: &Board| {
+            let fresh = board.values().filter(|seen| seen.asked >= since).count();
+            leader(board).filter(|_| fresh == self.names.len())
+        };
+        self.bulletin.find(limit, answered).await
+    }
+
+    /// Waits until all members among `names` follow the same leader, which is one of them. Returns
+    /// None after the limit.
+    pub(crate) async fn settled(&self, names: &[String], limit: Duration) -> Option<Leader> {
+        let since = self.recorder.now();
+        self.bulletin.find(limit, |board| agreed(board, names, since)).await
+    }
+}
+
+fn candidates(board: &Board) -> Vec<String> {
+    let stands = |seen: &Seen| seen.status.as_ref().is_some_and(|status| status.campaigns);
+    board.iter().filter(|(_, seen)| stands(seen)).map(|(name, _)| name.clone()).collect()
+}
+
+/// Returns the leader that all members among `names` follow, as far as they tell.
+fn agreed(board: &Board, names: &[String], since: Duration) -> Option<Leader> {
+    let mut statuses: BTreeMap<&String, &Status> = BTreeMap::new();
+    for name in names {
+        let seen = board.get(name).filter(|seen| seen.asked >= since)?;
+        statuses.insert(name, seen.status.as_ref()?);
+    }
+    let leading = statuses.keys().filter_map(|name| board[*name].leader(name));
+    let leader = newest(leading)?;
+    // Nodes that are not members hear of no leader.
+    let members = statuses[&leader.node].members.as_ref();
+    let is_member = |name: &str| members.is_none_or(|members| members.contains(name));
+    let follows = |status: &Status| match &status.leader {
+        KnownLeader::Untold => true,
+        KnownLeader::Nobody => false,
+        KnownLeader::Node(node) => *node == leader.node && status.term == leader.term,
+    };
+    let all = statuses.iter().all(|(name, status)| !is_member(name) || follows(status));
+    all.then_some(leader)
+}
+
+fn leader(board: &Board) -> Option<Leader> {
+    newest(board.iter().filter_map(|(name, seen)| seen.leader(name)))
+}
+
+/// Returns the leader of the highest term, because a deposed leader may still claim to lead.
+fn newest(leaders: impl Iterator<Item = Leader>) -> Option<Leader> {
+    leaders.max_by_key(|leader| (leader.term, leader.since))
+}
+
+/// Polls one node.
+struct Poll {
+    node: String,
+    monitor: Box<dyn Monitor>,
+    recorder: Arc<Recorder>,
+    bulletin: Arc<Bulletin>,
+    elections: Arc<Elections>,
+}
+
+impl Poll {
+    async fn run(mut self) {
+        loop {
+            let asked = self.recorder.now();
+            let status = self.monitor.status(POLL_LIMIT).await;
+            self.bulletin.update(|board| {
+                let before = board.get(&self.node).and_then(|seen| seen.leads_since);
+                // A node that does not answer has not said that it leads no more.
+                let leads_since = match &status {
+                    Some(status) if !status.leads => None,
+                    Some(status) => status.leads_since.or(before).or(Some(asked)),
+                    None => before,
+                };
+                board.insert(self.node.clone(), Seen { asked, leads_since, status });
+                self.note_leaders(board);
+            });
+            tokio::time::sleep(POLL_PAUSE).await;
+        }
+    }
+
+    /// Records a leader that was not seen before in the history.
+    fn note_leaders(&self, board: &Board) {
+        // What a log says is recorded when it is printed.
+        let source = board[&self.node].status.as_ref().and_then(|status| status.source);
+        if let Some(own) = board[&self.node].leader(&self.node)
+            && source != Some("log")
+            && self.elections.is_first_sight(&own)
+        {
+            let mut value = own.term.map_or_else(|| json!({}), |term| json!({ "term": term }));
+            if let Some(source) = source {
+                value["source"] = source.into();
+            }
+            let line = Line::nemesis("leader", value);
+            self.recorder.record(Line { node: Some(own.node), ..line });
+        }
+        if let Some(leader) = leader(board) {
+            self.elections.note(leader);
+        }
+    }
+}
+
+/// The elections that were seen.
+#[derive(Debug, Default)]
+struct Elections {
+    /// Every leader, by term and node.
+    seen: Mutex<BTreeSet<(Option<u64>, Duration, String)>>,
+    newest: Mutex<Option<Leader>>,
+    count: AtomicU64,
+}
+
+impl Elections {
+    /// Whether a leader is seen for the first time.
+    fn is_first_sight(&self, leader: &Leader) -> bool {
+        // In a system without terms, a node may lead again.
+        let since = if leader.term.is_some() { Duration::ZERO } else { leader.since };
+        let mut seen = self.seen.lock().expect("no thread panics while it holds the leaders");
+        seen.insert((leader.term, since, leader.node.clone()))
+    }
+
+    /// Counts a leader that succeeds all before it.
+    fn note(&self, leader: Leader) {
+        let mut newest = self.newest.lock().expect("no thread panics while it holds the leaders");
+        if newest.as_ref().is_none_or(|newest| leader.succeeds(newest)) {
+            *newest = Some(leader);
+            self.count.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+}

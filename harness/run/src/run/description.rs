@@ -1,0 +1,227 @@
+//! Builds `run.json`, which says how to judge a run and how to repeat it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use checker::judge::{Expectations, JudgePlan, RUN_FORMAT, RuleExpectation};
+use checker::properties;
+use checker::properties::progress::ProgressLimit;
+use checker::properties::skipped_checks::Skipped;
+use faultline_base::run_directory::RunInfo;
+use faultline_os::processes::{Programs, fingerprint};
+use faultline_spec::workload::{
+    Check, FaultRule, ObjectKind, Progress, StableLatency, SystemSection, Workload,
+};
+use faultline_systems::described::file::SystemFile;
+use faultline_systems::described::program_of;
+use faultline_systems::maelstrom::program_path;
+use serde_json::json;
+
+use super::{Options, election_timeout};
+
+/// Builds the content of `run.json`.
+pub(super) fn describe(
+    workload: &Workload,
+    seed: u64,
+    options: &Options,
+) -> anyhow::Result<RunInfo> {
+    let system = rustix::system::uname();
+    let os =
+        format!("{} {}", system.sysname().to_string_lossy(), system.release().to_string_lossy());
+    let cpus = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
+    let host = BTreeMap::from([("os".to_string(), json!(os)), ("cpus".to_string(), json!(cpus))]);
+    let programs = match (SystemFile::of(&workload.system), &workload.system.maelstrom) {
+        (Some(file), _) => described_programs(file, &workload.system),
+        (None, Some(program)) => {
+            Programs { all: program_path(program).unwrap_or_default(), ..Programs::none() }
+        }
+        (None, None) => options.programs.clone(),
+    };
+    let Programs { all, single, next } = &programs;
+    let single = single.iter().map(|(node, path)| Ok((node.clone(), binary_info(path)?)));
+    Ok(RunInfo {
+        format: RUN_FORMAT,
+        faultline: env!("CARGO_PKG_VERSION").to_string(),
+        commit: options.commit.map(str::to_string),
+        workload: workload.name.clone(),
+        seed,
+        generator: Some(workload.clients.generator),
+        command: options.command.clone(),
+        started: humantime::format_rfc3339_millis(std::time::SystemTime::now()).to_string(),
+        host,
+        nodes: workload.system.node_names(),
+        node_binary: binary_info(all)?,
+        node_binaries: single.collect::<anyhow::Result<_>>()?,
+        next_binary: next.as_deref().map(binary_info).transpose()?,
+        folder: folder(workload, options),
+        planted: options.plant.clone(),
+        judge: serde_json::to_value(judge_plan(workload, options))?,
+        blind_checks: names(&workload.blind_checks()),
+        skipped: skipped(workload),
+        coverage: BTreeSet::new(),
+    })
+}
+
+/// Returns the programs that a system file names.
+fn described_programs(file: &SystemFile, system: &SystemSection) -> Programs {
+    let of = |node: &str, upgraded| program_of(file, system, node, upgraded).unwrap_or_default();
+    let all = of("n1", false);
+    let names = system.node_names().into_iter();
+    let single = names.map(|name| (name.clone(), of(&name, false)));
+    let single = single.filter(|(_, program)| *program != all).collect();
+    Programs { all, single, next: system.next_version().map(|_| of("n1", true)) }
+}
+
+/// Returns where the path of the system file or of the program begins, for a replay.
+fn folder(workload: &Workload, options: &Options) -> Option<PathBuf> {
+    (!workload.system.is_reference()).then(|| options.folder.clone())
+}
+
+/// Returns the path and the SHA-256 hash of a binary.
+///
+/// A program that was not found has neither. The run will say that it is missing.
+fn binary_info(binary: &Path) -> anyhow::Result<BTreeMap<String, String>> {
+    if binary.as_os_str().is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let path = std::fs::canonicalize(binary).unwrap_or_else(|_| binary.to_path_buf());
+    Ok(BTreeMap::from([
+        ("path".to_string(), path.display().to_string()),
+        ("sha256".to_string(), fingerprint(binary)?),
+    ]))
+}
+
+/// Returns how many operations of each kind must succeed for a run to prove something: one of every
+/// kind in the mix, unless the workload has another number.
+pub(super) fn required_successes(workload: &Workload) -> BTreeMap<String, u64> {
+    let in_mix = workload.workload.functions().into_iter().filter(|(_, weight)| *weight > 0);
+    let mut required: BTreeMap<_, _> = in_mix.map(|(name, _)| (name.to_string(), 1)).collect();
+    required.extend(workload.expect.ok.clone());
+    required
+}
+
+/// Builds the plan for the checker.
+pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
+    let work = &workload.workload;
+    let gap_max = &workload.expect.gap_max;
+    let gap_max_by_operation =
+        gap_max.by_operation.iter().map(|(f, limit)| (f.clone(), nanoseconds(*limit)));
+    let is_reference = workload.system.is_reference();
+    let staleness = workload.expect.staleness;
+    let stable_latency = workload.expect.stable_latency.iter().flat_map(StableLatency::limits);
+    let total = i64::from(work.accounts()) * i64::from(work.balance());
+    JudgePlan {
+        nodes: workload.system.node_names(),
+        model: work.model().to_string(),
+        checks: report_names(workload, &workload.checks()),
+        optional_checks: names(&workload.optional_checks()),
+        keys: match &work.described {
+            Some(object) if object.readers().next().is_none() => Vec::new(),
+            _ => work.key_names(),
+        },
+        expect: Expectations {
+            ok: required_successes(workload),
+            faults: match options.rules_must_strike {
+                true => rule_expectations(workload),
+                false => Vec::new(),
+            },
+            recovers_within: workload.expect.recovers_within.map(nanoseconds),
+            split_votes: workload.expect.split_votes,
+            follower_reads: workload.expect.follower_reads,
+            copies: workload
+                .expect
+                .copies
+                .map(|copies| copies.of(workload.system.node_names().len())),
+            messages_per_operation: workload.expect.messages_per_operation,
+            progress: progress_limit(workload, options),
+            notices: least_noticed(workload),
+        },
+        options: properties::Options {
+            initial: work.initial_values(),
+            // Most systems let consumers lag behind. Our own node does not.
+            linearizable: work.kind == ObjectKind::SetFull && !work.is_eventual()
+                || work.kind == ObjectKind::Stream && is_reference,
+            eventual: work.kind == ObjectKind::SetFull && work.is_eventual(),
+            stable_latency_max: stable_latency
+                .map(|(name, limit)| (name.into(), nanoseconds(limit)))
+                .collect(),
+            total: (work.kind == ObjectKind::Bank).then_some(total),
+            delivery: work.delivery(),
+            redelivers_within: workload.expect.redelivers_within.map(nanoseconds),
+            slow_host: Some((election_timeout(workload) / 2).as_nanos() as u64),
+            success_share_min: workload.expect.availability.map(|share| share.0),
+            gap_max: gap_max.all.map(nanoseconds),
+            gap_max_by_operation: gap_max_by_operation.collect(),
+            ttl: (work.kind == ObjectKind::Lease).then(|| nanoseconds(work.ttl())),
+            drift: work.drift.map(nanoseconds),
+            staleness_max: staleness.and_then(|limit| limit.time).map(nanoseconds),
+            versions_behind_max: staleness.and_then(|limit| limit.versions),
+            ..Default::default()
+        },
+    }
+}
+
+fn skipped(workload: &Workload) -> Skipped {
+    let mut skipped = Skipped::default();
+    [skipped.checks, skipped.optional_checks] =
+        workload.skipped_checks().map(|checks| report_names(workload, &checks));
+    skipped
+}
+
+/// Returns the names of checks. That of transactions is their consistency model.
+fn report_names(workload: &Workload, checks: &[Check]) -> Vec<String> {
+    let name = |check: Check| match check {
+        Check::StrictSerializable => workload.workload.consistency().name(),
+        _ => check.name(),
+    };
+    checks.iter().map(|check| name(*check).to_string()).collect()
+}
+
+fn names(checks: &[Check]) -> Vec<String> {
+    checks.iter().map(|check| check.name().to_string()).collect()
+}
+
+/// Returns the share of mistakes of each kind that the run must notice, in percent. Where the seed
+/// draws the objects, they need not notice what only others can show.
+fn least_noticed(workload: &Workload) -> BTreeMap<String, f64> {
+    let (mistakes, is_drawn) = (workload.mistakes(), workload.draws_objects());
+    let expected = workload.expect.notices.iter();
+    let expected = expected.filter(|(name, _)| !is_drawn || mistakes.contains(&name.as_str()));
+    expected.map(|(name, share)| (name.clone(), 100.0 * share.0)).collect()
+}
+
+/// Returns how often each rule can take effect, and how often it must. The minimum is one unless
+/// the workload gives another.
+fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
+    let expectation = |(place, rule): (usize, &FaultRule)| RuleExpectation {
+        rule: rule.number,
+        what: rule.describe(),
+        times: (!rule.is_unlimited()).then(|| rule.occurrences(workload.duration) as u64),
+        at_least: workload.expect.faults.as_ref().map_or(1, |floors| floors.of(place)).into(),
+    };
+    workload.faults.iter().enumerate().map(expectation).collect()
+}
+
+/// Returns how soon an operation must succeed while a majority is healthy. The default is 20
+/// election timeouts, and at least 5 s. Without a limit of the workload, a system whose election
+/// timeout nobody knows has none.
+fn progress_limit(workload: &Workload, options: &Options) -> Option<ProgressLimit> {
+    let Progress::On { within, premise } = workload.expect.progress else { return None };
+    let default = || (20 * election_timeout(workload)).max(Duration::from_secs(5));
+    let within = within.or_else(|| knows_election_timeout(workload, options).then(default))?;
+    Some(ProgressLimit { within_ns: nanoseconds(within), premise })
+}
+
+/// Whether the harness knows the election timeout of all nodes: it gave them one, or they are our
+/// own.
+pub(super) fn knows_election_timeout(workload: &Workload, options: &Options) -> bool {
+    // Not every system serves with a majority: one with a fixed primary does not.
+    let is_given = workload.system.election_timeout.is_some();
+    workload.system.is_reference()
+        && (is_given || options.simulated || options.programs.are_ourselves())
+}
+
+fn nanoseconds(duration: Duration) -> u64 {
+    duration.as_nanos() as u64
+}

@@ -1,0 +1,280 @@
+//! The phases of a run after its nodes have started, in their order.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use anyhow::Context;
+use faultline_base::recorder::Line;
+use faultline_net::LinkName;
+use faultline_spec::plan::{CLIENTS, Schedule};
+use faultline_spec::workload::{Workload, duration_words};
+use faultline_systems::StateDigest;
+use faultline_systems::described::file::SystemFile;
+use serde_json::json;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::description::required_successes;
+use super::logs::record_log_positions;
+use super::test_bed::{TestBed, phase};
+use super::{
+    FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, catch_up_limit, final_reads_limit,
+    recovery_limit, settle_limit,
+};
+
+/// How long a node may take to tell a digest of its state, and the pause between two questions.
+const DIGEST_LIMIT: Duration = Duration::from_secs(2);
+const DIGEST_PAUSE: Duration = Duration::from_millis(200);
+/// How long a healed link may stay silent.
+const LINKS_LIMIT: Duration = Duration::from_secs(5);
+/// How long to wait for recovery after an interruption. The limit is short because the user is
+/// waiting, and the run only checks that the cluster is whole again.
+const INTERRUPTED_LIMIT: Duration = Duration::from_secs(2);
+
+/// The clients that are at work.
+pub(super) struct Driving {
+    clients: AbortOnDropHandle<()>,
+    stop: CancellationToken,
+}
+
+impl TestBed {
+    /// Waits for the first leader, and returns whether the run can go on. Without a leader there is
+    /// nothing to drive, and the recording shows that the run proved nothing.
+    pub(super) async fn settle(&self, workload: &Workload, interrupt: &CancellationToken) -> bool {
+        // With a fixed first election timeout, the first election is part of the test.
+        if workload.system.first_election_timeout.is_some() {
+            return true;
+        }
+        let settled = tokio::select! {
+            biased; // A simulation has to repeat itself.
+            settled = self.settled(&self.names, settle_limit(workload)) => settled,
+            () = interrupt.cancelled() => false,
+        };
+        if !settled
+            && !interrupt.is_cancelled()
+            && let Some(why) = self.system.why_no_leader().await
+        {
+            self.note_problem(format!("no client began, because no leader is known: {why}"));
+        }
+        settled
+    }
+
+    /// Creates the objects that clients will use, where the system needs that. Returns whether the
+    /// run can go on.
+    pub(super) async fn prepare(&self, workload: &Workload) -> bool {
+        let prepared = self.clients.prepare(workload, PREPARE_LIMIT).await;
+        if let Err(error) = &prepared {
+            self.note_problem(format!("the objects could not be prepared: {error}"));
+        }
+        prepared.is_ok()
+    }
+
+    /// Lets clients work and faults strike for the duration of the workload. The clients go on
+    /// afterwards.
+    pub(super) async fn drive(
+        &mut self,
+        workload: &Workload,
+        seed: u64,
+        schedule: Schedule,
+        interrupt: &CancellationToken,
+    ) -> Driving {
+        let clients = self.clients.open(workload, seed).await;
+        phase(&self.recorder, "drive");
+        let stop = CancellationToken::new();
+        let clients = AbortOnDropHandle::new(tokio::spawn({
+            let (pool, workload, stop) = (self.clients.clone(), workload.clone(), stop.clone());
+            async move { pool.run(clients, &workload, seed, &stop).await }
+        }));
+        self.injector.run(schedule, Instant::now() + workload.duration, interrupt).await;
+        Driving { clients, stop }
+    }
+
+    /// Ends all faults, waits until the cluster serves again, and stops the clients.
+    pub(super) async fn heal(
+        &mut self,
+        workload: &Workload,
+        driving: Driving,
+        interrupt: &CancellationToken,
+    ) -> anyhow::Result<()> {
+        self.injector.heal_all().await;
+        let passed = self.injector.network().passed();
+        phase(&self.recorder, "heal");
+        self.recover(workload, interrupt).await;
+        self.verify_links(&passed, interrupt).await;
+        if workload.system.described.is_some() {
+            self.await_responses(workload, interrupt).await;
+        }
+        driving.stop.cancel();
+        driving.clients.await.context("a client panicked")
+    }
+
+    /// Reads every object once more, and asks the nodes what they hold.
+    pub(super) async fn read_finally(&mut self, workload: &Workload, stop: &CancellationToken) {
+        match workload.workload.is_eventual() {
+            true => self.read_every_node(workload, stop).await,
+            false => self.read_every_object(workload, stop).await,
+        }
+        if workload.system.described.is_some() {
+            self.await_readiness(workload, stop).await;
+        }
+        match SystemFile::of(&workload.system) {
+            Some(system) if system.tells_digests() => {
+                self.record_digests(catch_up_limit(workload), stop).await;
+            }
+            Some(_) => {}
+            None if !workload.system.is_reference() => {}
+            None => {
+                let members = self.injector.connected_majority();
+                let untouched = self.injector.untouched_majority();
+                let limit = (FINAL_READS_LIMIT, self.knows_timeouts);
+                let (system, recorder) = (&*self.system, &self.recorder);
+                record_log_positions(system, &members, &untouched, recorder, limit).await;
+            }
+        }
+        self.injector.note_reads().await;
+    }
+
+    async fn read_every_object(&self, workload: &Workload, stop: &CancellationToken) {
+        phase(&self.recorder, "final-reads");
+        let leader = self.observer.leader().map(|leader| leader.node);
+        let finished = self.clients.finish(workload, leader.as_deref(), FINAL_READS_LIMIT, stop);
+        let left = finished.await;
+        if !left.is_empty() && !stop.is_cancelled() {
+            self.note_problem(not_drained(workload, &left));
+        }
+    }
+
+    /// Reads every object on all nodes that no fault touches. The check `final-reads` requires an
+    /// answer of each.
+    async fn read_every_node(&self, workload: &Workload, stop: &CancellationToken) {
+        let nodes = self.injector.untouched_majority();
+        let phase = json!({ "phase": "final-reads", "nodes": nodes });
+        self.recorder.record(Line::nemesis("phase", phase));
+        let limit = final_reads_limit(workload);
+        self.clients.read_every_node(workload, &nodes, limit, stop).await;
+    }
+
+    fn note_problem(&self, what: String) {
+        self.recorder.record(Line::nemesis("problem", json!({ "what": what })));
+    }
+
+    /// Waits until nodes agree on a leader, where they tell of one.
+    async fn settled(&self, nodes: &[String], limit: Duration) -> bool {
+        !self.system.has_leaders() || self.observer.settled(nodes, limit).await.is_some()
+    }
+
+    /// Records a digest of every node's state, for the check `state-digests`. Waits until all have
+    /// answered the same, because replicas may be a little behind.
+    async fn record_digests(&self, limit: Duration, stop: &CancellationToken) {
+        let deadline = Instant::now() + limit;
+        let mut digests = self.digests().await;
+        // Others may differ for as long as a fault touches them.
+        let untouched = self.injector.untouched_majority();
+        while !are_equal(&digests, &untouched) && Instant::now() < deadline {
+            if stop.is_cancelled() {
+                return; // Nodes have not had their time, so a difference proves nothing.
+            }
+            tokio::time::sleep(DIGEST_PAUSE).await;
+            digests = self.digests().await;
+        }
+        for (node, digest) in digests {
+            // A node that did not answer leaves the check undecided.
+            let mut value = json!({});
+            if let Some(StateDigest { value: digest, index }) = digest {
+                value["digest"] = digest.into();
+                if let Some(index) = index {
+                    value["applied"] = index.into();
+                }
+            }
+            let line = Line::nemesis("state-digest", value);
+            self.recorder.record(Line { node: Some(node), ..line });
+        }
+    }
+
+    /// Asks every node that runs for a digest of its state.
+    async fn digests(&self) -> Vec<(String, Option<StateDigest>)> {
+        let mut digests = Vec::new();
+        for node in self.injector.connected_majority() {
+            let digest = self.system.monitor(&node).digest(DIGEST_LIMIT).await;
+            digests.push((node, digest));
+        }
+        digests
+    }
+
+    /// Waits until the healed cluster agrees on a leader, and serves every kind of operation that
+    /// it served before or that must succeed in this run. Clients continue meanwhile. The wait for
+    /// agreement ends after `RECOVERY_LIMIT` at most, so a cluster that serves but never agrees
+    /// holds up no run.
+    async fn recover(&self, workload: &Workload, interrupt: &CancellationToken) {
+        let limit =
+            if interrupt.is_cancelled() { INTERRUPTED_LIMIT } else { recovery_limit(workload) };
+        let deadline = Instant::now() + limit;
+        let alive = self.injector.connected_majority();
+        self.settled(&alive, limit.min(RECOVERY_LIMIT)).await;
+        if workload.clients.rate == 0.0 {
+            return; // Nobody asks for anything.
+        }
+        let mut wanted = self.recorder.served("drive");
+        wanted.extend(required_successes(workload).into_keys());
+        let serves_again = || {
+            let served = self.recorder.served("heal");
+            !served.is_empty() && served.is_superset(&wanted)
+        };
+        while !serves_again() && Instant::now() < deadline && !interrupt.is_cancelled() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
+    /// Verifies that every link has carried packets since the heal, between running nodes and
+    /// between them and clients. `before` has the packets that each link had passed on until then.
+    ///
+    /// Nodes send keep-alives several times a second, and the observer polls every node. So a link
+    /// that stays silent was not healed.
+    async fn verify_links(&self, before: &BTreeMap<LinkName, u64>, interrupt: &CancellationToken) {
+        let mut running = self.injector.connected_majority();
+        running.push(CLIENTS.to_string());
+        let network = self.injector.network();
+        let silent = || -> Vec<String> {
+            let passed = network.passed();
+            let between = |(from, to): &&LinkName| running.contains(from) && running.contains(to);
+            let links = before.keys().filter(between).filter(|link| passed[*link] == before[*link]);
+            links.map(|(from, to)| format!("{from}->{to}")).collect()
+        };
+        let deadline = Instant::now() + LINKS_LIMIT;
+        network.probe();
+        while !silent().is_empty() && Instant::now() < deadline && !interrupt.is_cancelled() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        if !silent().is_empty() && !interrupt.is_cancelled() {
+            self.note_problem(format!(
+                "after the heal no packet passed on {}",
+                silent().join(", ")
+            ));
+        }
+    }
+}
+
+/// Says that queues had elements left, and what to do.
+fn not_drained(workload: &Workload, left: &[String]) -> String {
+    let more = match left.len() - 1 {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let (first, limit) = (&left[0], duration_words(workload.drains_within()));
+    let quiet = match workload.quiet_time() {
+        Duration::ZERO => String::new(),
+        time => format!(" for {}", duration_words(time)),
+    };
+    format!(
+        "the drain ended after {limit}, before {first}{more} had been empty{quiet}: a longer \
+         `drains_within` in `expect` allows it more time"
+    )
+}
+
+/// Whether the digests of these nodes are equal.
+fn are_equal(digests: &[(String, Option<StateDigest>)], nodes: &[String]) -> bool {
+    let mut digests = digests.iter().filter(|(node, _)| nodes.contains(node));
+    let first = digests.next().and_then(|(_, digest)| digest.as_ref());
+    first.is_some() && digests.all(|(_, digest)| digest.as_ref() == first)
+}

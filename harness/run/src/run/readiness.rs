@@ -1,0 +1,102 @@
+//! Makes sure that all nodes serve again at the end of a run, and records those that do not.
+//!
+//! The fault injector does not wait for a restarted node of a system file, which may need its peers
+//! to get ready. And any node may hang without ending. The others serve meanwhile, so no check of
+//! the clients' history would notice.
+
+use std::time::Duration;
+
+use faultline_base::recorder::Line;
+use faultline_spec::workload::{Workload, duration_words};
+use faultline_systems::described::file::SystemFile;
+use serde_json::json;
+use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
+
+use super::catch_up_limit;
+use super::test_bed::TestBed;
+
+/// How long a node may take to respond, after other nodes have used up the time.
+const PROBE_LIMIT: Duration = Duration::from_secs(10);
+/// After so long without a request to a node, its clients have turned to other nodes.
+const IDLE_MAX: Duration = Duration::from_secs(2);
+const PAUSE: Duration = Duration::from_millis(20);
+
+impl TestBed {
+    /// Lets the clients go on until every node has responded that they ask. A process that hangs
+    /// may still look ready: the kernel accepts connections for it.
+    pub(super) async fn await_responses(&self, workload: &Workload, stop: &CancellationToken) {
+        let limit = self.readiness_limit(workload).max(catch_up_limit(workload));
+        // Where nodes have roles, a healthy one may refuse everything.
+        let must_serve = SystemFile::of(&workload.system).is_some_and(|it| it.has_no_leaders());
+        let failures =
+            |node: &String| self.recorder.failures_since_heal(node, must_serve, IDLE_MAX);
+        let (mut silent, began) = (self.injector.expected_nodes(), Instant::now());
+        let running = self.injector.cluster().running();
+        silent.retain(|node| running.contains(node));
+        while !silent.is_empty() && began.elapsed() < limit {
+            tokio::time::sleep(PAUSE).await;
+            silent.retain(|node| !stop.is_cancelled() && failures(node).is_some());
+        }
+        for node in silent.iter().filter(|node| failures(node) > Some(0)) {
+            let verb = if must_serve { "served" } else { "responded to" };
+            let what = format!("{verb} no request in {} after the heal", duration_words(limit));
+            self.record_not_ready(node, &what, began.elapsed());
+        }
+    }
+
+    /// Waits until every node is ready that no fault touches any more.
+    pub(super) async fn await_readiness(&mut self, workload: &Workload, stop: &CancellationToken) {
+        self.injector.restart_late_deaths().await;
+        let (limit, began) = (self.readiness_limit(workload), Instant::now());
+        for node in self.injector.expected_nodes() {
+            let left = limit.saturating_sub(began.elapsed()).max(PROBE_LIMIT);
+            let what = tokio::select! {
+                biased;
+                () = stop.cancelled() => return,
+                what = self.why_not_ready(&node, left, limit) => what,
+            };
+            if let Some(what) = what {
+                self.record_not_ready(&node, &what, began.elapsed());
+            }
+        }
+    }
+
+    /// Waits for a node during the time that is `left` of a limit.
+    async fn why_not_ready(&self, node: &str, left: Duration, limit: Duration) -> Option<String> {
+        let cluster = self.injector.cluster();
+        let running = cluster.running();
+        if !running.iter().any(|name| name == node) {
+            return Some("was down at the end of the run".into());
+        }
+        // `ready` may demand more than a node needs to serve, such as all of its peers.
+        let is_whole = running.len().min(self.injector.expected_nodes().len()) == self.names.len();
+        if self.recorder.has_served_since_heal(node) || cluster.was_ready(node) && !is_whole {
+            return None;
+        }
+        let ready = self.system.ready(node, cluster.incarnation(node));
+        if let Ok(ready) = tokio::time::timeout(left, ready).await {
+            return ready.err();
+        }
+        let response = self.system.unready_answer().unwrap_or_default();
+        let response = response.strip_prefix(&format!("{node}, ")).map(|text| format!(" ({text})"));
+        let (limit, response) = (duration_words(limit), response.unwrap_or_default());
+        Some(format!("was not ready {limit} after the heal{response}"))
+    }
+
+    fn readiness_limit(&self, workload: &Workload) -> Duration {
+        self.system.ready_limit().max(workload.expect.recovers_within.unwrap_or_default())
+    }
+
+    fn record_not_ready(&self, node: &str, what: &str, waited: Duration) {
+        let cluster = self.injector.cluster();
+        let value = json!({
+            "incarnation": cluster.incarnation(node),
+            "running": cluster.running().iter().any(|name| name == node),
+            "what": what,
+            "waited_ns": waited.as_nanos() as u64,
+        });
+        let line = Line::nemesis("not-ready", value);
+        self.recorder.record(Line { node: Some(node.into()), ..line });
+    }
+}

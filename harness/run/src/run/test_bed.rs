@@ -1,0 +1,360 @@
+//! The system under test of a run: its processes, links and clients.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+
+use anyhow::Context;
+use checker::verdict::OutcomeCounts;
+use faultline_base::console::err;
+use faultline_base::recorder::{Line, Recorder};
+use faultline_base::run_directory::RunDirectory;
+use faultline_base::sabotage::Sabotage;
+use faultline_net::{
+    Elsewhere, Journal, LinkName, Links, MessageLinks, PacketRelays, Reading, StreamRelays, Switch,
+};
+use faultline_os::disk::LossyDisks;
+use faultline_os::ledger::Ledger;
+use faultline_os::spawner::Spawner;
+use faultline_spec::plan::{CLIENTS, Schedule};
+use faultline_spec::workload::{DirectoryEntries, Fault, FaultRule, Protocol, Workload};
+use faultline_systems::described::SystemFromFile;
+use faultline_systems::described::file::SystemFile;
+use faultline_systems::maelstrom::{Maelstrom, MaelstromLinks};
+use faultline_systems::raft::Raft;
+use faultline_systems::{Setup, System};
+use serde_json::json;
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::description::knows_election_timeout;
+use super::progress::{Progress, Snapshot};
+use super::{Options, election_timeout};
+use crate::clients::ClientPool;
+use crate::cluster::{Cluster, Platform};
+use crate::faults::{FaultInjector, OperatorActions, ScheduleLog, TestedSystem};
+use crate::observer::Observer;
+use crate::simulation::{Simulation, SimulationSetup};
+
+/// The processes, links and clients of a run.
+pub(super) struct TestBed {
+    pub(super) injector: FaultInjector,
+    pub(super) clients: Arc<ClientPool>,
+    pub(super) system: Arc<dyn System>,
+    pub(super) observer: Arc<Observer>,
+    pub(super) recorder: Arc<Recorder>,
+    pub(super) names: Vec<String>,
+    /// Whether the harness knows how fast the nodes should be.
+    pub(super) knows_timeouts: bool,
+}
+
+impl TestBed {
+    /// Opens the links and starts the nodes. After `stop` they may not all be ready.
+    pub(super) async fn start(
+        workload: &Workload,
+        seed: u64,
+        options: &Options,
+        directory: &RunDirectory,
+        recorder: &Arc<Recorder>,
+        schedule: &Schedule,
+        stop: &CancellationToken,
+    ) -> anyhow::Result<Self> {
+        phase(recorder, "settle");
+        let names = workload.system.node_names();
+        let surroundings = Surroundings::open(workload, seed, options, directory, recorder)?;
+        let Surroundings { system, links, platform } = surroundings;
+        let (exit_sender, exits) = mpsc::unbounded_channel();
+        if let Some(file) = SystemFile::of(&workload.system).filter(|file| file.runs_already()) {
+            let addresses = file.nodes.iter().map(|node| (&node.name, &node.address));
+            let value = json!({ "nodes": addresses.collect::<BTreeMap<_, _>>() });
+            recorder.record(Line::nemesis("nodes-found", value));
+        }
+        let mut cluster = Cluster::new(
+            &names,
+            system.clone(),
+            directory.clone(),
+            links.clone(),
+            platform,
+            exit_sender,
+            options.sabotage,
+        )
+        .with_disks(disks(workload, schedule, recorder));
+        cluster.intercept(workload);
+        let waiting = options.progress.then(|| show_start(system.clone()));
+        start_nodes(&mut cluster, stop).await?;
+        drop(waiting);
+
+        let observer = Arc::new(Observer::start(&*system, &names, recorder));
+        let for_clients = system.clone();
+        let clients = Arc::new(ClientPool {
+            recent_writes: Arc::default(),
+            acknowledged: Arc::default(),
+            recorder: recorder.clone(),
+            connect: Box::new(move |number| for_clients.client(number)),
+            names: names.clone(),
+            next_process: Arc::new(AtomicU64::new(0)),
+            drain_progress: Arc::default(),
+        });
+        let tested = TestedSystem {
+            operator: OperatorActions::new(system.clone(), observer.clone(), recorder.clone()),
+            system: system.clone(),
+            cluster,
+            network: links,
+            observer: observer.clone(),
+            recorder: recorder.clone(),
+            names: names.clone(),
+        };
+        let schedule_log = ScheduleLog::create(&directory.file("schedule.jsonl"))?;
+        let injector = FaultInjector::new(tested, workload.budget, exits, schedule_log);
+        let knows_timeouts = knows_election_timeout(workload, options);
+        let recorder = recorder.clone();
+        Ok(Self { injector, clients, system, observer, recorder, names, knows_timeouts })
+    }
+
+    /// Shows the progress of the run until the task is aborted.
+    pub(super) fn show_progress(&self, workload: &Workload) -> AbortOnDropHandle<()> {
+        let (recorder, observer) = (self.recorder.clone(), self.observer.clone());
+        let drain = self.clients.drain_progress.clone();
+        let in_force = self.injector.in_force();
+        let total = workload.duration;
+        AbortOnDropHandle::new(tokio::spawn(async move {
+            let mut progress = Progress::new();
+            let began = recorder.now();
+            let mut last = (began, 0);
+            loop {
+                let faults = in_force.borrow().clone();
+                let draining = drain.lock().expect("no client panics").words();
+                let now = snapshot(&recorder, &observer, (began, total), faults, &mut last);
+                progress.update(&Snapshot { draining, ..now });
+                tokio::time::sleep(Duration::from_millis(250)).await;
+            }
+        }))
+    }
+}
+
+/// How long an interrupted run still waits for nodes that start.
+const START_GRACE: Duration = Duration::from_secs(2);
+
+/// Starts all nodes, and waits until they are ready or the run is interrupted.
+async fn start_nodes(cluster: &mut Cluster, stop: &CancellationToken) -> anyhow::Result<()> {
+    let given_up = async {
+        stop.cancelled().await;
+        tokio::time::sleep(START_GRACE).await;
+    };
+    tokio::select! {
+        biased; // A simulation has to repeat itself.
+        started = cluster.start_all() => started,
+        () = given_up => Ok(()),
+    }
+}
+
+/// How often a start that takes long is explained.
+const START_PAUSE: Duration = Duration::from_secs(5);
+
+/// Shows what nodes answer that are not ready yet, until the task is aborted.
+fn show_start(system: Arc<dyn System>) -> AbortOnDropHandle<()> {
+    AbortOnDropHandle::new(tokio::spawn(async move {
+        let mut last = None;
+        loop {
+            tokio::time::sleep(START_PAUSE).await;
+            let answer = system.unready_answer();
+            if let Some(answer) = answer.as_ref().filter(|_| answer != last) {
+                err!("faultline: waiting until all nodes are ready; {answer}");
+            }
+            last = answer;
+        }
+    }))
+}
+
+/// What the nodes need before they start.
+struct Surroundings {
+    system: Arc<dyn System>,
+    links: Arc<dyn Links>,
+    platform: Platform,
+}
+
+impl Surroundings {
+    fn open(
+        workload: &Workload,
+        seed: u64,
+        options: &Options,
+        directory: &RunDirectory,
+        recorder: &Arc<Recorder>,
+    ) -> anyhow::Result<Self> {
+        if options.simulated {
+            return Self::simulated(workload, seed, options, directory, recorder);
+        }
+        let names = workload.system.node_names();
+        let maelstrom = match &workload.system.maelstrom {
+            None => None,
+            Some(program) => {
+                let links = MaelstromLinks::open(&names, program, seed, directory, recorder)?;
+                Some((program, links))
+            }
+        };
+        let mut links: Box<dyn Links> = match &maelstrom {
+            Some((_, links)) => Box::new(links.clone()),
+            None => links(workload, seed, directory, recorder)?,
+        };
+        if options.sabotage == Some(Sabotage::RelayIgnoresFaults) {
+            links.ignore_faults();
+        }
+        let links: Arc<dyn Links> = links.into();
+        // What clients start must see the machine as the user does.
+        let is_isolated =
+            options.sabotage != Some(Sabotage::NoPidNamespace) && !workload.system.runs_already();
+        let spawner = spawner(directory, &*links, is_isolated)?;
+        let (programs, plant) = (&options.programs, options.plant.as_deref());
+        let setup =
+            Setup { workload, seed, programs, plant, directory, recorder, spawner: &spawner };
+        let system: Arc<dyn System> = match (SystemFile::of(&workload.system), maelstrom) {
+            (Some(file), _) => Arc::new(SystemFromFile::open(&setup, file, &*links)?),
+            (None, Some((program, links))) => Arc::new(Maelstrom::open(&setup, program, links)?),
+            (None, None) => Arc::new(Raft::open(&setup, &links)?),
+        };
+        Ok(Self { system, links, platform: Platform::Machine(spawner) })
+    }
+
+    /// Opens a cluster without processes.
+    fn simulated(
+        workload: &Workload,
+        seed: u64,
+        options: &Options,
+        directory: &RunDirectory,
+        recorder: &Arc<Recorder>,
+    ) -> anyhow::Result<Self> {
+        let system = Arc::new(Simulation::open(&SimulationSetup {
+            workload,
+            seed,
+            plant: options.plant.as_deref(),
+            election_timeout: election_timeout(workload),
+            directory,
+            recorder,
+            directory_entries: directory_entries(workload),
+        })?);
+        let links = system.links();
+        Ok(Self { system: system.clone(), links, platform: Platform::Simulation(system) })
+    }
+}
+
+/// Opens the links between processes that speak over a network.
+fn links(
+    workload: &Workload,
+    seed: u64,
+    directory: &RunDirectory,
+    recorder: &Arc<Recorder>,
+) -> anyhow::Result<Box<dyn Links>> {
+    let names = workload.system.node_names();
+    Ok(match SystemFile::of(&workload.system) {
+        _ if workload.system.runs_already() => Box::new(Elsewhere),
+        Some(file) if workload.needs_switch() => match file.links.read {
+            Some(protocol) => {
+                Box::new(readable_switch(protocol, workload, seed, directory, recorder)?)
+            }
+            None => Box::new(Switch::open(&names, seed)?),
+        },
+        None if workload.needs_switch() => Box::new(Switch::open(&names, seed)?),
+        Some(file) => Box::new(StreamRelays::open(&names, file.ports(), seed)?),
+        None => Box::new(PacketRelays::open(&dials(&names), seed)?),
+    })
+}
+
+/// Joins nodes by a switch that reads what they say to each other. A relay between them lets faults
+/// strike single messages, if the workload has such faults.
+fn readable_switch(
+    protocol: Protocol,
+    workload: &Workload,
+    seed: u64,
+    directory: &RunDirectory,
+    recorder: &Arc<Recorder>,
+) -> anyhow::Result<Switch> {
+    let names = workload.system.node_names();
+    let journal = match workload.needs_messages() {
+        true => Journal::create(&directory.file("messages.jsonl"), recorder.clone())?,
+        false => Journal::without_file(recorder.clone()),
+    };
+    let messages = Arc::new(MessageLinks::new(&names, seed, journal));
+    let relayed = workload.strikes_messages().then(|| workload.system.protocol_port(protocol));
+    let mut switch = Switch::with_stand_ins(&names, relayed, seed)?;
+    let changes = |fault: &Fault| matches!(fault, Fault::Members(_) | Fault::Replace(_));
+    let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
+    let reading = Reading {
+        protocol,
+        nodes: names.into_iter().map(|name| (switch.address(&name), name)).collect(),
+        has_fixed_members: !faults.any(changes),
+        folder: directory.file("wire"),
+        recorder: recorder.clone(),
+    };
+    switch.read(reading, messages).context("cannot read the links")?;
+    Ok(switch)
+}
+
+/// Returns the disks of the nodes that may lose their power.
+fn disks(workload: &Workload, schedule: &Schedule, recorder: &Arc<Recorder>) -> LossyDisks {
+    let names = workload.system.node_names();
+    let (entries, writeback) = (directory_entries(workload), workload.system.writeback);
+    match workload.follows_writes() {
+        true => LossyDisks::new(names.into_iter().collect(), entries, writeback)
+            .record_writes(recorder.clone()),
+        false => LossyDisks::new(schedule.fragile(&names), entries, writeback),
+    }
+}
+
+fn directory_entries(workload: &Workload) -> lossyfs::DirectoryEntries {
+    match workload.system.directory_entries {
+        DirectoryEntries::Ext4 => lossyfs::DirectoryEntries::Ext4,
+        DirectoryEntries::Posix => lossyfs::DirectoryEntries::Posix,
+    }
+}
+
+/// Starts the thread that starts processes, and its ledger.
+fn spawner(directory: &RunDirectory, links: &dyn Links, isolated: bool) -> anyhow::Result<Spawner> {
+    let ledger = Ledger::create(directory.path()).context("cannot write the ledger")?;
+    let hosts = match links.hosts() {
+        Some(text) => {
+            let path = directory.file("hosts");
+            std::fs::write(&path, text).context("cannot write the names of the nodes")?;
+            Some(path)
+        }
+        None => None,
+    };
+    let spawner = Spawner::start(Arc::new(ledger), isolated, hosts);
+    spawner.context("cannot start the thread that starts nodes")
+}
+
+/// Returns all pairs of dialer and listener: every node dials every other node, and clients dial
+/// every node.
+fn dials(nodes: &[String]) -> Vec<LinkName> {
+    let clients = CLIENTS.to_string();
+    let dialers = nodes.iter().chain([&clients]);
+    let pairs = dialers.flat_map(|from| nodes.iter().map(|to| (from.clone(), to.clone())));
+    pairs.filter(|(from, to)| from != to).collect()
+}
+
+/// Records that a phase begins.
+pub(super) fn phase(recorder: &Recorder, name: &str) {
+    recorder.record(Line::nemesis("phase", json!({ "phase": name })));
+}
+
+fn snapshot(
+    recorder: &Recorder,
+    observer: &Observer,
+    (began, total): (Duration, Duration),
+    faults: Vec<String>,
+    last: &mut (Duration, u64),
+) -> Snapshot {
+    let elapsed = recorder.now();
+    let counts = recorder.counts();
+    let sum = |of: fn(&OutcomeCounts) -> u64| counts.values().map(of).sum::<u64>();
+    let (ok, fail, info) = (sum(|c| c.ok), sum(|c| c.fail), sum(|c| c.info));
+    let operations = ok + fail + info;
+    let since = elapsed.saturating_sub(last.0).as_secs_f64();
+    let rate = if since > 0.0 { (operations - last.1) as f64 / since } else { 0.0 };
+    *last = (elapsed, operations);
+    let elapsed = elapsed.saturating_sub(began);
+    let (phase, leader) = (recorder.phase(), observer.leader().map(|leader| leader.to_string()));
+    let draining = None;
+    Snapshot { elapsed, total, phase, draining, operations, rate, ok, fail, info, leader, faults }
+}

@@ -1,0 +1,223 @@
+//! The machine of a simulated node: its disk, its clock, and the process that runs on it.
+
+use std::fmt;
+use std::io::Write;
+use std::os::unix::process::ExitStatusExt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
+use std::sync::Arc;
+use std::time::Duration;
+
+use checker::verdict::ExitCode;
+use faultline_os::disk::FileCalls;
+use lossyfs::DirectoryEntries;
+use node::client::Request;
+use node::limits::LowerLimits;
+use node::raft::{Message, NodeId};
+use node::server::Options;
+use node::simulation::{Sent, SimulatedNode};
+use rustix::process::Signal;
+use tokio::sync::watch;
+
+use super::clock::HostClock;
+use super::disk::HostDisk;
+
+/// The most inputs that wait for a paused process. Further ones are lost, as in any socket.
+const INPUTS_MAX: usize = 8_192;
+/// The time limit for a leadership transfer at shutdown.
+const TRANSFER_MAX: Duration = Duration::from_millis(200);
+/// The wait status of a node that could not start, or not go on.
+const FAILED: i32 = (ExitCode::RunFailed as i32) << 8;
+/// The wait status of a process that has panicked.
+const PANICKED: i32 = 101 << 8;
+
+/// The machine of a node.
+#[derive(Debug)]
+pub(super) struct Host {
+    pub(super) disk: HostDisk,
+    pub(super) clock: HostClock,
+    pub(super) process: Option<HostProcess>,
+}
+
+/// Options and files of a new process.
+pub(super) struct HostStart<'a> {
+    pub(super) options: (&'a Options, &'a LowerLimits),
+    pub(super) trace: Box<dyn Write + Send>,
+    /// The faults that may disturb its file operations.
+    pub(super) calls: Option<Arc<FileCalls>>,
+    pub(super) log: PathBuf,
+}
+
+/// What a process receives.
+#[derive(Debug)]
+pub(super) enum HostInput {
+    Message(NodeId, Message),
+    Request(u64, Request),
+}
+
+/// A process that runs a node.
+pub(super) struct HostProcess {
+    pub(super) pid: u32,
+    node: SimulatedNode,
+    inputs: Vec<HostInput>,
+    /// Messages and answers that wait for a slow disk operation.
+    held: Option<Sent>,
+    /// Where it says why it ended.
+    log: PathBuf,
+    /// When the next tick is due.
+    tick: Duration,
+    pub(super) is_stopped: bool,
+    /// When it ends at the latest, once it was asked to.
+    ends: Option<Duration>,
+    /// What has become of it.
+    status: watch::Sender<Option<ExitStatus>>,
+}
+
+impl fmt::Debug for HostProcess {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("HostProcess").field("pid", &self.pid).finish_non_exhaustive()
+    }
+}
+
+impl Host {
+    pub(super) fn new(rule: DirectoryEntries) -> Self {
+        Self { disk: HostDisk::new(rule), clock: HostClock::default(), process: None }
+    }
+
+    /// Starts a node from its disk. Returns what becomes of the process, which may have ended
+    /// already.
+    pub(super) fn start(
+        &mut self,
+        pid: u32,
+        start: HostStart<'_>,
+        now: Duration,
+    ) -> watch::Receiver<Option<ExitStatus>> {
+        let HostStart { options, trace, calls, log } = start;
+        self.clock.set(now);
+        let (directory, clock) = (self.disk.directory(calls, now), &self.clock.shown);
+        let started = catch_unwind(AssertUnwindSafe(|| {
+            SimulatedNode::start_with(options, directory, clock, trace)
+        }));
+        let status = watch::Sender::new(None);
+        let ended = status.subscribe();
+        match started {
+            Ok(Ok(node)) => {
+                self.process = Some(HostProcess {
+                    pid,
+                    node,
+                    inputs: Vec::new(),
+                    held: None,
+                    log,
+                    tick: now,
+                    is_stopped: false,
+                    ends: None,
+                    status,
+                });
+            }
+            Ok(Err(error)) => {
+                say(&log, &error.to_string());
+                status.send_replace(Some(ExitStatus::from_raw(FAILED)));
+            }
+            Err(_) => drop(status.send_replace(Some(ExitStatus::from_raw(PANICKED)))),
+        }
+        ended
+    }
+
+    /// Delivers an input to the process, if there is one.
+    pub(super) fn deliver(&mut self, input: HostInput) {
+        if let Some(process) =
+            self.process.as_mut().filter(|process| process.inputs.len() < INPUTS_MAX)
+        {
+            process.inputs.push(input);
+        }
+    }
+
+    /// Lets the process work on what has come, and returns what it sends.
+    pub(super) fn work(&mut self, now: Duration) -> Sent {
+        let Some(process) = self.process.as_mut().filter(|process| process.is_due(now)) else {
+            return Sent::default();
+        };
+        if self.disk.is_busy(now) {
+            return Sent::default();
+        }
+        if let Some(sent) = process.held.take() {
+            return sent;
+        }
+        self.clock.set(now);
+        // A node that breaks an assertion ends, and not the simulation.
+        let worked = catch_unwind(AssertUnwindSafe(|| process.work(now)));
+        let is_over = process.ends.is_some_and(|at| now >= at || !process.node.is_transferring());
+        match worked {
+            Ok(Ok(sent)) if !is_over => {
+                if !self.disk.is_busy(now) {
+                    return sent;
+                }
+                process.held = Some(sent);
+                Sent::default()
+            }
+            Ok(Ok(mut sent)) => {
+                let process = self.process.take().expect("it has just worked");
+                if let Ok(last) = process.node.shut_down() {
+                    sent.messages.extend(last.messages);
+                    sent.answers.extend(last.answers);
+                }
+                process.status.send_replace(Some(ExitStatus::from_raw(0)));
+                sent
+            }
+            Ok(Err(error)) => {
+                say(&process.log, &error.to_string());
+                self.end(FAILED)
+            }
+            Err(_) => self.end(PANICKED),
+        }
+    }
+
+    /// Sends a signal to the process.
+    pub(super) fn signal(&mut self, signal: Signal, now: Duration) {
+        let Some(process) = &mut self.process else { return };
+        match signal {
+            Signal::KILL => drop(self.end(Signal::KILL.as_raw())),
+            Signal::STOP => process.is_stopped = true,
+            Signal::CONT => process.is_stopped = false,
+            _ if process.ends.is_none() => {
+                process.node.begin_shut_down();
+                process.ends = Some(now + TRANSFER_MAX);
+                process.tick = now;
+            }
+            _ => {}
+        }
+    }
+
+    /// Ends the process with a wait status. Nothing more is sent.
+    fn end(&mut self, status: i32) -> Sent {
+        if let Some(process) = self.process.take() {
+            process.status.send_replace(Some(ExitStatus::from_raw(status)));
+        }
+        Sent::default()
+    }
+}
+
+impl HostProcess {
+    fn is_due(&self, now: Duration) -> bool {
+        !self.is_stopped && (self.tick <= now || !self.inputs.is_empty() || self.held.is_some())
+    }
+
+    fn work(&mut self, now: Duration) -> Result<Sent, node::server::Error> {
+        for input in self.inputs.drain(..) {
+            match input {
+                HostInput::Message(from, message) => self.node.receive(from, message),
+                HostInput::Request(call, request) => self.node.request(call, request),
+            }
+        }
+        let sent = self.node.carry_out()?;
+        self.tick = now + self.node.until_tick();
+        Ok(sent)
+    }
+}
+
+/// Writes to the log of a process why it ends.
+fn say(log: &Path, why: &str) {
+    // Without it, only the explanation is missing.
+    let _ = std::fs::write(log, format!("{why}\n"));
+}

@@ -1,0 +1,158 @@
+//! The simulated network: the engine of the real links, without sockets.
+//!
+//! It stands for QUIC, as nodes and clients use it. Frames may overtake each other. A lost one is
+//! sent again after a while, until the connection would be given up.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use faultline_base::random::{Random, stream};
+use faultline_net::{Gone, Item, Mesh, PACKET};
+use node::client::{Request, Response};
+use node::raft::{Body, Message, Payload};
+
+/// The time that a frame travels, and the share of frames that take twice as long.
+const LATENCY: Duration = Duration::from_millis(1);
+const SLOW_SHARE: f64 = 0.1;
+/// The pause before a lost frame is sent again. It doubles each time.
+const RESEND_PAUSE: Duration = Duration::from_millis(25);
+/// How often a lost frame is sent again: for 775 ms, about as long as nodes keep a silent
+/// connection.
+const RESENDS_MAX: u32 = 5;
+/// The size of a frame without its entries.
+const FRAME_BYTES: usize = 64;
+
+/// What travels between two ends.
+#[derive(Clone, Debug)]
+pub(super) enum Frame {
+    /// A message between nodes.
+    Message(Message),
+    /// A client's request, with its number. It is sent over a connection to the process `pid`;
+    /// without one, a connection is asked for first.
+    Request { call: u64, pid: Option<u32>, request: Box<Request> },
+    /// A node's answer. None if it knows nothing of the connection.
+    Answer { call: u64, pid: u32, response: Option<Box<Response>> },
+    /// A sign of life.
+    Probe,
+}
+
+impl Frame {
+    /// The size that rates and queues count, roughly.
+    fn bytes(&self) -> usize {
+        let Self::Message(message) = self else { return FRAME_BYTES };
+        FRAME_BYTES
+            + match &message.body {
+                Body::AppendEntries { entries, .. } => {
+                    let bytes = entries.iter().map(|entry| match &entry.payload {
+                        Payload::Command(command) => command.len(),
+                        _ => 0,
+                    });
+                    bytes.sum()
+                }
+                Body::InstallSnapshot { chunk, .. } => chunk.len(),
+                _ => 0,
+            }
+    }
+}
+
+/// A frame that arrives, with the numbers of both ends.
+#[derive(Debug)]
+pub(super) struct Arrival {
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) frame: Frame,
+}
+
+#[derive(Debug)]
+enum Flight {
+    Arrives(Frame),
+    /// It was lost so many times, and is sent again.
+    SetsOut(Frame, u32),
+}
+
+/// The directed links between all ends, and what travels on them.
+#[derive(Debug)]
+pub(super) struct SimulatedNetwork {
+    mesh: Mesh<Frame>,
+    /// By due time and number, with the numbers of both ends.
+    flights: BTreeMap<(Duration, u64), ((usize, usize), Flight)>,
+    sent: u64,
+    random: Random,
+}
+
+impl SimulatedNetwork {
+    pub(super) fn new(ends: Vec<String>, seed: u64) -> Self {
+        let (mesh, random) = (Mesh::new(ends, seed), stream(seed, "latency"));
+        Self { mesh, flights: BTreeMap::new(), sent: 0, random }
+    }
+
+    pub(super) fn send(&mut self, from: usize, to: usize, frame: Frame, now: Duration) {
+        self.set_out((from, to), frame, 0, now);
+    }
+
+    /// Returns the frames that have arrived by now, in order.
+    pub(super) fn arrivals(&mut self, now: Duration) -> Vec<Arrival> {
+        for (ends, how, frame) in self.mesh.release(now) {
+            if !how.is_damaged {
+                self.fly(ends, Flight::Arrives(frame), now);
+            }
+        }
+        let mut arrivals = Vec::new();
+        while let Some(flight) = self.flights.first_entry()
+            && flight.key().0 <= now
+        {
+            let (ends, flight) = flight.remove();
+            let (from, to) = ends;
+            match flight {
+                Flight::Arrives(frame) => arrivals.push(Arrival { from, to, frame }),
+                Flight::SetsOut(frame, lost) => self.set_out(ends, frame, lost, now),
+            }
+        }
+        arrivals
+    }
+
+    /// The links, on which faults are.
+    pub(super) fn mesh(&mut self) -> &mut Mesh<Frame> {
+        &mut self.mesh
+    }
+
+    /// Sends a sign of life over every link.
+    pub(super) fn probe(&mut self, now: Duration) {
+        for ends in self.mesh.pairs() {
+            self.set_out(ends, Frame::Probe, 0, now);
+        }
+    }
+
+    /// Puts a frame on a link, after it was lost so many times.
+    fn set_out(&mut self, ends: (usize, usize), frame: Frame, lost: u32, now: Duration) {
+        let bytes = frame.bytes();
+        let item = Item { bytes, data: bytes, ecn: 0, class: PACKET, single: false };
+        match self.mesh.offer(ends, item, now, &frame) {
+            // The receiver drops what a checksum shows to be damaged.
+            Ok(how) if how.is_damaged => self.send_again(ends, frame, lost, now),
+            Ok(how) => {
+                for _ in 1..how.times {
+                    self.fly(ends, Flight::Arrives(frame.clone()), now);
+                }
+                self.fly(ends, Flight::Arrives(frame), now);
+            }
+            Err(Gone::Lost) => self.send_again(ends, frame, lost, now),
+            Err(Gone::Late | Gone::Held) => {}
+        }
+    }
+
+    fn send_again(&mut self, ends: (usize, usize), frame: Frame, lost: u32, now: Duration) {
+        if lost < RESENDS_MAX {
+            let due = now + RESEND_PAUSE * 2_u32.pow(lost);
+            self.sent += 1;
+            self.flights.insert((due, self.sent), (ends, Flight::SetsOut(frame, lost + 1)));
+        }
+    }
+
+    fn fly(&mut self, ends: (usize, usize), flight: Flight, now: Duration) {
+        let slow = self.random.chance(SLOW_SHARE);
+        self.sent += 1;
+        let due = now + if slow { 2 * LATENCY } else { LATENCY };
+        self.flights.insert((due, self.sent), (ends, flight));
+    }
+}

@@ -1,0 +1,23 @@
+//! Refuses workloads that cannot be simulated: those that need a kernel, certificates or another
+//! system.
+
+use std::path::Path;
+
+use faultline_spec::workload::Workload;
+use faultline_spec::yaml::Diagnostics;
+use faultline_systems::load;
+
+/// Says what of a workload has no counterpart in a simulation, with its place in the file. Returns
+/// None if everything has.
+pub fn objections(path: &Path, workload: &Workload) -> Option<Diagnostics> {
+    let whole = objection_to_whole(workload).map(str::to_string);
+    load::object(path, workload, whole, |fault| fault.objection_to_simulation().map(str::to_string))
+}
+
+fn objection_to_whole(workload: &Workload) -> Option<&'static str> {
+    if !workload.system.is_reference() {
+        return Some("only the reference system can be simulated (`system: { kind: raft }`)");
+    }
+    let needs_kernel = workload.system.writeback.is_some();
+    needs_kernel.then_some("no simulated kernel writes back what is old (`writeback`)")
+}

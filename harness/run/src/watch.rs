@@ -1,0 +1,155 @@
+//! Judges a run while it goes on (`--fail-fast`). The recorder passes every event to the online
+//! judge, which has its own thread. Traces of nodes, and whatever else is not judged at every
+//! event, are checked several times a second.
+//!
+//! The judge never delays the recorder. If the queue of events is full, the judge has fallen
+//! behind, gets no more events and says so. A violation stops the run, and the whole recording is
+//! judged as for every run.
+
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use checker::history::Event;
+use checker::online::{Followed, Judge};
+use checker::verdict::CheckReport;
+use faultline_base::console::err;
+use faultline_base::recorder::Feed;
+use faultline_base::sanitize;
+use tokio_util::sync::CancellationToken;
+
+/// The capacity of the queue.
+const QUEUE_MAX: usize = 65_536;
+/// The pause between two checks of everything that is not judged at every event.
+const LOOK: Duration = Duration::from_millis(100);
+
+/// The online judge of a run.
+#[derive(Debug)]
+pub(crate) struct Watch {
+    thread: JoinHandle<Ended>,
+}
+
+/// The result of the online judge.
+#[derive(Debug)]
+struct Ended {
+    /// The check that found the first violation.
+    report: Option<CheckReport>,
+    followed: Followed,
+    /// The error that ended the judge, if any.
+    failed: Option<String>,
+}
+
+impl Watch {
+    /// Starts the judge. It reports the first violation at once, and cancels `stop`.
+    pub(crate) fn start(judge: Judge, stop: CancellationToken) -> (Self, Feed) {
+        let (feed, events) = Feed::new(QUEUE_MAX);
+        let thread = std::thread::spawn(move || watch(judge, &events, &stop));
+        (Self { thread }, feed)
+    }
+
+    /// Waits until all events are judged. Reports what could not be followed, and returns whether
+    /// there was a violation.
+    pub(crate) fn finish(self, feed: Feed) -> bool {
+        let behind_at = feed.close();
+        let ended = self.thread.join().expect("the online judge does not panic");
+        if let Some(index) = behind_at {
+            err!(
+                "faultline: the online judge fell behind at event {index}; the rest is judged at the end only"
+            );
+        }
+        if let Some(reason) = ended.failed {
+            err!("faultline: the online judge gave up: {reason}");
+        }
+        for (key, reason) in &ended.followed.left {
+            err!("faultline: {} was not followed online: {reason}", sanitize::line(key));
+        }
+        ended.report.is_some()
+    }
+}
+
+fn watch(mut judge: Judge, events: &Receiver<Event>, stop: &CancellationToken) -> Ended {
+    let (report, failed) = match first_violation(&mut judge, events) {
+        Ok(report) => (report, None),
+        Err(reason) => (None, Some(reason)),
+    };
+    if let Some(report) = &report {
+        let what = report.violations.first().map_or(&report.detail, |first| &first.summary);
+        err!("faultline: {}: {}", report.name, sanitize::line(what));
+        err!(
+            "faultline: stopping at the first violation (--fail-fast): healing, then judging what there is"
+        );
+        stop.cancel();
+    }
+    Ended { report, followed: judge.followed(), failed }
+}
+
+/// Judges events until the first violation or the last event.
+fn first_violation(
+    judge: &mut Judge,
+    events: &Receiver<Event>,
+) -> Result<Option<CheckReport>, String> {
+    let mut looked = Instant::now();
+    loop {
+        let is_last = match events.recv_timeout(LOOK.saturating_sub(looked.elapsed())) {
+            Ok(event) => {
+                let report = judge.push(&event).map_err(|malformed| malformed.reason)?;
+                if report.is_some() {
+                    return Ok(report);
+                }
+                false
+            }
+            Err(RecvTimeoutError::Timeout) => false,
+            Err(RecvTimeoutError::Disconnected) => true,
+        };
+        if is_last || looked.elapsed() >= LOOK {
+            let report = judge.look().map_err(|error| error.to_string())?;
+            if report.is_some() || is_last {
+                return Ok(report);
+            }
+            looked = Instant::now();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::history::{EventType, Process};
+    use checker::judge::JudgeOptions;
+    use checker::models::Model;
+
+    use super::*;
+
+    fn event(index: u64, event_type: EventType, value: u64) -> Event {
+        Event {
+            index,
+            time: index,
+            process: Process::Client(0),
+            event_type,
+            f: "read".into(),
+            key: None,
+            value: if event_type == EventType::Invoke { ().into() } else { value.into() },
+            node: None,
+            error: None,
+            fault: None,
+            stage: None,
+        }
+    }
+
+    #[test]
+    fn violation_stops_the_run_and_full_queue_ends_the_feed() {
+        let stop = CancellationToken::new();
+        let (watch, mut feed) =
+            Watch::start(Judge::new(&[Model::Register], &JudgeOptions::default()), stop.clone());
+        feed.push(event(0, EventType::Invoke, 0));
+        feed.push(event(1, EventType::Ok, 7));
+        assert!(watch.finish(feed));
+        assert!(stop.is_cancelled());
+
+        let (mut feed, events) = Feed::new(1);
+        for index in 0..3 {
+            feed.push(event(index, EventType::Invoke, 0));
+        }
+        assert_eq!(feed.close(), Some(1));
+        assert_eq!(events.iter().count(), 1, "nothing comes after what was missed");
+    }
+}

@@ -1,0 +1,138 @@
+//! The result of an audit as Markdown, which terminals show well too.
+
+use std::fmt::Write;
+
+use crate::detection::{Detection, Effort, Kind, Tally, upper_bound};
+
+/// Returns the table of all bugs. *First* is the effort until the first trial that found the bug.
+pub fn markdown(detection: &Detection) -> String {
+    let mut text = String::from(
+        "| bug | by recipe | first | by generic workloads | first | simulated | first |\n\
+         |---|---|---|---|---|---|---|\n",
+    );
+    for (bug, sets) in &detection.bugs {
+        let cells = Kind::ALL.map(|kind| sets.of(kind));
+        let cells = cells.map(|tally| format!("{} | {}", share(tally), first(tally)));
+        let _ = writeln!(text, "| `{bug}` | {} |", cells.join(" | "));
+    }
+    text
+}
+
+/// Returns the figures of all bugs together, a line each.
+pub fn summary(detection: &Detection) -> String {
+    let mut text = String::new();
+    for kind in Kind::ALL {
+        let name = match kind {
+            Kind::Recipe => "recipes",
+            Kind::Generic => "generic workloads",
+            Kind::Simulated => "generic workloads, simulated",
+        };
+        let tallies = detection.bugs.values().map(|sets| sets.of(kind));
+        let tallies = tallies.filter(|tally| tally.trials > 0);
+        let tallies: Vec<_> = tallies.collect();
+        if !tallies.is_empty() {
+            let _ = writeln!(text, "* {name}: {}", power(&tallies));
+        }
+        let sound = detection.sound.of(kind);
+        if sound.trials > 0 {
+            let _ = writeln!(text, "* {name}, correct program: {}", false_alarms(sound));
+        }
+    }
+    if !detection.harness.is_empty() {
+        let found = detection.harness.values().filter(|tally| tally.first.is_some()).count();
+        let all = detection.harness.len();
+        let _ = writeln!(text, "* broken harnesses: {found} of {all} found out");
+    }
+    text
+}
+
+fn power(tallies: &[&Tally]) -> String {
+    let found = tallies.iter().filter(|tally| tally.first.is_some()).count();
+    let trials = tallies.iter().map(|tally| tally.trials).sum::<u64>();
+    let mut efforts: Vec<_> = tallies.iter().map(|tally| tally.first).collect();
+    format!(
+        "{found} of {} bugs found in {trials} trials; until the first finding: median {}, 95th percentile {}",
+        tallies.len(),
+        quantile(&mut efforts, 50),
+        quantile(&mut efforts, 95)
+    )
+}
+
+fn false_alarms(Tally { trials, found, undecided, .. }: &Tally) -> String {
+    let decided = trials - undecided;
+    let bound = 100.0 * upper_bound(*found, decided);
+    format!(
+        "false alarms in {found} of {decided} trials (at most {bound:.1} %, with 95 % confidence); \
+         {undecided} more undecided"
+    )
+}
+
+/// Returns a quantile by nearest rank, of runs and of seconds. Bugs that were not found took longer
+/// than all others.
+fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
+    let rank = (efforts.len() * percent).div_ceil(100).max(1) - 1;
+    let mut at = |value: fn(&Effort) -> f64| {
+        let value = |effort: &Option<Effort>| effort.as_ref().map_or(f64::INFINITY, value);
+        efforts.sort_by(|a, b| value(a).total_cmp(&value(b)));
+        value(&efforts[rank])
+    };
+    let (runs, seconds) = (at(|effort| effort.runs as f64), at(|effort| effort.seconds));
+    match runs.is_finite() {
+        true => format!("{runs} runs and {seconds:.0} s"),
+        false => "more trials than these".into(),
+    }
+}
+
+fn share(tally: &Tally) -> String {
+    match tally.trials {
+        0 => "–".into(),
+        trials => format!("{} of {trials}", tally.found),
+    }
+}
+
+fn first(tally: &Tally) -> String {
+    let text = |effort: Effort| format!("run {}, {:.0} s", effort.runs, effort.seconds);
+    tally.first.map_or_else(|| "–".into(), text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::detection::ByKind;
+
+    fn tally(trials: u64, found: u64, runs: u64) -> Tally {
+        let first = (found > 0).then_some(Effort { runs, seconds: 10.0 * runs as f64 });
+        Tally { trials, found, undecided: 0, first }
+    }
+
+    #[test]
+    fn table_and_summary_say_what_was_found_and_what_was_not() {
+        let sets = |recipe, generic| ByKind { recipe, generic, simulated: tally(40, 4, 9) };
+        let detection = Detection {
+            bugs: [
+                ("easy".into(), sets(tally(5, 5, 1), tally(20, 3, 4))),
+                ("hard".into(), sets(tally(5, 2, 3), tally(20, 0, 0))),
+                ("new".into(), sets(tally(5, 4, 2), tally(0, 0, 0))),
+            ]
+            .into(),
+            sound: sets(tally(15, 0, 0), tally(20, 1, 7)),
+            harness: [("kill-kills-nothing".into(), tally(1, 1, 1))].into(),
+            ..Detection::default()
+        };
+        insta::assert_snapshot!(markdown(&detection) + "\n" + &summary(&detection), @"
+        | bug | by recipe | first | by generic workloads | first | simulated | first |
+        |---|---|---|---|---|---|---|
+        | `easy` | 5 of 5 | run 1, 10 s | 3 of 20 | run 4, 40 s | 4 of 40 | run 9, 90 s |
+        | `hard` | 2 of 5 | run 3, 30 s | 0 of 20 | – | 4 of 40 | run 9, 90 s |
+        | `new` | 4 of 5 | run 2, 20 s | – | – | 4 of 40 | run 9, 90 s |
+
+        * recipes: 3 of 3 bugs found in 15 trials; until the first finding: median 2 runs and 20 s, 95th percentile 3 runs and 30 s
+        * recipes, correct program: false alarms in 0 of 15 trials (at most 18.1 %, with 95 % confidence); 0 more undecided
+        * generic workloads: 1 of 2 bugs found in 40 trials; until the first finding: median 4 runs and 40 s, 95th percentile more trials than these
+        * generic workloads, correct program: false alarms in 1 of 20 trials (at most 21.6 %, with 95 % confidence); 0 more undecided
+        * generic workloads, simulated: 3 of 3 bugs found in 120 trials; until the first finding: median 9 runs and 90 s, 95th percentile 9 runs and 90 s
+        * generic workloads, simulated, correct program: false alarms in 4 of 40 trials (at most 21.4 %, with 95 % confidence); 0 more undecided
+        * broken harnesses: 1 of 1 found out
+        ");
+    }
+}

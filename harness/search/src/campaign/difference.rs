@@ -1,0 +1,207 @@
+//! Compares the campaigns of two versions of a system, trial by trial.
+//!
+//! Trials of the same workload, seed and settings form a pair. For each figure we look at the ratio
+//! of new to old in every pair, and at the interval that contains the median ratio with 95 %
+//! confidence. The interval follows from the order of the ratios alone, so it holds whatever their
+//! distribution is.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use checker::verdict::ExitCode;
+use serde::Serialize;
+
+use super::record::{TrialOutcome, TrialRecord};
+use super::results::Results;
+
+/// The chance that the interval misses the median.
+const ERROR: f64 = 0.05;
+/// The figure of which more is better.
+const OPERATIONS: &str = "succeeded_operations";
+
+/// What changed from one version to the next.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Difference {
+    /// The number of trials that both campaigns have.
+    pub pairs: usize,
+    /// Violations that only the new version has, with the number of trials.
+    pub new: BTreeMap<String, usize>,
+    /// Violations that only the old version has.
+    pub gone: BTreeMap<String, usize>,
+    /// The change of each figure.
+    pub effects: Vec<Effect>,
+}
+
+/// The change of one figure.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Effect {
+    pub figure: String,
+    /// The number of pairs that have the figure.
+    pub pairs: usize,
+    /// The median of new to old. More than 1 is worse.
+    pub ratio: f64,
+    /// Where the true median lies with 95 % confidence. None if the pairs are too few.
+    pub interval: Option<[f64; 2]>,
+    pub change: Change,
+}
+
+/// Whether a figure got worse.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Change {
+    /// By more than the tolerance.
+    Worse,
+    /// By no more than the tolerance, if at all.
+    Tolerated,
+    /// The trials are too few to tell.
+    Unclear,
+}
+
+impl Difference {
+    /// Compares two campaigns. A figure may get worse by the share `tolerance`.
+    pub fn between(base: &Results, new: &Results, tolerance: f64) -> Self {
+        let [old_trials, new_trials] = [base, new].map(by_input);
+        let pairs: Vec<_> = new_trials
+            .iter()
+            .filter_map(|(input, after)| Some((*old_trials.get(input)?, *after)))
+            .collect();
+        let [before, after] = [base, new].map(violations);
+        let missing_in = |all: &BTreeMap<String, usize>, other: &BTreeMap<String, usize>| {
+            let only = all.iter().filter(|(violation, _)| !other.contains_key(*violation));
+            only.map(|(violation, trials)| (violation.clone(), *trials)).collect()
+        };
+        Self {
+            pairs: pairs.len(),
+            new: missing_in(&after, &before),
+            gone: missing_in(&before, &after),
+            effects: effects(&pairs, tolerance),
+        }
+    }
+
+    /// Returns the verdict of the gate.
+    pub fn exit_code(&self) -> ExitCode {
+        let has = |change| self.effects.iter().any(|effect| effect.change == change);
+        if !self.new.is_empty() || has(Change::Worse) {
+            ExitCode::Violation
+        } else if self.pairs == 0 || has(Change::Unclear) {
+            ExitCode::Undecided
+        } else {
+            ExitCode::Valid
+        }
+    }
+}
+
+/// What two trials must have in common to be compared.
+type Input<'a> = (&'a Path, u64, &'a [String]);
+
+fn by_input(results: &Results) -> BTreeMap<Input<'_>, &TrialRecord> {
+    let input = |record: &'_ TrialRecord| -> bool { record.outcome == TrialOutcome::Valid };
+    let trials = results.trials().into_iter().filter(|record| input(record));
+    trials
+        .map(|record| {
+            let plan = &record.plan;
+            ((plan.workload.as_path(), plan.seed, plan.variant.settings.as_slice()), record)
+        })
+        .collect()
+}
+
+/// Counts the trials of each violation.
+fn violations(results: &Results) -> BTreeMap<String, usize> {
+    let mut counts = BTreeMap::new();
+    for violation in results.trials().iter().flat_map(|record| &record.violations) {
+        *counts.entry(violation.clone()).or_default() += 1;
+    }
+    counts
+}
+
+fn effects(pairs: &[(&TrialRecord, &TrialRecord)], tolerance: f64) -> Vec<Effect> {
+    let names: BTreeSet<_> = pairs.iter().flat_map(|(old, _)| old.figures.keys()).collect();
+    let effect = |name: &String| {
+        let ratio = |(old, new): &(&TrialRecord, &TrialRecord)| {
+            let [old, new] = [old, new].map(|record| record.figures.get(name).copied());
+            let ratio = new?.max(1) as f64 / old?.max(1) as f64;
+            Some(if name == OPERATIONS { 1.0 / ratio } else { ratio })
+        };
+        let mut ratios: Vec<f64> = pairs.iter().filter_map(ratio).collect();
+        ratios.sort_by(f64::total_cmp);
+        let interval = median_interval(&ratios);
+        let limit = 1.0 + tolerance;
+        let change = match interval {
+            Some([low, _]) if low > limit => Change::Worse,
+            Some([_, high]) if high <= limit => Change::Tolerated,
+            _ => Change::Unclear,
+        };
+        let median = ratios.get(ratios.len() / 2).copied()?;
+        Some(Effect { figure: name.clone(), pairs: ratios.len(), ratio: median, interval, change })
+    };
+    names.into_iter().filter_map(effect).collect()
+}
+
+/// Returns the interval that contains the median with 95 % confidence, from sorted values.
+///
+/// Each value lies below the median with a chance of one half. So the k-th value from either end is
+/// a limit that fails with the chance of fewer than k heads in as many throws of a coin.
+fn median_interval(sorted: &[f64]) -> Option<[f64; 2]> {
+    let count = sorted.len();
+    let (mut logarithm, mut chance) = (-(count as f64) * std::f64::consts::LN_2, 0.0);
+    let mut outside = 0;
+    for heads in 0..count {
+        chance += f64::exp(logarithm);
+        if chance > ERROR / 2.0 {
+            break;
+        }
+        outside = heads + 1;
+        logarithm += ((count - heads) as f64 / (heads + 1) as f64).ln();
+    }
+    (outside > 0).then(|| [sorted[outside - 1], sorted[count - outside]])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::examples::{record, results};
+    use super::*;
+
+    /// A campaign whose longest gaps are these.
+    fn campaign(gaps: &[u64]) -> Results {
+        results(gaps.iter().zip(1..).map(|(gap, seed)| TrialRecord {
+            figures: BTreeMap::from([("longest_gap_ns".to_string(), *gap)]),
+            ..record(seed, TrialOutcome::Valid, &[])
+        }))
+    }
+
+    #[test]
+    fn interval_of_the_median_is_that_of_the_tables() {
+        let values = |count: u32| (1..=count).map(f64::from).collect::<Vec<_>>();
+        assert_eq!(median_interval(&values(5)), None, "1/16 is more than 5 %");
+        assert_eq!(median_interval(&values(6)), Some([1.0, 6.0]));
+        assert_eq!(median_interval(&values(20)), Some([6.0, 15.0]));
+        assert_eq!(median_interval(&values(100)), Some([40.0, 61.0]));
+        assert!(median_interval(&values(5_000)).is_some());
+    }
+
+    #[test]
+    fn loss_beyond_the_tolerance_is_told_from_noise_and_from_too_few_trials() {
+        let base = [100, 110, 90, 105, 95, 100, 102, 98, 101, 99];
+        let change = |factor: u64, count: usize| {
+            let new = base.map(|gap| gap * factor / 100);
+            let difference =
+                Difference::between(&campaign(&base[..count]), &campaign(&new[..count]), 0.25);
+            (difference.effects[0].change, difference.exit_code())
+        };
+        assert_eq!(change(100, 10), (Change::Tolerated, ExitCode::Valid));
+        assert_eq!(change(120, 10), (Change::Tolerated, ExitCode::Valid));
+        assert_eq!(change(150, 10), (Change::Worse, ExitCode::Violation));
+        assert_eq!(change(150, 4), (Change::Unclear, ExitCode::Undecided));
+    }
+
+    #[test]
+    fn new_violation_fails_the_gate_and_an_old_one_does_not() {
+        let with = |violation| results([record(1, TrialOutcome::Violation, &[violation])]);
+        let gate = |new| Difference::between(&with("bank: total"), &with(new), 0.25);
+        assert_eq!(gate("bank: total").new.len(), 0);
+        let changed = gate("linearizable: stale read");
+        assert_eq!((changed.new.len(), changed.gone.len()), (1, 1));
+        assert_eq!(changed.exit_code(), ExitCode::Violation);
+        assert_eq!(gate("bank: total").exit_code(), ExitCode::Undecided, "no pair passed");
+    }
+}

@@ -1,0 +1,98 @@
+//! Coverage gaps of a campaign: the situations that none of its trials reached.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use checker::coverage::situations;
+use serde::Serialize;
+
+use super::record::TrialRecord;
+
+/// Stands between a step of the protocol and the fault that was in force.
+const DURING: &str = " during ";
+
+/// Situations that no trial reached. Mistakes that need them were not looked for.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Gap {
+    /// The kind of fault during which they were not reached. None if they never were.
+    pub(crate) during: Option<String>,
+    pub(crate) situations: Vec<String>,
+}
+
+impl Gap {
+    /// Stands above the gaps in reports.
+    pub const MEANING: &str =
+        "No trial reached these situations, so mistakes that need them were not looked for:";
+
+    /// Returns the gaps of a campaign: first what was never reached at all, then by kind of fault.
+    /// Without traces of nodes, nobody knows.
+    pub(super) fn all(trials: &[&TrialRecord]) -> Vec<Self> {
+        let reached: BTreeSet<_> = trials.iter().flat_map(|trial| &trial.reached).collect();
+        if reached.is_empty() {
+            return Vec::new();
+        }
+        let faults: BTreeSet<_> = trials.iter().flat_map(|trial| &trial.faults).collect();
+        let faults: Vec<_> = faults.into_iter().map(String::as_str).collect();
+        let mut gaps: Vec<Self> = Vec::new();
+        for situation in situations(&faults).into_iter().filter(|one| !reached.contains(one)) {
+            let (step, during) = match situation.split_once(DURING) {
+                // What never happened did not happen during a fault either.
+                Some((step, _)) if !reached.contains(&step.to_string()) => continue,
+                Some((step, fault)) => (step.to_string(), Some(fault.to_string())),
+                None => (situation, None),
+            };
+            match gaps.iter_mut().find(|gap| gap.during == during) {
+                Some(gap) => gap.situations.push(step),
+                None => gaps.push(Self { during, situations: vec![step] }),
+            }
+        }
+        gaps
+    }
+}
+
+/// As in `during kill: truncation, snapshot install`.
+impl fmt::Display for Gap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.during {
+            Some(fault) => write!(f, "during {fault}: ")?,
+            None => f.write_str("at any time: ")?,
+        }
+        f.write_str(&self.situations.join(", "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::examples::record;
+    use super::super::record::TrialOutcome;
+    use super::*;
+
+    fn gaps(reached: &[&[&str]]) -> Vec<String> {
+        let names = |names: &[&str]| names.iter().map(ToString::to_string).collect();
+        let trials: Vec<_> = reached
+            .iter()
+            .map(|reached| TrialRecord {
+                reached: names(reached),
+                faults: names(&["kill"]),
+                ..record(1, TrialOutcome::Valid, &[])
+            })
+            .collect();
+        Gap::all(&trials.iter().collect::<Vec<_>>()).iter().map(ToString::to_string).collect()
+    }
+
+    #[test]
+    fn gaps_are_what_no_trial_reached() {
+        let gaps = gaps(&[&["election", "election during kill"], &["vote", "truncation"]]);
+        let [never, during] = gaps.as_slice() else { panic!("{gaps:?}") };
+        assert!(
+            never.starts_with("at any time: candidacy, step-down, snapshot install"),
+            "{never}"
+        );
+        assert_eq!(during, "during kill: vote, truncation");
+    }
+
+    #[test]
+    fn nothing_is_said_about_systems_without_traces() {
+        assert!(gaps(&[&[], &[]]).is_empty());
+    }
+}

@@ -1,0 +1,119 @@
+//! Failures that a user knows and accepts for now.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use faultline_base::bounded_file::read_text;
+use faultline_spec::yaml::suggest;
+
+use super::record::TrialRecord;
+use super::results::Results;
+
+/// The largest list that is read, in MiB.
+const FILE_MIB_MAX: u64 = 1;
+
+/// The fingerprints of known failures.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Known {
+    /// The file that lists them.
+    path: PathBuf,
+    /// Each with its line.
+    lines: BTreeMap<String, usize>,
+}
+
+impl Known {
+    /// Reads a list: a fingerprint on each line, as `campaign` prints it. It may be an item of a
+    /// Markdown list. `#` begins a comment.
+    pub fn read(path: &Path) -> anyhow::Result<Self> {
+        let text = read_text(path, FILE_MIB_MAX);
+        let lines = text.map(|text| Self::parse(&text));
+        Ok(Self { path: path.into(), lines: lines.with_context(|| format!("{}", path.display()))? })
+    }
+
+    fn parse(text: &str) -> BTreeMap<String, usize> {
+        let lines = text.lines().map(fingerprint).zip(1..);
+        lines.filter(|(line, _)| !line.is_empty()).map(|(line, at)| (line.into(), at)).collect()
+    }
+
+    /// Returns a warning for each line that is no violation of any trial: it may be misspelt, or
+    /// mended.
+    pub fn unmatched(&self, results: &Results) -> Vec<String> {
+        let seen: BTreeSet<&str> = results
+            .trials
+            .values()
+            .flat_map(|trial| &trial.violations)
+            .map(String::as_str)
+            .collect();
+        let lines = self.lines.iter().filter(|(line, _)| !seen.contains(line.as_str()));
+        let seen: Vec<_> = seen.iter().copied().collect();
+        let warning = |(line, at): (&String, &usize)| {
+            let hint = suggest(line, &seen);
+            format!("{}:{at}: no trial has the violation `{line}`{hint}", self.path.display())
+        };
+        lines.map(warning).collect()
+    }
+
+    /// Whether every violation of a trial is known. One new violation makes the trial new.
+    pub fn covers(&self, record: &TrialRecord) -> bool {
+        !record.violations.is_empty()
+            && record.violations.iter().all(|one| self.lines.contains_key(one))
+    }
+}
+
+/// Returns the fingerprint on a line, without comment, bullet and quotes.
+fn fingerprint(line: &str) -> &str {
+    let end = line
+        .match_indices('#')
+        .find(|(at, _)| line[..*at].chars().next_back().is_none_or(char::is_whitespace));
+    let line = end.map_or(line, |(at, _)| &line[..at]).trim();
+    let bullet = ["- ", "* ", "+ ", "• "].into_iter().find_map(|bullet| line.strip_prefix(bullet));
+    bullet.unwrap_or(line).trim_matches(|c: char| c.is_whitespace() || "`\"'".contains(c))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::examples::{record, results};
+    use super::super::record::TrialOutcome;
+    use super::*;
+
+    fn list(text: &str) -> Known {
+        Known { path: "known.txt".into(), lines: Known::parse(text) }
+    }
+
+    #[test]
+    fn known_failure_never_hides_a_new_one() {
+        let known = list("# issue 7\nlinearizable: stale read\n\n  recovery: never  \n");
+        let covers =
+            |violations: &[&str]| known.covers(&record(1, TrialOutcome::Violation, violations));
+        assert!(covers(&["linearizable: stale read"]));
+        assert!(covers(&["linearizable: stale read", "recovery: never"]));
+        assert!(!covers(&["linearizable: stale read", "linearizable: lost write"]));
+        assert!(!covers(&[]));
+    }
+
+    #[test]
+    fn lines_may_have_bullets_quotes_and_comments() {
+        for line in [
+            "linearizable: stale read   # issue 7",
+            "- linearizable: stale read",
+            " * `linearizable: stale read`\r",
+            "\"linearizable: stale read\"\t#7",
+        ] {
+            let known = list(line);
+            let trial = record(1, TrialOutcome::Violation, &["linearizable: stale read"]);
+            assert!(known.covers(&trial), "{line}: {known:?}");
+        }
+    }
+
+    #[test]
+    fn line_that_matches_nothing_gets_a_warning_with_the_nearest_fingerprint() {
+        let trial = record(1, TrialOutcome::Violation, &["linearizable: stale read"]);
+        let known = list("linearizable: stale read\n# note\nlinearisable: stale read\n");
+        assert_eq!(
+            known.unmatched(&results([trial])),
+            ["known.txt:3: no trial has the violation `linearisable: stale read`; did you mean \
+              `linearizable: stale read`?"]
+        );
+    }
+}

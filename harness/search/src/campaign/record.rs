@@ -1,0 +1,166 @@
+//! What a campaign keeps of a trial.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use checker::History;
+use checker::fingerprint::first_fingerprint;
+use checker::power::{self, Noticed};
+use checker::properties::{availability, host, latency, skipped_checks};
+use checker::verdict::{CheckReport, ExitCode, Judgement, Verdict};
+use faultline_base::run_directory::RunInfo;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use super::trial::{Trial, TrialPlan};
+
+/// The result of a trial, from the best to the worst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum TrialOutcome {
+    Valid,
+    Undecided,
+    /// The run itself failed.
+    Failed,
+    Violation,
+}
+
+/// A trial in one line.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct TrialRecord {
+    /// Comes first, so that the worst record of a trial is the greatest.
+    pub outcome: TrialOutcome,
+    #[serde(flatten)]
+    pub plan: TrialPlan,
+    /// How long it took, in milliseconds.
+    pub took_ms: u64,
+    /// The fingerprints of all violations. The first one is that of the report's first violation.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violations: Vec<String>,
+    /// The violated checks that the workload leaves out.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) skipped_violations: BTreeSet<String>,
+    /// Why nothing was decided.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// Availability, latencies and operations. A name ends with its unit.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub figures: BTreeMap<String, u64>,
+    /// What the trial would have noticed ([`checker::power`]), by the name of the mistake.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub notices: BTreeMap<String, Noticed>,
+    /// The kinds of faults that had an effect.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub faults: BTreeSet<String>,
+    /// The situations that the trial reached ([`checker::coverage`]).
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub reached: BTreeSet<String>,
+    /// The run directory, if it was kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recording: Option<PathBuf>,
+}
+
+impl TrialRecord {
+    pub fn new(trial: &Trial) -> Self {
+        let judgement = trial.result.as_ref().map(|result| &result.judgement);
+        let undecided = judgement.filter(|judged| judged.verdict == Verdict::Unknown);
+        let reason = undecided.and_then(|judgement| {
+            let unknown = judgement.checks.iter().filter(|it| it.verdict == Verdict::Unknown);
+            // A slow host explains the others.
+            let check = unknown.min_by_key(|check| check.name != host::NAME)?;
+            Some(format!("{}: {}", check.name, check.detail))
+        });
+        let recording = trial.result.as_ref().map(|result| result.directory.clone());
+        let info = recording.as_deref().and_then(|directory| RunInfo::read(directory).ok());
+        let faults = judgement.into_iter().flat_map(|judgement| &judgement.faults);
+        let faults = faults.filter(|fault| fault.effective).map(|fault| fault.kind.clone());
+        Self {
+            outcome: trial.exit_code.into(),
+            plan: trial.plan.clone(),
+            took_ms: trial.took.as_millis() as u64,
+            violations: violations(trial),
+            skipped_violations: judgement.map(skipped_violations).unwrap_or_default(),
+            reason: reason.or_else(|| trial.error.clone()),
+            figures: judgement.zip(recording.as_deref()).map(figures).unwrap_or_default(),
+            notices: judgement.map(notices).unwrap_or_default(),
+            faults: faults.collect(),
+            reached: info.map(|info| info.coverage).unwrap_or_default(),
+            recording,
+        }
+    }
+
+    /// Returns what the trial has in common with others of the same cause: the fingerprint of its
+    /// first violation, or the check that was undecided.
+    pub fn cause(&self) -> &str {
+        let check = |reason: &'_ String| reason.split(':').next().map(str::len).unwrap_or_default();
+        match (self.violations.first(), &self.reason) {
+            (Some(violation), _) => violation,
+            (None, Some(reason)) if self.outcome == TrialOutcome::Undecided => {
+                &reason[..check(reason)]
+            }
+            (None, Some(reason)) => reason,
+            (None, None) => "",
+        }
+    }
+}
+
+fn skipped_violations(judgement: &Judgement) -> BTreeSet<String> {
+    let skipped = skipped_checks::reports(judgement).into_iter();
+    skipped.filter(|check| check.verdict == Verdict::Invalid).map(|check| check.name).collect()
+}
+
+fn notices(judgement: &Judgement) -> BTreeMap<String, Noticed> {
+    let found = power::scores(judgement).into_iter();
+    found.map(|(kind, noticed)| (kind.name().to_string(), noticed)).collect()
+}
+
+/// Returns all fingerprints, that of the report's first violation first.
+fn violations(trial: &Trial) -> Vec<String> {
+    let first = trial.result.as_ref().and_then(|result| first_fingerprint(&result.judgement));
+    let others = trial.fingerprints().into_iter().filter(|other| Some(other) != first.as_ref());
+    first.clone().into_iter().chain(others).collect()
+}
+
+/// Returns the figures by which systems are compared.
+fn figures((judgement, recording): (&Judgement, &Path)) -> BTreeMap<String, u64> {
+    let mut figures = BTreeMap::new();
+    let ok = judgement.operations.values().map(|counts| counts.ok).sum();
+    figures.insert("succeeded_operations".to_string(), ok);
+    let named = |name: &str| judgement.checks.iter().find(|check| check.name == name);
+    let gap = named(availability::NAME).and_then(|check| check.figures.get("longest_gap_ns"));
+    figures.extend(gap.and_then(Value::as_u64).map(|gap| ("longest_gap_ns".to_string(), gap)));
+    if let Ok(history) = History::read(&recording.join("history.jsonl")) {
+        figures.extend(latencies(&latency::check(&history, &BTreeMap::new())));
+    }
+    figures
+}
+
+/// Returns the 99th percentiles: `read_latency_p99_ns`.
+fn latencies(report: &CheckReport) -> impl Iterator<Item = (String, u64)> + '_ {
+    report.figures.iter().filter_map(|(name, quantiles)| {
+        let name = name.strip_suffix("_ns")?;
+        Some((format!("{name}_p99_ns"), quantiles["p99"].as_u64()?))
+    })
+}
+
+impl From<ExitCode> for TrialOutcome {
+    fn from(code: ExitCode) -> Self {
+        match code {
+            ExitCode::Valid => Self::Valid,
+            ExitCode::Undecided => Self::Undecided,
+            ExitCode::Usage | ExitCode::RunFailed => Self::Failed,
+            ExitCode::Violation => Self::Violation,
+        }
+    }
+}
+
+impl From<TrialOutcome> for ExitCode {
+    fn from(outcome: TrialOutcome) -> Self {
+        match outcome {
+            TrialOutcome::Valid => Self::Valid,
+            TrialOutcome::Undecided => Self::Undecided,
+            TrialOutcome::Failed => Self::RunFailed,
+            TrialOutcome::Violation => Self::Violation,
+        }
+    }
+}

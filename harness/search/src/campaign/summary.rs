@@ -1,0 +1,326 @@
+//! What a campaign found: failures in groups, so that a hundred of them read as three bugs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::Path;
+
+use checker::power::{self, Mutation, Noticed};
+use checker::verdict::ExitCode;
+use faultline_base::sanitize;
+use faultline_spec::shipped;
+use serde::Serialize;
+
+use super::gap::Gap;
+use super::known::Known;
+use super::plan::unchanged;
+use super::record::{TrialOutcome, TrialRecord};
+use super::results::Results;
+use super::shard::Shard;
+use crate::detection::{Detection, Kind};
+
+/// Version of `campaign.json`.
+const FORMAT: u32 = 1;
+/// The chance with which a frequent failure would have been seen.
+const CONFIDENCE: f64 = 0.95;
+
+/// The content of `campaign.json`.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Summary {
+    format: u32,
+    /// The number of trials by result.
+    pub trials: Counts,
+    /// The violations, by the fingerprint of the first one of each trial.
+    pub failures: Vec<Group>,
+    /// Violations that the user knows already.
+    pub known: Vec<Group>,
+    /// Undecided trials, by the check that was undecided.
+    pub undecided: Vec<Group>,
+    /// Runs that failed themselves, by the reason.
+    pub errors: Vec<Group>,
+    /// The situations that no trial reached.
+    pub never: Vec<Gap>,
+    /// What the trials without a violation would have noticed together, by the name of the mistake.
+    pub notices: BTreeMap<String, Noticed>,
+    /// In how many trials each check was violated that their workload leaves out.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    skipped_violations: BTreeMap<String, u64>,
+    /// How probably the clean trials would have missed a bug, where an audit has measured that.
+    #[serde(skip)]
+    miss_probability: Option<String>,
+}
+
+/// Numbers of trials.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Counts {
+    pub valid: u64,
+    pub violation: u64,
+    pub known: u64,
+    pub undecided: u64,
+    pub failed: u64,
+    /// Planned trials without a result.
+    pub missing: u64,
+}
+
+/// Trials with the same cause.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Group {
+    pub cause: String,
+    /// How many trials had it.
+    pub trials: u64,
+    /// The fingerprints of what was violated beside it.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub also: BTreeSet<String>,
+    /// The command that repeats the example.
+    pub command: String,
+    /// One of the trials, with a recording if there is one.
+    pub example: TrialRecord,
+}
+
+impl Summary {
+    /// Sums up a campaign, or the part of it that one machine runs.
+    pub fn of(results: &Results, known: &Known, part: Option<Shard>) -> Self {
+        let trials = results.trials();
+        let with = |outcome| trials.iter().filter(move |record| record.outcome == outcome);
+        let (known, new): (Vec<&TrialRecord>, Vec<_>) =
+            with(TrialOutcome::Violation).partition(|record| known.covers(record));
+        let counts = Counts {
+            valid: with(TrialOutcome::Valid).count() as u64,
+            violation: new.len() as u64,
+            known: known.len() as u64,
+            undecided: with(TrialOutcome::Undecided).count() as u64,
+            failed: with(TrialOutcome::Failed).count() as u64,
+            missing: results.missing(part),
+        };
+        Self {
+            format: FORMAT,
+            trials: counts,
+            failures: groups(new),
+            known: groups(known),
+            undecided: groups(with(TrialOutcome::Undecided).copied()),
+            errors: groups(with(TrialOutcome::Failed).copied()),
+            never: Gap::all(&trials),
+            notices: notices(
+                with(TrialOutcome::Valid).chain(with(TrialOutcome::Undecided)).copied(),
+            ),
+            skipped_violations: skipped_violations(&trials),
+            miss_probability: miss_probability(&trials),
+        }
+    }
+
+    /// Returns the exit code of the campaign: the worst of its trials. A trial without a result is
+    /// undecided, and so is a campaign without trials.
+    pub fn exit_code(&self) -> ExitCode {
+        let Counts { valid, violation, known, undecided, failed, missing } = self.trials;
+        let codes = [
+            (violation, ExitCode::Violation),
+            (failed, ExitCode::RunFailed),
+            (undecided + missing + u64::from(valid + known == 0), ExitCode::Undecided),
+        ];
+        let codes = codes.into_iter().filter(|(trials, _)| *trials > 0).map(|(_, code)| code);
+        codes.fold(ExitCode::Valid, ExitCode::merge)
+    }
+
+    /// Returns how frequent a failure may be and still have been missed, as a share of trials. None
+    /// unless trials passed.
+    fn missed_share_max(&self) -> Option<f64> {
+        let trials = self.trials.valid;
+        (trials > 0).then(|| 1.0 - (1.0 - CONFIDENCE).powf(1.0 / trials as f64))
+    }
+
+    /// Returns what the campaign means: what it found, and what its clean trials are worth.
+    pub fn meaning(&self) -> String {
+        let found = match (self.failures.len(), self.missed_share_max()) {
+            (0, Some(share)) => format!(
+                "No new violation. One that occurs in more than {:.2} % of such trials would have \
+                 been seen with {} % confidence.",
+                (10_000.0 * share).ceil() / 100.0, // Rounded up, because it is a bound.
+                100.0 * CONFIDENCE
+            ),
+            (0, None) => "Nothing was proved.".into(),
+            (1, _) => "The system broke a promise in one way.".into(),
+            (ways, _) => format!("The system broke promises in {ways} ways."),
+        };
+        let skipped = self.skipped_violations.iter().map(|(name, trials)| {
+            format!("Left out by `checks`, and VIOLATED in {trials} of the trials: {name}. ")
+        });
+        let skipped = sanitize::line(&skipped.collect::<String>());
+        let missed = self.miss_probability.as_ref().map(|missed| format!(" {missed}."));
+        let power = if self.trials.valid > 0 { self.power() } else { String::new() };
+        format!("{skipped}{found}{}{power}", missed.unwrap_or_default())
+    }
+
+    /// Says what the trials that passed would have noticed together.
+    fn power(&self) -> String {
+        let known = self.notices.iter();
+        let known = known.filter_map(|(name, noticed)| Some((name.parse().ok()?, *noticed)));
+        let found: BTreeMap<Mutation, _> = known.collect();
+        if found.is_empty() {
+            String::new()
+        } else {
+            format!(" The trials {}.", power::describe(&found))
+        }
+    }
+
+    /// Returns the groups of trials that have any, with their titles.
+    pub fn sections(&self) -> impl Iterator<Item = (&'static str, &[Group])> {
+        let sections: [(_, &[Group]); 4] = [
+            ("Violations", &self.failures),
+            ("Known violations", &self.known),
+            ("Undecided", &self.undecided),
+            ("Failed runs", &self.errors),
+        ];
+        sections.into_iter().filter(|(_, groups)| !groups.is_empty())
+    }
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let named = [
+            (self.valid, "passed"),
+            (self.violation, "with a violation"),
+            (self.known, "with a known violation"),
+            (self.undecided, "undecided"),
+            (self.failed, "failed to run"),
+            (self.missing, "missing"),
+        ];
+        let named = named.iter().filter(|(count, _)| *count > 0);
+        let named: Vec<_> = named.map(|(count, what)| format!("{count} {what}")).collect();
+        f.write_str(&if named.is_empty() { "no trial".into() } else { named.join(", ") })
+    }
+}
+
+fn skipped_violations(trials: &[&TrialRecord]) -> BTreeMap<String, u64> {
+    let mut counts = BTreeMap::new();
+    for name in trials.iter().flat_map(|record| &record.skipped_violations) {
+        *counts.entry(name.clone()).or_default() += 1;
+    }
+    counts
+}
+
+/// Says how probably the clean trials would have missed a bug. The audit measured that for the
+/// reference node under its generic workloads in turn, so only whole rounds of these count.
+fn miss_probability(trials: &[&TrialRecord]) -> Option<String> {
+    let detection = Detection::shipped();
+    let workloads = &detection.conditions.generic;
+    [Kind::Generic, Kind::Simulated].into_iter().find_map(|kind| {
+        let clean = |path: &String| {
+            let variant = unchanged(shipped::original(Path::new(path))?, kind == Kind::Simulated);
+            let own = trials.iter().filter(|record| record.plan.variant == variant);
+            Some(own.filter(|record| record.outcome == TrialOutcome::Valid).count())
+        };
+        let rounds = workloads.iter().map(clean).min()?.filter(|rounds| *rounds > 0)?;
+        let worth = detection.worth(kind, (rounds * workloads.len()) as u64);
+        Some(format!("For the reference node under its generic workloads, {worth}"))
+    })
+}
+
+/// Adds up what trials would have noticed.
+fn notices<'a>(records: impl Iterator<Item = &'a TrialRecord>) -> BTreeMap<String, Noticed> {
+    let mut sums: BTreeMap<String, Noticed> = BTreeMap::new();
+    for (name, noticed) in records.flat_map(|record| &record.notices) {
+        let sum = sums.entry(name.clone()).or_default();
+        *sum = *sum + *noticed;
+    }
+    sums
+}
+
+/// Groups trials by their cause, the most frequent one first.
+fn groups<'a>(records: impl IntoIterator<Item = &'a TrialRecord>) -> Vec<Group> {
+    let mut groups: BTreeMap<&str, Group> = BTreeMap::new();
+    for record in records {
+        let group = groups.entry(record.cause()).or_insert_with(|| Group {
+            cause: record.cause().into(),
+            trials: 0,
+            also: BTreeSet::new(),
+            command: record.plan.command(),
+            example: record.clone(),
+        });
+        group.trials += 1;
+        group.also.extend(record.violations.iter().skip(1).cloned());
+        if group.example.recording.is_none() && record.recording.is_some() {
+            (group.command, group.example) = (record.plan.command(), record.clone());
+        }
+    }
+    let mut groups: Vec<_> = groups.into_values().collect();
+    groups.sort_by_key(|group| std::cmp::Reverse(group.trials));
+    groups
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::examples::{mixed, record, results};
+    use super::super::plan::Case;
+    use super::super::trial::{TrialPlan, Variant};
+    use super::*;
+
+    #[test]
+    fn failures_are_grouped_by_their_first_violation() {
+        let summary = Summary::of(&mixed(), &Known::default(), None);
+        let groups: Vec<_> =
+            summary.failures.iter().map(|group| (group.cause.as_str(), group.trials)).collect();
+        assert_eq!(groups, [("linearizable: stale read", 2), ("vote-once: … voted twice", 1)]);
+        assert_eq!(summary.failures[0].also, BTreeSet::from(["recovery".to_string()]));
+        assert_eq!(summary.undecided[0].cause, "host");
+        assert_eq!(summary.exit_code(), ExitCode::Violation);
+    }
+
+    #[test]
+    fn exit_code_is_that_of_the_worst_trial() {
+        let code = |outcomes: &[TrialOutcome]| {
+            let records =
+                outcomes.iter().zip(1..).map(|(outcome, seed)| record(seed, *outcome, &[]));
+            Summary::of(&results(records), &Known::default(), None).exit_code()
+        };
+        use TrialOutcome::{Failed, Undecided, Valid, Violation};
+        assert_eq!(code(&[Valid, Valid]), ExitCode::Valid);
+        assert_eq!(code(&[]), ExitCode::Undecided);
+        assert_eq!(code(&[Valid, Undecided]), ExitCode::Undecided);
+        assert_eq!(code(&[Undecided, Failed, Valid]), ExitCode::RunFailed);
+        assert_eq!(code(&[Failed, Violation, Valid]), ExitCode::Violation);
+    }
+
+    #[test]
+    fn clean_trials_bound_the_frequency_of_missed_failures() {
+        let records = (1..=100).map(|seed| record(seed, TrialOutcome::Valid, &[]));
+        let share =
+            Summary::of(&results(records), &Known::default(), None).missed_share_max().unwrap();
+        assert!((0.029..0.030).contains(&share), "{share}");
+    }
+
+    #[test]
+    fn miss_probability_is_given_only_for_what_the_audit_measured() {
+        let meaning = |workloads: &[&str], variant: Variant| {
+            let trial = |name: &&str| {
+                let case = Case::new(Path::new(name), variant.clone()).unwrap();
+                let plan = TrialPlan { workload: case.workload, seed: 1, variant: case.variant };
+                TrialRecord { plan, ..record(1, TrialOutcome::Valid, &[]) }
+            };
+            Summary::of(&results(workloads.iter().map(trial)), &Known::default(), None).meaning()
+        };
+        let (generic, same) = (["swarm", "swarm-members", "swarm-disks"], Variant::default);
+        let real = meaning(&generic, same());
+        let simulated = meaning(&generic, Variant { simulated: true, ..same() });
+        assert!(real.contains("3 clean trials") && simulated.contains("3 clean trials"), "{real}");
+        assert_ne!(real, simulated);
+        for other in [
+            meaning(&["quickstart"], same()),
+            meaning(&["swarm-disks"], same()),
+            meaning(&generic, Variant { settings: vec!["faults=none".into()], ..same() }),
+            meaning(&generic, Variant { program: Some("/bin/sh".into()), ..same() }),
+        ] {
+            assert!(other.starts_with("No new violation") && !other.contains("missed"), "{other}");
+        }
+    }
+
+    #[test]
+    fn violations_of_skipped_checks_are_named() {
+        let skipped_violations = ["linearizable".to_string()].into();
+        let trial = TrialRecord { skipped_violations, ..record(1, TrialOutcome::Valid, &[]) };
+        let summary = Summary::of(&results([trial]), &Known::default(), None);
+        assert!(
+            summary.meaning().contains("VIOLATED in 1 of the trials: linearizable"),
+            "{summary:?}"
+        );
+        assert_eq!(summary.exit_code(), ExitCode::Valid);
+    }
+}

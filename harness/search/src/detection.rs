@@ -1,0 +1,204 @@
+//! The result of an audit: how often known bugs are found, and what clean trials are worth.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use statrs::distribution::{Beta, ContinuousCDF};
+
+/// The confidence of every bound, one-sided.
+const CONFIDENCE: f64 = 0.95;
+
+/// The result of `faultline audit`, as in its file `audit.json`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Detection {
+    pub conditions: Conditions,
+    /// The bugs by name.
+    pub bugs: BTreeMap<String, ByKind>,
+    /// The correct program under the same workloads and seeds.
+    pub sound: ByKind,
+    /// Runs of a harness that was broken on purpose, by what was broken.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub harness: BTreeMap<String, Tally>,
+}
+
+/// The conditions under which an audit ran.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Conditions {
+    /// The version of Faultline.
+    pub faultline: String,
+    /// The command that printed the result.
+    pub command: String,
+    /// When it did so.
+    pub date: String,
+    /// The number of processors.
+    pub cpus: usize,
+    /// The general workloads.
+    pub generic: Vec<String>,
+}
+
+/// The kind of workloads of a trial.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Kind {
+    /// The workload that was made for a bug
+    Recipe,
+    /// General workloads, which were made for no bug
+    Generic,
+    /// The same in a simulation, which can try many more seeds
+    Simulated,
+}
+
+impl Kind {
+    pub const ALL: [Self; 3] = [Self::Recipe, Self::Generic, Self::Simulated];
+}
+
+/// The trials of one program, by kind of workload.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct ByKind {
+    pub recipe: Tally,
+    pub generic: Tally,
+    /// Nothing for programs that cannot be simulated.
+    #[serde(default)]
+    pub simulated: Tally,
+}
+
+/// The outcomes of some trials.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Tally {
+    pub trials: u64,
+    /// Trials with an expected violation; of the correct program, with any violation.
+    pub found: u64,
+    /// Trials that ended undecided, or failed. They count as not found.
+    pub undecided: u64,
+    /// The effort until the first trial that found something.
+    pub first: Option<Effort>,
+}
+
+/// How much it takes to find a bug.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Effort {
+    pub runs: u64,
+    pub seconds: f64,
+}
+
+impl ByKind {
+    /// Returns the trials of a kind.
+    pub fn of(&self, kind: Kind) -> &Tally {
+        match kind {
+            Kind::Recipe => &self.recipe,
+            Kind::Generic => &self.generic,
+            Kind::Simulated => &self.simulated,
+        }
+    }
+
+    pub fn of_mut(&mut self, kind: Kind) -> &mut Tally {
+        match kind {
+            Kind::Recipe => &mut self.recipe,
+            Kind::Generic => &mut self.generic,
+            Kind::Simulated => &mut self.simulated,
+        }
+    }
+}
+
+impl Detection {
+    /// Returns the audit that this version was released with (`docs/detection.md`).
+    pub fn shipped() -> Self {
+        serde_json::from_str(include_str!("detection.json")).expect("an audit wrote it")
+    }
+
+    /// Returns all trials of bugs of a kind together.
+    pub fn all(&self, kind: Kind) -> Tally {
+        self.bugs.values().map(|sets| sets.of(kind)).fold(Tally::default(), |sum, tally| Tally {
+            trials: sum.trials + tally.trials,
+            found: sum.found + tally.found,
+            undecided: sum.undecided + tally.undecided,
+            first: None,
+        })
+    }
+
+    /// Says what clean trials of general workloads are worth. An undetected bug survives `n` of
+    /// them with probability (1 − p)ⁿ, if it is found with probability p in each.
+    pub fn worth(&self, kind: Kind, clean_trials: u64) -> String {
+        let generic = self.all(kind);
+        let p = lower_bound(generic.found, generic.trials);
+        // Rounded up, because it is a bound.
+        let missed = ((1.0 - p).powf(clean_trials as f64) * 100.0).ceil() / 100.0;
+        let trials = if clean_trials == 1 { "trial" } else { "trials" };
+        format!(
+            "{clean_trials} clean {trials}: a bug of a class that we detect with probability {p:.2} \
+             per trial would have been missed with probability ≤ {missed:.2} (trials assumed \
+             independent; {} of {} trials found their planted bug, lower 95 % bound)",
+            generic.found, generic.trials
+        )
+    }
+}
+
+/// Returns the lower bound of a probability after `hits` of `trials` (Clopper and Pearson, 1934).
+pub(crate) fn lower_bound(hits: u64, trials: u64) -> f64 {
+    match hits {
+        0 => 0.0,
+        _ => quantile(hits, trials - hits + 1, 1.0 - CONFIDENCE),
+    }
+}
+
+/// Returns the upper bound of a probability. After 0 hits it is about 3 / `trials`.
+pub(crate) fn upper_bound(hits: u64, trials: u64) -> f64 {
+    match trials - hits {
+        0 => 1.0,
+        misses => quantile(hits + 1, misses, CONFIDENCE),
+    }
+}
+
+/// Returns a quantile of the beta distribution.
+fn quantile(a: u64, b: u64, probability: f64) -> f64 {
+    Beta::new(a as f64, b as f64).expect("both are positive").inverse_cdf(probability)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bounds_are_those_of_clopper_and_pearson() {
+        let check = |bound: f64, expected: f64| {
+            assert!((bound - expected).abs() < 5e-4, "{bound} instead of {expected}");
+        };
+        check(lower_bound(0, 0), 0.0);
+        check(lower_bound(0, 20), 0.0);
+        check(lower_bound(20, 20), 0.05_f64.powf(1.0 / 20.0));
+        check(lower_bound(10, 20), 0.3020);
+        check(upper_bound(0, 0), 1.0);
+        check(upper_bound(0, 300), 1.0 - 0.05_f64.powf(1.0 / 300.0));
+        check(upper_bound(10, 20), 0.6980);
+        check(upper_bound(20, 20), 1.0);
+    }
+
+    #[test]
+    fn more_clean_trials_are_worth_more() {
+        let tally = Tally { trials: 20, found: 20, ..Tally::default() };
+        let sets = ByKind { generic: tally, ..ByKind::default() };
+        let detection = Detection { bugs: [("one".into(), sets)].into(), ..Detection::default() };
+        let one = detection.worth(Kind::Generic, 1);
+        assert!(one.contains("probability 0.86 per trial") && one.contains("≤ 0.14"), "{one}");
+        let two = detection.worth(Kind::Generic, 2);
+        assert!(two.contains("≤ 0.02"), "{two}");
+    }
+
+    #[test]
+    fn shipped_audit_is_readable_and_found_something() {
+        let generic = Detection::shipped().all(Kind::Generic);
+        assert!(generic.found > 0 && generic.found <= generic.trials, "{generic:?}");
+    }
+
+    #[test]
+    fn documentation_has_the_figures_of_the_shipped_audit() {
+        let (audit, page) = (Detection::shipped(), include_str!("../../../docs/detection.md"));
+        for kind in Kind::ALL {
+            let found = audit.bugs.values().filter(|bug| bug.of(kind).found > 0).count();
+            let Tally { trials, found: wrong, undecided, .. } = audit.sound.of(kind);
+            let bugs = format!("| **{found} of {}** |", audit.bugs.len());
+            let correct = format!("| {wrong} of {} | {undecided} |", trials - undecided);
+            let is_row = |line: &str| line.contains(&bugs) && line.contains(&correct);
+            assert!(page.lines().any(is_row), "{bugs} … {correct}");
+        }
+    }
+}

@@ -1,0 +1,180 @@
+//! A workload as data, which can be made simpler and written again.
+
+use std::fmt;
+use std::path::Path;
+
+use faultline_spec::objects;
+use faultline_spec::plan::drawn;
+use faultline_spec::workload::{MaelstromProgram, Workload, duration_words};
+use faultline_spec::yaml::{self, Diagnostics, in_line};
+use faultline_systems::load::check_text;
+use serde_json::Value;
+
+use super::change::change;
+use super::simpler::simpler;
+
+/// The path for messages about a workload that has no file yet.
+const NO_FILE: &str = "workload.yaml";
+/// Keys that come first, in this order. The others follow by name.
+const FIRST_KEYS: [&str; 21] = [
+    "system", "clients", "workload", "duration", "faults", "budget", "checks", "expect", "kind",
+    "file", "nodes", "count", "rate", "at", "every", "on", "times", "for", "until", "next",
+    "all_of",
+];
+/// Keys that only matter to the first run, or that the command line decides.
+const NOT_KEPT: [&str; 3] = ["name", "seed", "runs"];
+
+/// A valid workload that can be taken apart.
+#[derive(Clone, Debug)]
+pub struct Case {
+    file: Value,
+    pub(super) workload: Workload,
+}
+
+impl Case {
+    /// Reads the text of a workload, whose system file is now at `system`.
+    pub fn read(text: &str, system: Option<&Path>) -> Result<Self, Diagnostics> {
+        let (mut file, _): (Value, _) = yaml::parse(Path::new(NO_FILE), text)?;
+        if let Value::Object(fields) = &mut file {
+            NOT_KEPT.iter().for_each(|key| drop(fields.remove(*key)));
+            fields.entry("faults").or_insert_with(|| "none".into());
+        }
+        if let Some(system) = system {
+            set_system(&mut file, system);
+        }
+        Self::new(file)
+    }
+
+    fn new(file: Value) -> Result<Self, Diagnostics> {
+        let workload = check_text(Path::new(NO_FILE), &text(&file))?;
+        Ok(Self { file, workload })
+    }
+
+    /// Returns the case with other faults: a list of rules. None if they do not fit.
+    pub fn with_faults(&self, rules: Vec<Value>) -> Option<Self> {
+        let mut file = self.file.clone();
+        let fields = file.as_object_mut()?;
+        // These rules say exactly what happens.
+        fields.remove("swarm");
+        fields.insert("faults".into(), Value::Array(rules));
+        Self::new(file).ok()
+    }
+
+    /// Returns the case with other paths of its program for Maelstrom and of its arguments.
+    pub fn with_program(&self, program: &MaelstromProgram) -> Option<Self> {
+        Self::new(self.file_with_program(program)).ok()
+    }
+
+    /// Returns the text of the workload with these paths, which need not exist yet.
+    pub fn text_with_program(&self, program: &MaelstromProgram) -> String {
+        text(&self.file_with_program(program))
+    }
+
+    fn file_with_program(&self, program: &MaelstromProgram) -> Value {
+        let mut file = self.file.clone();
+        if let Some(Value::Object(system)) = file.get_mut("system") {
+            system.insert("program".into(), program.program.clone().into());
+            if !program.arguments.is_empty() {
+                system.insert("arguments".into(), program.arguments.clone().into());
+            }
+        }
+        file
+    }
+
+    /// Returns the text of the workload with another path of its system file, which need not be
+    /// there yet.
+    pub fn text_with_system(&self, system: &Path) -> String {
+        let mut file = self.file.clone();
+        set_system(&mut file, system);
+        text(&file)
+    }
+
+    /// Returns all valid cases that lack one thing, or have less of it. What saves most comes
+    /// first.
+    pub(crate) fn simpler(&self) -> impl Iterator<Item = Self> + use<> {
+        simpler(&self.file, &self.workload).into_iter().filter_map(|file| Self::new(file).ok())
+    }
+
+    /// Says what a simpler case lacks.
+    pub(super) fn change_to(&self, simpler: &Self) -> String {
+        change(&self.file, &simpler.file)
+    }
+
+    /// Returns the text of the workload file.
+    pub fn text(&self) -> String {
+        text(&self.file)
+    }
+}
+
+/// Makes a workload use a system file, whatever described its system before.
+fn set_system(file: &mut Value, path: &Path) {
+    if let Some(Value::Object(system)) = file.get_mut("system") {
+        system.remove("kind");
+        system.insert("file".into(), path.display().to_string().into());
+    }
+    // The file that describes the objects is beside it.
+    if let Some(object) = file.get_mut("workload").and_then(|work| work.get_mut("object")) {
+        *object = path.with_file_name(objects::COPY).display().to_string().into();
+    }
+}
+
+/// The size in words: `2 faults in 8s with 3 nodes, 5 clients and 1 key`.
+impl fmt::Display for Case {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Workload { system, clients, workload, duration, .. } = &self.workload;
+        let counted = |count: usize, what: &str| match count {
+            1 => format!("1 {what}"),
+            count => format!("{count} {what}s"),
+        };
+        let faults = drawn(&self.workload, 1).0.faults().count();
+        write!(
+            f,
+            "{} in {} with {}, {} and {} at {}/s",
+            counted(faults, "fault"),
+            duration_words(*duration),
+            counted(system.nodes as usize, "node"),
+            counted(clients.count as usize, "client"),
+            counted(workload.key_names().len(), "key"),
+            clients.rate
+        )
+    }
+}
+
+/// Writes a workload file: a line for each key at the top, and for each rule of faults.
+fn text(file: &Value) -> String {
+    let mut text = String::new();
+    for (key, value) in sorted(file) {
+        match (key, value) {
+            ("faults", Value::Array(rules)) if !rules.is_empty() => {
+                let rules = rules.iter().map(|rule| format!("  - {}\n", flow(rule)));
+                text += &format!("faults:\n{}", rules.collect::<String>());
+            }
+            (key, value) => text += &format!("{key}: {}\n", flow(value)),
+        }
+    }
+    text
+}
+
+/// Formats a value in a line, with its most important keys first.
+fn flow(value: &Value) -> String {
+    match value {
+        Value::Object(_) => {
+            let fields =
+                sorted(value).into_iter().map(|(key, value)| format!("{key}: {}", flow(value)));
+            format!("{{ {} }}", fields.collect::<Vec<_>>().join(", "))
+        }
+        Value::Array(items) => {
+            format!("[{}]", items.iter().map(flow).collect::<Vec<_>>().join(", "))
+        }
+        scalar => in_line(scalar),
+    }
+}
+
+fn sorted(value: &Value) -> Vec<(&str, &Value)> {
+    let fields = value.as_object().into_iter().flatten();
+    let mut fields: Vec<_> = fields.map(|(key, value)| (key.as_str(), value)).collect();
+    let rank =
+        |key: &str| FIRST_KEYS.iter().position(|first| *first == key).unwrap_or(FIRST_KEYS.len());
+    fields.sort_by_key(|(key, _)| (rank(key), *key));
+    fields
+}

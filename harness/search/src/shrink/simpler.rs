@@ -1,0 +1,154 @@
+//! What may be left out of a workload. Knows the form of the file, not what a fault means, so a new
+//! kind of fault needs nothing here. The parser refuses what makes no sense.
+
+use std::time::Duration;
+
+use faultline_spec::workload::{When, Workload, duration_words};
+use serde_json::{Value, json};
+
+/// Keys whose numbers are sizes: smaller is simpler. Of others, such as the share of lost packets,
+/// nobody can say that.
+const SIZES: [&str; 11] = [
+    "at", "count", "duration", "every", "for", "keys", "members", "nodes", "rate", "times", "wait",
+];
+/// Targets that depend on chance, or name several nodes.
+const VAGUE_TARGETS: [&str; 7] =
+    ["any", "all", "candidate", "follower", "followers", "majority", "minority"];
+/// How long clients go on after the last fault.
+const AFTERMATH: Duration = Duration::from_secs(1);
+/// Times are multiples of this.
+const ROUND_MS: u64 = 100;
+
+/// Returns workload files that lack one thing, or have less of it. Not all of them are valid. What
+/// saves most comes first.
+pub(super) fn simpler(file: &Value, workload: &Workload) -> Vec<Value> {
+    let with = |key: &str, value: Value| {
+        let mut file = file.clone();
+        file[key] = value;
+        file
+    };
+    let mut files = Vec::new();
+    if let Some(rules) = file["faults"].as_array() {
+        files.push(with("faults", "none".into()));
+        files.extend(shorter_lists(rules).into_iter().map(|rules| with("faults", rules)));
+        // Faults can depend on each other in pairs, so that none can be left out alone.
+        let single = rules.iter().filter(|_| rules.len() > 2);
+        files.extend(single.map(|rule| with("faults", json!([rule]))));
+    }
+    files.extend(without_idle_time(file, workload));
+    files.extend(parts(file));
+    // The word `none` is the one form of a workload without faults.
+    files.retain(|file| !file["faults"].is_null() && file["faults"] != json!([]));
+    files
+}
+
+/// Returns the file without the time after the last fault, and without that before the first.
+fn without_idle_time(file: &Value, workload: &Workload) -> Vec<Value> {
+    let times = workload.faults.iter().map(|rule| match rule.when {
+        When::At(at) => Some((at, at + rule.length())),
+        When::Every(_) | When::On(..) => None,
+    });
+    let Some(times) = times.collect::<Option<Vec<_>>>().filter(|times| !times.is_empty()) else {
+        return Vec::new();
+    };
+    let end = times.iter().map(|(_, end)| *end).max().unwrap_or_default() + AFTERMATH;
+    let mut files = Vec::new();
+    if end < workload.duration {
+        let mut file = file.clone();
+        file["duration"] = duration_words(end).into();
+        files.push(file);
+    }
+    let begin = times.iter().map(|(begin, _)| *begin).min().unwrap_or_default();
+    if !begin.is_zero() {
+        let mut file = file.clone();
+        file["duration"] = duration_words(workload.duration - begin).into();
+        for (place, (at, _)) in times.iter().enumerate() {
+            file["faults"][place]["at"] = duration_words(*at - begin).into();
+        }
+        files.push(file);
+    }
+    files
+}
+
+/// Returns the value with one of its parts left out, or smaller.
+fn parts(value: &Value) -> Vec<Value> {
+    match value {
+        Value::Object(fields) => {
+            let mut values = Vec::new();
+            for (key, part) in fields {
+                let with = |part: Option<Value>| {
+                    let mut fields = fields.clone();
+                    match part {
+                        Some(part) => fields.insert(key.clone(), part),
+                        None => fields.remove(key),
+                    };
+                    Value::Object(fields)
+                };
+                values.push(with(None));
+                let smaller = smaller(key, part).into_iter().chain(parts(part));
+                values.extend(smaller.map(|part| with(Some(part))));
+            }
+            values
+        }
+        Value::Array(items) => {
+            let with = |place: usize, part| {
+                let mut items = items.clone();
+                items[place] = part;
+                Value::Array(items)
+            };
+            let of_item =
+                |(place, item)| parts(item).into_iter().map(move |part| with(place, part));
+            let of_items = items.iter().enumerate().flat_map(of_item);
+            shorter_lists(items).into_iter().chain(of_items).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the list without a half of it, without a quarter, and so on to without a single item.
+fn shorter_lists(items: &[Value]) -> Vec<Value> {
+    let mut lists = Vec::new();
+    let mut length = items.len() / 2;
+    while length > 0 {
+        for begin in (0..items.len()).step_by(length) {
+            let end = (begin + length).min(items.len());
+            lists.push(Value::Array([&items[..begin], &items[end..]].concat()));
+        }
+        length /= 2;
+    }
+    lists
+}
+
+/// Returns simpler values for a key: a smaller size, or a plain target.
+fn smaller(key: &str, value: &Value) -> Vec<Value> {
+    match value {
+        Value::String(text) if VAGUE_TARGETS.contains(&text.as_str()) => vec!["leader".into()],
+        Value::Object(partition) if partition.contains_key("shape") => {
+            vec![json!({ "isolate": "leader" })]
+        }
+        Value::String(text) if SIZES.contains(&key) => smaller_text(text),
+        Value::Number(number) if SIZES.contains(&key) => {
+            let number = number.as_u64().unwrap_or_default();
+            fractions(number).into_iter().map(Value::from).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns a smaller duration or rate.
+fn smaller_text(text: &str) -> Vec<Value> {
+    if let Some(rate) = text.strip_suffix("/s").and_then(|rate| rate.parse().ok()) {
+        return fractions(rate).into_iter().map(|rate| format!("{rate}/s").into()).collect();
+    }
+    let Ok(duration) = humantime::parse_duration(text) else { return Vec::new() };
+    let duration = fractions(duration.as_millis() as u64 / ROUND_MS).into_iter();
+    duration.map(|part| duration_words(Duration::from_millis(part * ROUND_MS)).into()).collect()
+}
+
+/// Returns a half and four fifths of a number, as far as they are smaller and not 0.
+fn fractions(number: u64) -> Vec<u64> {
+    let mut parts = vec![number / 2, number * 4 / 5];
+    parts.dedup();
+    parts.retain(|part| *part > 0 && *part < number);
+    parts
+}

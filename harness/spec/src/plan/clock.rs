@@ -1,0 +1,62 @@
+//! Draws how far the clocks of a node are set.
+
+use faultline_base::random::{Random, stream};
+
+use crate::workload::{Amount, ClockChange, Strobe};
+
+/// Returns the change of the clocks of one node: without ranges.
+pub fn clock_change(change: &ClockChange, node: &str, seed: u64) -> ClockChange {
+    let mut random = stream(seed, &format!("clock of {node}"));
+    let jump = change.jump.map(|amount| drawn(amount, &mut random));
+    let strobe = change.strobe.map(|strobe| Strobe { by: drawn(strobe.by, &mut random), ..strobe });
+    ClockChange { jump, strobe, ..change.clone() }
+}
+
+/// Draws an amount from a range. Each order of magnitude is equally likely, because some programs
+/// fail at milliseconds and others at days.
+fn drawn(Amount { least, most }: Amount, random: &mut Random) -> Amount {
+    let (past, future) = (least.min(0).abs(), most.max(0));
+    // A range around zero has two sides.
+    let back = past > 0 && (future == 0 || random.chance(0.5));
+    let (from, to) = match back {
+        true => (most.min(0).abs().max(1), past),
+        false => (least.max(1), future.max(1)),
+    };
+    let share = random.below(1 << 32) as f64 / (1_u64 << 32) as f64;
+    let size = (from as f64 * ((to + 1) as f64 / from as f64).powf(share)) as i64;
+    let amount = size.clamp(from, to) * if back { -1 } else { 1 };
+    Amount { least: amount, most: amount }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn amounts_of_every_magnitude_and_both_signs_are_drawn() {
+        for (least, most) in [(4, 262_000), (-300_000, -1_000), (-262_000, 262_000), (-5, 0)] {
+            let mut random = stream(1, "test");
+            let amounts: Vec<_> =
+                (0..500).map(|_| drawn(Amount { least, most }, &mut random).least).collect();
+            assert!(
+                amounts.iter().all(|amount| (least..=most).contains(amount)),
+                "{least}..{most}"
+            );
+            let few = amounts.iter().filter(|amount| amount.abs() < 2_000).count();
+            assert!(few > 20, "{few} of 500 below two seconds: {least}..{most}");
+            let back = amounts.iter().filter(|amount| **amount < 0).count();
+            assert_eq!((back > 0, back < 500), (least < 0, most > 0));
+        }
+        let one = Amount { least: -1_000, most: -1_000 };
+        assert_eq!(drawn(one, &mut stream(1, "test")), one);
+    }
+
+    #[test]
+    fn each_node_draws_its_own_amount() {
+        let change: ClockChange =
+            serde_json::from_str(r#"{"node":"all","jump":"-5m..5m"}"#).unwrap();
+        let drawn = |node| clock_change(&change, node, 7);
+        assert_ne!(drawn("n1"), drawn("n2"));
+        assert_eq!(drawn("n1"), drawn("n1"));
+    }
+}

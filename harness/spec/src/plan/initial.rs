@@ -1,0 +1,124 @@
+//! Plans how objects get their initial states, before clients begin.
+
+use serde_json::{Value, json};
+
+use super::operation::{Action, Micro, Operation};
+use super::operations::read;
+use crate::workload::{ObjectKind, Workload};
+
+/// The state in which an object begins. A system may have it already.
+#[derive(Clone, Debug, PartialEq)]
+pub struct InitialState {
+    /// The name of the object.
+    pub key: String,
+    /// The value or the elements.
+    pub value: Value,
+    /// The operation that reads the object.
+    pub look: Operation,
+    /// The operations that give the state to an empty object.
+    pub fill: Vec<Operation>,
+}
+
+/// Returns the state of every object that does not begin empty.
+pub fn initial_states(workload: &Workload) -> Vec<InitialState> {
+    let work = &workload.workload;
+    let keys = work.key_names().into_iter();
+    keys.filter_map(|key| {
+        let value = work.initial_state(&key)?.clone();
+        Some(InitialState {
+            look: look(work.kind, &key),
+            fill: fill(work.kind, &key, &value),
+            key,
+            value,
+        })
+    })
+    .collect()
+}
+
+impl InitialState {
+    /// Whether an answer to `look` shows the initial state, or nothing if the object is empty.
+    pub fn is_in(&self, answer: &Value) -> Option<bool> {
+        let held = match self.look.action {
+            Action::Transaction(_) => &answer[0][2],
+            _ => answer,
+        };
+        let is_empty = [json!(null), json!(0), json!([])].contains(held) && *held != self.value;
+        (!is_empty).then(|| sorted(held) == sorted(&self.value))
+    }
+}
+
+/// Sorts the elements of a list. Those of a set come in any order, and lists are filled in order.
+fn sorted(value: &Value) -> Vec<String> {
+    let mut elements: Vec<_> = match value.as_array() {
+        Some(elements) => elements.iter().map(Value::to_string).collect(),
+        None => vec![value.to_string()],
+    };
+    elements.sort_unstable();
+    elements
+}
+
+fn look(kind: ObjectKind, key: &str) -> Operation {
+    match kind {
+        ObjectKind::ListAppend | ObjectKind::RwRegister => {
+            transaction(Micro::Read { key: key.to_string() })
+        }
+        _ => Operation::on(key, read(kind)),
+    }
+}
+
+fn fill(kind: ObjectKind, key: &str, value: &Value) -> Vec<Operation> {
+    let numbers = match value.as_array() {
+        Some(elements) => elements.iter().filter_map(Value::as_i64).collect(),
+        None => Vec::from_iter(value.as_i64()),
+    };
+    let operation = |number: i64| match kind {
+        ObjectKind::Counter => Operation::on(key, Action::Add(number)),
+        ObjectKind::Set | ObjectKind::SetFull => {
+            Operation::on(key, Action::Insert { element: number, tells: false })
+        }
+        ObjectKind::ListAppend => {
+            transaction(Micro::Append { key: key.to_string(), element: number })
+        }
+        ObjectKind::RwRegister => transaction(Micro::Write { key: key.to_string(), value: number }),
+        _ => Operation::on(key, Action::Write(number)),
+    };
+    numbers.into_iter().map(operation).collect()
+}
+
+fn transaction(step: Micro) -> Operation {
+    Operation { key: None, action: Action::Transaction(vec![step]) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::examples::of_kind;
+
+    #[test]
+    fn object_is_filled_only_if_it_is_empty() {
+        for (kind, initial, [empty, full, other]) in [
+            ("register", "7", [json!(null), json!(7), json!(8)]),
+            ("counter", "7", [json!(0), json!(7), json!(8)]),
+            ("set-full", "[7, 5]", [json!([]), json!([5, 7]), json!([5])]),
+            ("list-append", "[7, 5]", [json!(null), json!([7, 5]), json!([7])]),
+            ("rw-register", "7", [json!(null), json!(7), json!(8)]),
+        ] {
+            let states = initial_states(&of_kind(kind, &format!("keys: 2, initial: {initial}")));
+            assert_eq!(states.len(), 2, "{kind}");
+            let state = &states[1];
+            let answer = |held: &Value| match state.look.action {
+                Action::Transaction(_) => json!([["r", "k1", held]]),
+                _ => held.clone(),
+            };
+            assert_eq!(state.is_in(&answer(&empty)), None, "{kind}");
+            assert_eq!(state.is_in(&answer(&full)), Some(true), "{kind}");
+            assert_eq!(state.is_in(&answer(&other)), Some(false), "{kind}");
+            let values = state.fill.len();
+            assert_eq!(values, state.value.as_array().map_or(1, Vec::len), "{kind}");
+        }
+        let one = initial_states(&of_kind("register", "keys: 3, initial: { k1: 0 }"));
+        assert_eq!(one.iter().map(|state| state.key.as_str()).collect::<Vec<_>>(), ["k1"]);
+        assert_eq!(one[0].is_in(&json!(0)), Some(true));
+        assert_eq!(one[0].is_in(&json!(null)), None);
+    }
+}

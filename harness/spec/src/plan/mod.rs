@@ -1,0 +1,32 @@
+//! Plans a run: derives the operations of every client and the fault schedule from workload and
+//! seed. Pure.
+//!
+//! Some decisions depend on the state of the cluster, such as which node leads or which nodes run.
+//! They stay open until the state is known, and are then resolved here as well.
+
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
+mod budget;
+mod clock;
+mod frame;
+mod initial;
+mod operation;
+mod operations;
+mod pace;
+mod partition;
+mod replay;
+mod resolve;
+mod schedule;
+mod swarm;
+
+pub use budget::Damage;
+pub use clock::clock_change;
+pub use frame::{FinalStep, final_steps, last_changes, preparations};
+pub use initial::{InitialState, initial_states};
+pub use operation::{Action, Consumer, Lease, LeaseStep, Micro, Operation};
+pub use operations::{OperationStream, WrongCas};
+pub use partition::partition;
+pub use replay::{FaultBegan, ScheduleLine};
+pub use resolve::{CLIENTS, ClusterView, links_between, packet_links, targets};
+pub use schedule::{Condition, Occurrence, PlannedFault, RuleOccurrence, Schedule, Step};
+pub use swarm::drawn;

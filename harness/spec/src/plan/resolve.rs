@@ -1,0 +1,249 @@
+//! Resolves the targets of a fault to nodes and links, at the moment when it is applied.
+
+use faultline_base::random::{Random, stream};
+
+use crate::workload::{Packets, Target};
+
+/// The state of the cluster at the moment when a fault is applied.
+#[derive(Clone, Copy, Debug)]
+pub struct ClusterView<'a> {
+    /// All nodes.
+    pub nodes: &'a [String],
+    /// The running nodes: neither down nor paused.
+    pub running: &'a [String],
+    /// The leader, if one was found.
+    pub leader: Option<&'a str>,
+    /// The candidates for leadership that were found.
+    pub candidates: &'a [String],
+    /// The seed for random choices.
+    pub seed: u64,
+}
+
+/// The reason why a fault cannot be applied now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum TargetError {
+    #[error("no leader was found")]
+    NoLeader,
+    #[error("no node that this fault could be applied to is running")]
+    NoNode,
+    #[error("there is no candidate")]
+    NoCandidate,
+    #[error("no majority of the nodes is running")]
+    TooFew,
+}
+
+/// The name of the clients' end of a link.
+pub const CLIENTS: &str = "clients";
+
+/// A directed link: from, to.
+type Link = (String, String);
+
+/// Returns the nodes that a target denotes.
+pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, TargetError> {
+    let mut random = stream(view.seed, "target");
+    let running = view.running;
+    let any_of = |nodes: &[String], random: &mut Random| {
+        random.pick(nodes).map(|node| vec![node.clone()]).ok_or(TargetError::NoNode)
+    };
+    match target {
+        Target::Leader => {
+            view.leader.map(|leader| vec![leader.to_string()]).ok_or(TargetError::NoLeader)
+        }
+        Target::Follower => {
+            let leader = view.leader.ok_or(TargetError::NoLeader)?;
+            let others: Vec<_> = running.iter().filter(|node| *node != leader).cloned().collect();
+            any_of(&others, &mut random)
+        }
+        Target::Followers => {
+            let leader = view.leader.ok_or(TargetError::NoLeader)?;
+            let others: Vec<_> = running.iter().filter(|node| *node != leader).cloned().collect();
+            if others.is_empty() { Err(TargetError::NoNode) } else { Ok(others) }
+        }
+        Target::Candidate => random
+            .pick(view.candidates)
+            .map(|node| vec![node.clone()])
+            .ok_or(TargetError::NoCandidate),
+        Target::Any => any_of(running, &mut random),
+        Target::Minority => {
+            let most = view.nodes.len().saturating_sub(1) / 2;
+            let some = some_of(running, most, &mut random);
+            if some.is_empty() { Err(TargetError::NoNode) } else { Ok(some) }
+        }
+        Target::Majority => {
+            let least = view.nodes.len() / 2 + 1;
+            let some = some_of(running, least, &mut random);
+            if some.len() < least { Err(TargetError::TooFew) } else { Ok(some) }
+        }
+        Target::All if running.is_empty() => Err(TargetError::NoNode),
+        Target::All => Ok(running.to_vec()),
+        Target::Node(node) => Ok(vec![node.clone()]),
+        Target::Nodes(nodes) => Ok(nodes.clone()),
+        Target::Clients => Ok(vec![CLIENTS.to_string()]),
+    }
+}
+
+/// Draws `count` nodes, or all if there are fewer, sorted by name.
+fn some_of(nodes: &[String], count: usize, random: &mut Random) -> Vec<String> {
+    let mut some = nodes.to_vec();
+    random.shuffle(&mut some);
+    some.truncate(count);
+    some.sort();
+    some
+}
+
+/// Returns all directed links between ends for which `apart` holds.
+fn pairs(nodes: &[String], apart: impl Fn(&String, &String) -> bool) -> Vec<Link> {
+    let mut links = Vec::new();
+    for from in nodes {
+        for to in nodes {
+            if from != to && apart(from, to) {
+                links.push((from.clone(), to.clone()));
+            }
+        }
+    }
+    links
+}
+
+/// Returns the links that a packet fault affects.
+pub fn packet_links(packets: &Packets, view: &ClusterView<'_>) -> Result<Vec<Link>, TargetError> {
+    links_between(&packets.from, &packets.to, view)
+}
+
+/// Returns the links from one target to another, at least one. Either may be the clients. No link
+/// leads from a node to itself. If one end is a fixed node and the other is random, the random one
+/// is a different node.
+pub fn links_between(
+    from: &Target,
+    to: &Target,
+    view: &ClusterView<'_>,
+) -> Result<Vec<Link>, TargetError> {
+    let by_chance = |target: &Target| matches!(target, Target::Any | Target::Follower);
+    let (from, to) = if by_chance(from) && !by_chance(to) {
+        let to = end(to, &[], view)?;
+        (end(from, &to, view)?, to)
+    } else {
+        let from = end(from, &[], view)?;
+        let to = end(to, &from, view)?;
+        (from, to)
+    };
+    let mut ends = view.nodes.to_vec();
+    ends.push(CLIENTS.to_string());
+    let links = pairs(&ends, |a, b| from.contains(a) && to.contains(b));
+    if links.is_empty() { Err(TargetError::NoNode) } else { Ok(links) }
+}
+
+/// Returns the nodes at one end of the links, given those at the other end.
+fn end(
+    target: &Target,
+    other: &[String],
+    view: &ClusterView<'_>,
+) -> Result<Vec<String>, TargetError> {
+    if *target == Target::All {
+        return Ok(view.nodes.to_vec());
+    }
+    // A minority and a majority at the two ends have no node in common.
+    let is_some = matches!(target, Target::Minority | Target::Majority);
+    let taken = |node: &&String| (other.len() == 1 || is_some) && other.contains(node);
+    let running: Vec<_> = view.running.iter().filter(|node| !taken(node)).cloned().collect();
+    targets(target, &ClusterView { running: &running, ..*view })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    fn nodes(count: usize) -> Vec<String> {
+        (1..=count).map(|number| format!("n{number}")).collect()
+    }
+
+    fn moment<'a>(nodes: &'a [String], leader: Option<&'a str>, seed: u64) -> ClusterView<'a> {
+        ClusterView { nodes, running: nodes, leader, candidates: &nodes[2..], seed }
+    }
+
+    #[test]
+    fn targets_resolve_to_the_nodes_that_they_name() {
+        let all = nodes(5);
+        for seed in 0..50 {
+            let moment = moment(&all, Some("n2"), seed);
+            assert_eq!(targets(&Target::Leader, &moment), Ok(vec!["n2".to_string()]));
+            assert_eq!(targets(&Target::Node("n4".into()), &moment), Ok(vec!["n4".to_string()]));
+            assert_eq!(targets(&Target::All, &moment), Ok(all.clone()));
+            assert_ne!(targets(&Target::Follower, &moment).unwrap(), ["n2"]);
+            assert!(moment.candidates.contains(&targets(&Target::Candidate, &moment).unwrap()[0]));
+            let list = Target::Nodes(all[1..3].to_vec());
+            assert_eq!(targets(&list, &moment).unwrap(), ["n2", "n3"]);
+        }
+        let any: BTreeSet<_> = (0..100)
+            .map(|seed| targets(&Target::Any, &moment(&all, None, seed)).unwrap())
+            .collect();
+        assert_eq!(any.len(), 5);
+    }
+
+    #[test]
+    fn minorities_and_majorities_are_drawn_from_running_nodes() {
+        let mut drawn = BTreeSet::new();
+        for (count, minority, majority) in [(3, 1, 2), (4, 1, 3), (5, 2, 3), (6, 2, 4)] {
+            let all = nodes(count);
+            for seed in 0..50 {
+                let moment = moment(&all, None, seed);
+                let few = targets(&Target::Minority, &moment).unwrap();
+                assert_eq!(few.len(), minority);
+                assert_eq!(targets(&Target::Majority, &moment).unwrap().len(), majority);
+                drawn.insert(few);
+            }
+            let moment = ClusterView { running: &all[1..majority], ..moment(&all, None, 1) };
+            assert_eq!(targets(&Target::Majority, &moment), Err(TargetError::TooFew));
+            let few = targets(&Target::Minority, &moment).unwrap();
+            assert!(few.iter().all(|node| moment.running.contains(node)), "{few:?}");
+        }
+        assert!(drawn.len() >= 3 + 4 + 10, "all of them come: {drawn:?}");
+    }
+
+    #[test]
+    fn unresolvable_target_reports_the_reason() {
+        let all = nodes(3);
+        let leaderless = ClusterView { candidates: &[], ..moment(&all, None, 1) };
+        assert_eq!(targets(&Target::Candidate, &leaderless), Err(TargetError::NoCandidate));
+        assert_eq!(targets(&Target::Leader, &leaderless), Err(TargetError::NoLeader));
+        assert_eq!(targets(&Target::Follower, &leaderless), Err(TargetError::NoLeader));
+        let dead = ClusterView { running: &[], ..leaderless };
+        assert_eq!(targets(&Target::Any, &dead), Err(TargetError::NoNode));
+        assert_eq!(targets(&Target::All, &dead), Err(TargetError::NoNode));
+    }
+
+    #[test]
+    fn packet_fault_affects_the_links_between_its_targets() {
+        let all = nodes(3);
+        let moment = moment(&all, Some("n2"), 1);
+        let packets = |from, to| Packets { from, to, ..Packets::default() };
+        assert_eq!(packet_links(&packets(Target::All, Target::All), &moment).unwrap().len(), 6);
+        let from_leader = packet_links(&packets(Target::Leader, Target::All), &moment).unwrap();
+        assert!(from_leader.len() == 2 && from_leader.iter().all(|(from, _)| from == "n2"));
+        for seed in 0..50 {
+            let moment = ClusterView { seed, ..moment };
+            for (from, to) in [
+                (Target::Any, Target::Any),
+                (Target::Any, Target::Node("n1".into())),
+                (Target::Follower, Target::Follower),
+                (Target::Leader, Target::Follower),
+            ] {
+                assert_eq!(packet_links(&packets(from, to), &moment).unwrap().len(), 1);
+            }
+        }
+        let client = |from: &str, to: &str| vec![(from.to_string(), to.to_string())];
+        let asked = packet_links(&packets(Target::Clients, Target::Leader), &moment);
+        assert_eq!(asked, Ok(client("clients", "n2")));
+        let answered = packet_links(&packets(Target::Node("n3".into()), Target::Clients), &moment);
+        assert_eq!(answered, Ok(client("n3", "clients")));
+        assert_eq!(packet_links(&packets(Target::All, Target::Clients), &moment).unwrap().len(), 3);
+        let all = nodes(5);
+        let moment = self::moment(&all, None, 1);
+        let apart = packet_links(&packets(Target::Minority, Target::Majority), &moment).unwrap();
+        assert_eq!(apart.len(), 2 * 3, "nobody is on both sides");
+        let moment = ClusterView { leader: Some("n2"), ..moment };
+        let to_itself = packets(Target::Leader, Target::Leader);
+        assert_eq!(packet_links(&to_itself, &moment), Err(TargetError::NoNode));
+    }
+}

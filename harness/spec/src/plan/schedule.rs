@@ -1,0 +1,252 @@
+//! The fault schedule: which faults are injected, and when.
+//!
+//! All random choices are drawn here. Some decisions depend on the state of the system. For them,
+//! the schedule has conditions to wait for, and targets that are resolved when the fault is
+//! applied.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use faultline_base::random::{Random, stream};
+use serde::{Deserialize, Serialize};
+
+use crate::workload::{
+    Choice, Fault, FaultRule, Lasts, PowerLoss, RuleStep, RunProgress, Trigger, Weighted, When,
+    Workload,
+};
+
+/// All faults of a run.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Schedule {
+    pub occurrences: Vec<Occurrence>,
+}
+
+/// One or more rounds of steps that a rule plans from one moment on.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Occurrence {
+    /// When it begins, relative to the start of the drive phase.
+    pub at: Duration,
+    /// The event that triggers each round. Without one, there is a single round.
+    pub on: Option<Trigger>,
+    /// The rounds, each a sequence of steps. A triggered rule has one round for each time that it
+    /// is triggered.
+    pub rounds: Vec<Vec<Step>>,
+}
+
+/// A group of faults that begin and end together.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Step {
+    /// The condition that must be met before the step begins.
+    pub waits_for: Option<Condition>,
+    /// The faults that begin with this step. A step without faults only waits.
+    pub faults: Vec<PlannedFault>,
+    /// How long the faults are in force.
+    pub lasts: Lasts,
+    /// The condition that ends them earlier.
+    pub until: Option<Condition>,
+    /// The time from the start of this step to the start of the next one. If `None`, the next step
+    /// starts when this one ends.
+    pub next: Option<Duration>,
+}
+
+/// A condition that is met at a time unknown in advance.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Condition {
+    /// An event occurs.
+    Event(Trigger),
+    /// The run has progressed as far as a recorded run had.
+    Progress(RunProgress),
+}
+
+/// A planned fault.
+#[derive(Clone, Debug, PartialEq)]
+pub struct PlannedFault {
+    /// `f1`, `f2`, … in the order of time. Triggered faults come last.
+    pub id: String,
+    pub fault: Fault,
+    /// The seed for the fault's random choices (`any`, `halves`).
+    pub seed: u64,
+    /// The rule of the workload that planned it.
+    pub rule: RuleOccurrence,
+}
+
+/// One occurrence of a rule of the workload. Both numbers count from 1.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RuleOccurrence {
+    pub rule: usize,
+    pub occurrence: usize,
+}
+
+impl Schedule {
+    /// Derives the schedule from a workload and a seed. Each rule draws from its own random stream,
+    /// so rules do not influence each other.
+    pub fn new(workload: &Workload, seed: u64) -> Self {
+        let mut occurrences = Vec::new();
+        for (place, rule) in workload.faults.iter().enumerate() {
+            let mut random = stream(seed, &format!("faults {place}"));
+            occurrences.extend(occurrences_of(rule, workload.duration, &mut random));
+        }
+        occurrences.sort_by_key(|occurrence| (occurrence.on.is_some(), occurrence.at));
+        let rounds = occurrences.iter_mut().flat_map(|occurrence| &mut occurrence.rounds);
+        let faults = rounds.flatten().flat_map(|step| &mut step.faults);
+        for (number, fault) in faults.enumerate() {
+            fault.id = format!("f{}", number + 1);
+        }
+        Self { occurrences }
+    }
+
+    /// Returns all faults, in the order of their names.
+    pub fn faults(&self) -> impl Iterator<Item = &PlannedFault> {
+        let rounds = self.occurrences.iter().flat_map(|occurrence| &occurrence.rounds);
+        rounds.flatten().flat_map(|step| &step.faults)
+    }
+
+    /// Returns the nodes that may lose their power. If a fault does not name them, all may.
+    pub fn fragile(&self, nodes: &[String]) -> BTreeSet<String> {
+        let struck = self.faults().filter_map(|planned| match &planned.fault {
+            Fault::PowerLoss(PowerLoss { node, .. }) => Some(node.named()),
+            _ => None,
+        });
+        struck.flat_map(|named| if named.is_empty() { nodes } else { named }).cloned().collect()
+    }
+}
+
+impl FaultRule {
+    /// Returns how often the rule can occur in a run: `every 5s` in 30 s gives six occurrences.
+    pub fn occurrences(&self, duration: Duration) -> usize {
+        match &self.when {
+            When::At(_) => 1,
+            When::On(_, times) => *times as usize,
+            When::Every(period) => (duration.as_nanos() / period.as_nanos()) as usize,
+        }
+    }
+}
+
+/// Plans all occurrences of a rule. A triggered rule has one, with a round for each time that it is
+/// triggered. A periodic rule occurs once in each period, at a random time such that it ends within
+/// the period.
+fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> Vec<Occurrence> {
+    let count = rule.occurrences(duration);
+    match &rule.when {
+        When::At(at) => {
+            vec![Occurrence { at: *at, on: None, rounds: vec![round(rule, 1, random)] }]
+        }
+        When::On(trigger, _) => {
+            let (at, on) = (Duration::ZERO, Some(trigger.clone()));
+            let rounds = (1..=count).map(|number| round(rule, number, random)).collect();
+            vec![Occurrence { at, on, rounds }]
+        }
+        When::Every(period) => {
+            let room = period.saturating_sub(rule.length()).as_nanos().max(1) as u64;
+            let mut begin = |slot| *period * slot as u32 + Duration::from_nanos(random.below(room));
+            let begins: Vec<_> = (0..count).map(&mut begin).collect();
+            let occurrence = |(slot, at): (usize, Duration)| Occurrence {
+                at,
+                on: None,
+                rounds: vec![round(rule, slot + 1, random)],
+            };
+            begins.into_iter().enumerate().map(occurrence).collect()
+        }
+    }
+}
+
+/// Plans the steps of one occurrence of a rule.
+fn round(rule: &FaultRule, occurrence: usize, random: &mut Random) -> Vec<Step> {
+    let of = RuleOccurrence { rule: rule.number, occurrence };
+    rule.steps.iter().map(|step| planned(step, of, random)).collect()
+}
+
+fn planned(step: &RuleStep, rule: RuleOccurrence, random: &mut Random) -> Step {
+    let faults = chosen(step, random).into_iter();
+    let planned = |fault| PlannedFault { id: String::new(), fault, seed: random.next(), rule };
+    Step {
+        faults: faults.map(planned).collect(),
+        waits_for: step.on.clone().map(Condition::Event),
+        lasts: step.lasts,
+        until: step.until.clone().map(Condition::Event),
+        next: step.next,
+    }
+}
+
+fn chosen(step: &RuleStep, random: &mut Random) -> Vec<Fault> {
+    match step.choice {
+        Choice::OneOf => pick_weighted(&step.faults, random).cloned().into_iter().collect(),
+        Choice::AllOf => step.faults.iter().map(|weighted| weighted.fault.clone()).collect(),
+    }
+}
+
+/// Draws one of several faults, in proportion to their weights.
+fn pick_weighted<'a>(faults: &'a [Weighted], random: &mut Random) -> Option<&'a Fault> {
+    let sum: u64 = faults.iter().map(|fault| u64::from(fault.weight)).sum();
+    let mut drawn = if sum == 0 { return None } else { random.below(sum) };
+    for Weighted { weight, fault } in faults {
+        match drawn.checked_sub(u64::from(*weight)) {
+            None => return Some(fault),
+            Some(rest) => drawn = rest,
+        }
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workload::examples::with_faults;
+
+    #[test]
+    fn occurrences_of_a_rule_never_overlap_and_end_within_the_run() {
+        let workload = with_faults(
+            "\n  - every: 3s\n    for: 2s\n    one_of: [{ kill: { node: leader } }, { pause: { node: any } }]",
+        );
+        for seed in 0..200 {
+            let occurrences = Schedule::new(&workload, seed).occurrences;
+            assert_eq!(occurrences.len(), 10); // 30 s
+            let lasts = Duration::from_secs(2);
+            for pair in occurrences.windows(2) {
+                assert!(pair[0].at + lasts <= pair[1].at, "seed {seed}: {pair:?}");
+            }
+            assert!(occurrences.iter().all(|each| each.at + lasts <= workload.duration));
+        }
+    }
+
+    #[test]
+    fn same_seed_gives_the_same_schedule_and_weights_are_respected() {
+        let workload = with_faults(
+            "\n  - every: 100ms\n    for: 50ms\n    one_of: [{ weight: 3, kill: { node: leader } }, { pause: { node: any } }]",
+        );
+        assert_eq!(Schedule::new(&workload, 7), Schedule::new(&workload, 7));
+        assert_ne!(Schedule::new(&workload, 7), Schedule::new(&workload, 8));
+        let schedule = Schedule::new(&workload, 7);
+        let kills = schedule.faults().filter(|each| matches!(each.fault, Fault::Kill(_))).count();
+        assert!((195..255).contains(&kills), "{kills} of 300");
+    }
+
+    #[test]
+    fn all_of_starts_its_faults_together() {
+        let workload = with_faults(
+            "\n  - at: 4s\n    for: 1s\n    all_of: [{ kill: { node: n1 } }, { pause: { node: n2 } }]",
+        );
+        let occurrences = Schedule::new(&workload, 7).occurrences;
+        assert_eq!((occurrences.len(), occurrences[0].at), (1, Duration::from_secs(4)));
+        let ids: Vec<_> = occurrences[0].rounds[0][0].faults.iter().map(|each| &each.id).collect();
+        assert_eq!(ids, ["f1", "f2"]);
+    }
+
+    #[test]
+    fn triggered_rule_is_planned_for_each_occurrence() {
+        let workload = with_faults(
+            "\n  - on: { leader: elected }\n    times: 2\n    sequence:\n      - { for: 1s, all_of: [pause: { node: leader }] }\n      - { wait: 1s }\n  \
+             - { at: 1s, for: 1s, all_of: [kill: { node: n1 }] }",
+        );
+        let occurrences = Schedule::new(&workload, 7).occurrences;
+        let kill = &occurrences[0].rounds[0][0].faults[0];
+        assert_eq!(kill.id, "f1", "the kill, which has a time");
+        assert_eq!(kill.rule, RuleOccurrence { rule: 2, occurrence: 1 });
+        let Occurrence { on, rounds, .. } = &occurrences[1];
+        assert!(on.is_some());
+        let faults = |round: &Vec<Step>| round.iter().map(|step| step.faults.len()).collect();
+        let shape: Vec<Vec<_>> = rounds.iter().map(faults).collect();
+        assert_eq!(shape, [[1, 0], [1, 0]]);
+        assert_eq!(rounds[1][0].faults[0].rule, RuleOccurrence { rule: 1, occurrence: 2 });
+    }
+}

@@ -1,0 +1,195 @@
+//! Swarm testing: each run uses a random subset of the workload's faults, with random intensity.
+//!
+//! One fault can keep another from doing harm. So a run with all faults at once hides bugs that a
+//! subset would reveal (Groce et al., *Swarm Testing*, 2012). Every rule, and every alternative
+//! within a rule, is therefore kept or omitted at random. Periods, durations, probabilities and
+//! delays are scaled up or down.
+
+use std::time::Duration;
+
+use faultline_base::random::{Random, stream};
+
+use super::schedule::Schedule;
+use crate::workload::{Choice, FaultRule, Lasts, When, Workload};
+
+/// The probability that a run keeps a rule. A simulated trial of `swarm.yaml` found one of 36
+/// mistakes in our own node with probability 0.22. When half of the rules were kept, it was 0.19.
+const RULE_KEPT: f64 = 0.75;
+
+/// Derives the fault schedule of a run from workload and seed. Also describes the faults that a
+/// swarm run leaves out.
+pub fn drawn(workload: &Workload, seed: u64) -> (Schedule, Vec<String>) {
+    if !workload.swarm {
+        return (Schedule::new(workload, seed), Vec::new());
+    }
+    let mut selected = workload.clone();
+    let left_out;
+    (selected.faults, left_out) = swarm(workload, seed);
+    (Schedule::new(&selected, seed), left_out)
+}
+
+/// Returns the faults that this seed selects from a workload, and a description of the omitted
+/// ones.
+fn swarm(workload: &Workload, seed: u64) -> (Vec<FaultRule>, Vec<String>) {
+    let mut random = stream(seed, "swarm");
+    let mut rules: Vec<_> = workload
+        .faults
+        .iter()
+        .map(|rule| (random.chance(RULE_KEPT), vary(rule, &mut random)))
+        .collect();
+    // A swarm run needs at least one fault, and an event may never happen.
+    let is_timed = |rule: &FaultRule| !matches!(rule.when, When::On(..));
+    let timed: Vec<_> = (0..rules.len()).filter(|&place| is_timed(&rules[place].1.0)).collect();
+    let candidates = if timed.is_empty() { (0..rules.len()).collect() } else { timed };
+    if let Some(place) = random.pick(&candidates)
+        && candidates.iter().all(|&place| !rules[place].0)
+    {
+        rules[*place].0 = true;
+    }
+    let mut left_out = Vec::new();
+    let mut faults = Vec::new();
+    for (number, (kept, (rule, dropped))) in rules.into_iter().enumerate() {
+        if kept {
+            left_out
+                .extend(dropped.into_iter().map(|kind| format!("{kind} of rule {}", number + 1)));
+            faults.push(fitted(rule, workload.duration));
+        } else {
+            left_out.push(format!("rule {}", number + 1));
+        }
+    }
+    (faults, left_out)
+}
+
+/// Selects some alternatives of a rule and scales its faults. Also returns the kinds of the omitted
+/// faults.
+fn vary(rule: &FaultRule, random: &mut Random) -> (FaultRule, Vec<&'static str>) {
+    let mut rule = rule.clone();
+    let mut dropped = Vec::new();
+    if let When::Every(period) = &mut rule.when {
+        *period = random.scaled(*period);
+    }
+    for step in &mut rule.steps {
+        if let Lasts::For(duration) = &mut step.lasts {
+            *duration = random.scaled(*duration);
+        }
+        if step.choice == Choice::OneOf && step.faults.len() > 1 {
+            let keeper = random.below(step.faults.len() as u64) as usize;
+            let mut kept = Vec::new();
+            for (place, fault) in step.faults.drain(..).enumerate() {
+                if place == keeper || random.chance(0.5) {
+                    kept.push(fault);
+                } else {
+                    dropped.push(fault.fault.kind());
+                }
+            }
+            step.faults = kept;
+        }
+        for fault in &mut step.faults {
+            fault.fault.vary(random);
+        }
+    }
+    (rule, dropped)
+}
+
+/// Adjusts a scaled rule so that it still fits into its period and into the run.
+fn fitted(mut rule: FaultRule, duration: Duration) -> FaultRule {
+    let length = rule.length();
+    match &mut rule.when {
+        When::Every(period) => {
+            *period = (*period).max(length + Duration::from_millis(1)).min(duration);
+        }
+        When::At(at) => *at = (*at).min(duration.saturating_sub(length)),
+        When::On(..) => {}
+    }
+    rule
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::Schedule;
+    use crate::workload::Fault;
+    use crate::workload::examples::with_faults;
+
+    const RULES: &str = "\n  - every: 3s\n    for: 1s\n    one_of: [{ kill: { node: leader } }, { pause: { node: any } }]\n  \
+                         - every: 2s\n    for: 1s\n    all_of: [partition: { isolate: leader }]\n  \
+                         - at: 25s\n    for: 4s\n    all_of: [messages: { drop: 60%, delay: 10ms }]";
+
+    #[test]
+    fn every_seed_selects_a_reproducible_nonempty_subset_of_faults() {
+        let workload = with_faults(RULES);
+        let (mut shapes, mut all, mut none) = (std::collections::BTreeSet::new(), 0, 0);
+        for seed in 0..200 {
+            let mut drawn = with_faults(RULES);
+            let left_out;
+            (drawn.faults, left_out) = swarm(&workload, seed);
+            assert_eq!(swarm(&workload, seed).0, drawn.faults);
+            let schedule = Schedule::new(&drawn, seed);
+            for occurrence in &schedule.occurrences {
+                let steps = occurrence.rounds.iter().flatten();
+                let length: Duration = steps.map(|step| step.lasts.duration()).sum();
+                assert!(occurrence.at + length <= workload.duration, "seed {seed}");
+            }
+            none += usize::from(drawn.faults.is_empty());
+            all += usize::from(left_out.is_empty());
+            shapes.insert(left_out);
+        }
+        assert_eq!(none, 0, "a run without a fault");
+        assert!((1..100).contains(&all), "all of it in {all} of 200 runs");
+        assert!(shapes.len() >= 7, "{shapes:?}");
+    }
+
+    #[test]
+    fn every_seed_has_a_fault_that_waits_for_no_event() {
+        let workload = with_faults(
+            "\n  - { on: { leader: elected }, for: 1s, all_of: [kill: { node: leader }] }\n  \
+             - { every: 3s, for: 1s, all_of: [kill: { node: leader }] }",
+        );
+        for seed in 0..50 {
+            let (faults, left_out) = swarm(&workload, seed);
+            assert!(faults.iter().any(|rule| rule.number == 2), "seed {seed}: {left_out:?}");
+        }
+    }
+
+    #[test]
+    fn packet_faults_are_scaled_within_valid_limits() {
+        let workload = with_faults(
+            "\n  - at: 1s\n    for: 1s\n    all_of: [packets: { loss: 60%, reorder: 10%, reorder_by: 1ms, rate: 1MB/s }]\n  \
+             - at: 5s\n    for: 1s\n    all_of: [packets: { loss_bursts: { begin: 2%, end: 70% }, delay: 10ms }]",
+        );
+        let (mut losses, mut rates) = (Vec::new(), Vec::new());
+        for seed in 0..200 {
+            for rule in swarm(&workload, seed).0 {
+                let Some(Fault::Packets(packets)) = rule.faults().next() else {
+                    panic!("{rule:?}")
+                };
+                if let Some(bursts) = packets.loss_bursts {
+                    assert!((0.01..=0.04).contains(&bursts.begin), "{packets:?}");
+                    assert!((0.35..=1.0).contains(&bursts.end), "{packets:?}");
+                    assert!((5..=20).contains(&packets.delay.as_millis()), "{packets:?}");
+                } else {
+                    assert!(!packets.reorder_by.is_zero() && packets.reorder > 0.0, "{packets:?}");
+                    losses.push(packets.loss);
+                    rates.extend(packets.rate);
+                }
+            }
+        }
+        assert!(losses.iter().all(|loss| (0.3..=1.0).contains(loss)), "{losses:?}");
+        assert!(losses.iter().any(|loss| *loss < 0.5) && losses.contains(&1.0), "{losses:?}");
+        assert!(rates.iter().any(|rate| *rate < 800_000), "{rates:?}");
+        assert!(rates.iter().any(|rate| *rate > 1_250_000), "{rates:?}");
+    }
+
+    #[test]
+    fn scaled_probabilities_never_exceed_one() {
+        for seed in 0..200 {
+            for rule in swarm(&with_faults(RULES), seed).0 {
+                for fault in rule.faults() {
+                    if let Fault::Messages(messages) = fault {
+                        assert!((0.3..=1.0).contains(&messages.drop), "{messages:?}");
+                    }
+                }
+            }
+        }
+    }
+}

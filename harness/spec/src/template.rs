@@ -1,0 +1,535 @@
+//! Templates and expressions of system files, and the expressions of files that describe objects.
+//!
+//! Both are compiled when the file is read, so a mistake in one is an error of the file. They see
+//! nothing but their [`Scope`], and a limit ends those that would never end.
+
+mod data;
+mod depth;
+mod equality;
+mod language;
+mod tokens;
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::fmt;
+use std::sync::{Arc, LazyLock};
+
+use minijinja::value::{Serde, Value as Item, ValueKind};
+use minijinja::{Environment, ErrorKind, context};
+use regex::Regex;
+use schemars::json_schema;
+use serde::de::{Error as _, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+
+pub use self::data::plain;
+use self::data::{DATA_ENVIRONMENT, FUNCTIONS};
+pub(crate) use self::data::{key_of, to_item, to_json};
+use self::language::{ENVIRONMENT, invalid, text_of};
+use crate::yaml::{schema, suggest};
+
+/// Every name that templates and expressions can use somewhere, so that a misspelt one is an error
+/// of the file.
+const NAMES: [&str; 46] = [
+    // Everywhere.
+    "node",
+    "nodes",
+    "peers",
+    "with",
+    "here",
+    "seed",
+    "run", //
+    // The answer to a request.
+    "status",
+    "body",
+    "text",
+    "headers",
+    "exit",
+    "output",
+    "errors", //
+    // A change of members.
+    "member",
+    "id", //
+    // A partition.
+    "others", //
+    // The operation of a client.
+    "key",
+    "value",
+    "old",
+    "revision",
+    "new",
+    "owner",
+    "delivery",
+    "ttl",
+    "offset",
+    "from",
+    "to",
+    "amount",
+    "accounts",
+    "balance",
+    "steps",
+    "operation",
+    "argument",
+    "process", //
+    // Functions and words of the template language.
+    "range",
+    "dict",
+    "namespace",
+    "debug",
+    "loop",
+    "self",
+    "true",
+    "false",
+    "none",
+    "caller",
+    "super",
+];
+
+/// The only name in an environment of one template.
+const ONLY: &str = "template";
+
+/// The expressions and statements of a template.
+static CODE: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?s)\{\{.*?\}\}|\{%.*?%\}"));
+/// The texts in an expression.
+static TEXTS: LazyLock<Regex> = LazyLock::new(|| pattern(r#"(?s)'(\\.|[^'\\])*'|"(\\.|[^"\\])*""#));
+/// The names of the filters in an expression.
+static FILTERS: LazyLock<Regex> = LazyLock::new(|| pattern(r"\|\s*(\w+)"));
+
+type Error = minijinja::Error;
+
+/// The names that a template or an expression can use, with their values. Cheap to clone.
+#[derive(Clone, Debug, Default, Serialize)]
+#[serde(transparent)]
+pub struct Scope(#[serde(serialize_with = "names")] Arc<BTreeMap<&'static str, Item>>);
+
+impl Scope {
+    /// Adds a name, or gives it another value.
+    pub fn with(mut self, name: &'static str, value: impl Serialize) -> Self {
+        debug_assert!(NAMES.contains(&name), "the file cannot use `{name}`");
+        Arc::make_mut(&mut self.0).insert(name, Item::from(Serde(value)));
+        self
+    }
+
+    /// Returns the value of a name that is a text.
+    pub fn text(&self, name: &str) -> Option<&str> {
+        self.0.get(name)?.as_str()
+    }
+
+    /// Returns the value of a name as templates would show it.
+    pub fn shown(&self, name: &str) -> Option<String> {
+        self.0.get(name).and_then(|value| text_of(value).ok())
+    }
+
+    /// Returns the value of a name.
+    pub fn value(&self, name: &str) -> Option<Value> {
+        serde_json::to_value(self.0.get(name)?).ok()
+    }
+
+    /// Formats the answer to a request in short.
+    pub fn answer(&self) -> String {
+        let parts = ["status", "exit", "errors", "text", "output"].into_iter();
+        let short = |text: &str| faultline_base::sanitize::shortened_within(text.trim(), 300);
+        let parts = parts.filter_map(|name| Some(format!("{name} {}", short(&self.shown(name)?))));
+        parts.collect::<Vec<_>>().join(", ")
+    }
+
+    /// Says which of these paths, such as `node.address`, has a field that is missing.
+    fn missing_field(&self, mut paths: HashSet<String>) -> Option<String> {
+        let mut paths: Vec<_> = paths.drain().collect();
+        paths.sort_unstable();
+        paths.iter().find_map(|path| {
+            let (name, fields) = path.split_once('.')?;
+            let (mut value, mut known) = (self.value(name)?, name.len());
+            for field in fields.split('.') {
+                let names: Vec<_> = value.as_object()?.keys().map(String::as_str).collect();
+                if !names.contains(&field) {
+                    let (whole, hint) = (&path[..known], suggest(field, &names));
+                    return Some(format!("`{whole}` has no field `{field}`{hint}"));
+                }
+                value = value[field].take();
+                known += 1 + field.len();
+            }
+            None
+        })
+    }
+
+    fn item(&self) -> Item {
+        Item::from_dyn_object(self.0.clone())
+    }
+}
+
+fn names<S: serde::Serializer>(
+    names: &BTreeMap<&'static str, Item>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    names.serialize(serializer)
+}
+
+/// A text with `{{ expressions }}` and `{% statements %}`.
+#[derive(Clone)]
+pub struct Template {
+    source: Arc<str>,
+    /// None for a plain text.
+    compiled: Option<Arc<Environment<'static>>>,
+}
+
+impl Template {
+    /// Compiles a template. An error is one of the file.
+    pub fn parse(source: &str) -> Result<Self, String> {
+        if !["{{", "{%", "{#"].iter().any(|mark| source.contains(mark)) {
+            return Ok(Self { source: source.into(), compiled: None });
+        }
+        depth::check_template(source).map_err(|reason| about("template", source, &reason))?;
+        let mut environment = ENVIRONMENT.clone();
+        environment
+            .add_template_owned(ONLY, source.to_string())
+            .map_err(|error| describe("template", source, &error, None))?;
+        let template = environment.get_template(ONLY).expect("it was just added");
+        check_names(source, template.undeclared_variables(false), &NAMES)?;
+        for code in CODE.find_iter(source) {
+            check_filters(&ENVIRONMENT, source, code.as_str())?;
+        }
+        Ok(Self { source: source.into(), compiled: Some(Arc::new(environment)) })
+    }
+
+    /// Fills in the values.
+    pub fn render(&self, scope: &Scope) -> Result<String, String> {
+        let Some(environment) = &self.compiled else { return Ok(self.source.to_string()) };
+        let template = environment.get_template(ONLY).expect("it was added when it was compiled");
+        template.render(scope.item()).map_err(|error| {
+            let missing = scope.missing_field(template.undeclared_variables(true));
+            describe("template", &self.source, &error, missing)
+        })
+    }
+
+    /// Whether the template depends on a name.
+    pub fn uses(&self, name: &str) -> bool {
+        let Some(environment) = &self.compiled else { return false };
+        let template = environment.get_template(ONLY).expect("it was added when it was compiled");
+        template.undeclared_variables(false).contains(name)
+    }
+
+    /// The text as written.
+    pub fn source(&self) -> &str {
+        &self.source
+    }
+}
+
+impl fmt::Debug for Template {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Template({:?})", self.source)
+    }
+}
+
+schema!(Template, |_| json_schema!({ "type": ["string", "number", "boolean"] }));
+
+impl<'de> Deserialize<'de> for Template {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let source = deserializer.deserialize_any(Scalar)?;
+        Self::parse(&source).map_err(D::Error::custom)
+    }
+}
+
+/// Renders a list of arguments. Those that render to an empty text are left out.
+pub fn arguments(templates: &[Template], scope: &Scope) -> Result<Vec<String>, String> {
+    let rendered = templates.iter().map(|template| template.render(scope));
+    rendered.filter(|text| !matches!(text, Ok(text) if text.is_empty())).collect()
+}
+
+/// Reads a text, or a number or truth value as the text that was written. So a port needs no
+/// quotes.
+struct Scalar;
+
+impl Visitor<'_> for Scalar {
+    type Value = String;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a text")
+    }
+
+    fn visit_str<E: serde::de::Error>(self, text: &str) -> Result<String, E> {
+        Ok(text.to_string())
+    }
+
+    fn visit_i64<E: serde::de::Error>(self, number: i64) -> Result<String, E> {
+        Ok(number.to_string())
+    }
+
+    fn visit_u64<E: serde::de::Error>(self, number: u64) -> Result<String, E> {
+        Ok(number.to_string())
+    }
+
+    fn visit_f64<E: serde::de::Error>(self, number: f64) -> Result<String, E> {
+        Ok(number.to_string())
+    }
+
+    fn visit_bool<E: serde::de::Error>(self, is_true: bool) -> Result<String, E> {
+        Ok(is_true.to_string())
+    }
+}
+
+/// An expression without braces, such as `status == 200`.
+#[derive(Clone)]
+pub struct Expression {
+    source: Arc<str>,
+    compiled: Arc<minijinja::Expression<'static, 'static>>,
+}
+
+impl Expression {
+    /// Compiles an expression. An error is one of the file.
+    pub fn parse(source: &str) -> Result<Self, String> {
+        Self::parse_with(source, &NAMES)
+    }
+
+    /// Compiles an expression that can use these names.
+    pub fn parse_with(source: &str, names: &[&str]) -> Result<Self, String> {
+        Self::compile(&ENVIRONMENT, source, names)
+    }
+
+    /// Compiles an expression over the state of an object, which treats values as JSON.
+    pub(crate) fn parse_of_data(source: &str, names: &[&str]) -> Result<Self, String> {
+        let as_written = Self::compile(&DATA_ENVIRONMENT, source, &[names, &FUNCTIONS].concat())?;
+        let compiled = DATA_ENVIRONMENT.compile_expression_owned(equality::rewritten(source));
+        let compiled = compiled.map_err(|error| as_written.describe(&error))?;
+        Ok(Self { compiled: Arc::new(compiled), ..as_written })
+    }
+
+    fn compile(
+        environment: &'static Environment<'static>,
+        source: &str,
+        names: &[&str],
+    ) -> Result<Self, String> {
+        depth::check_expression(source).map_err(|reason| about("expression", source, &reason))?;
+        let compiled = environment
+            .compile_expression_owned(source.to_string())
+            .map_err(|error| describe("expression", source, &error, None))?;
+        check_names(source, compiled.undeclared_variables(false), names)?;
+        check_filters(environment, source, source)?;
+        Ok(Self { source: source.into(), compiled: Arc::new(compiled) })
+    }
+
+    /// Returns the tokens outside of brackets, and the opening bracket of each pair.
+    pub(crate) fn outer_tokens(&self) -> Vec<&str> {
+        let mut open = 0;
+        let outer = tokens::tokens(&self.source).filter(|token| {
+            let is_outer = open == 0;
+            open += i32::from(token.opens()) - i32::from(token.closes());
+            is_outer
+        });
+        outer.map(|token| token.text).collect()
+    }
+
+    /// Returns the part of a name that the expression is, as a JSON pointer: `/balance` for
+    /// `state.balance`. Returns nothing if the expression computes anything.
+    pub(crate) fn pointer_into(&self, name: &str) -> Option<String> {
+        let texts = tokens::tokens(&self.source).map(|token| token.text);
+        match texts.filter(|text| !matches!(*text, "(" | ")")).collect::<Vec<_>>()[..] {
+            [whole] if whole == name => Some(String::new()),
+            [whole, ".", field] if whole == name => Some(format!("/{field}")),
+            _ => None,
+        }
+    }
+
+    /// The text as written.
+    pub fn source(&self) -> &str {
+        &self.source
+    }
+
+    /// Whether the expression uses a name.
+    pub fn uses(&self, name: &str) -> bool {
+        self.compiled.undeclared_variables(false).contains(name)
+    }
+
+    /// Returns the fields of a name that the expression uses: `balance` for `state.balance`.
+    pub(crate) fn fields_of(&self, name: &str) -> BTreeSet<String> {
+        let used = self.compiled.undeclared_variables(true);
+        let field = |path: &String| {
+            let (first, rest) = path.split_once('.')?;
+            let field = rest.split('.').next()?;
+            (first == name).then(|| field.to_string())
+        };
+        used.iter().filter_map(field).collect()
+    }
+
+    /// Returns the value for a map of names. A missing field or an undefined name is an error.
+    pub fn value(&self, names: &Item) -> Result<Item, String> {
+        self.item(names.clone()).map_err(|error| self.describe(&error))
+    }
+
+    /// Returns the value. A missing field or an undefined name is an error.
+    pub fn evaluate(&self, scope: &Scope) -> Result<Value, String> {
+        let value = self.item(scope.item()).map_err(|error| {
+            let missing = scope.missing_field(self.compiled.undeclared_variables(true));
+            describe("expression", &self.source, &error, missing)
+        })?;
+        serde_json::to_value(&value).map_err(|error| format!("`{}`: {error}", self.source))
+    }
+
+    /// Says which field of the node the expression uses that does not exist. Such an expression
+    /// would never hold.
+    pub fn objection(&self, scope: &Scope) -> Option<String> {
+        let mut used = self.compiled.undeclared_variables(true);
+        used.retain(|path| path.starts_with("node."));
+        let missing = scope.missing_field(used)?;
+        Some(format!("the expression `{}`: {missing}", self.source))
+    }
+
+    /// Whether the expression is true. One that cannot be evaluated is not.
+    pub fn holds(&self, scope: &Scope) -> bool {
+        self.item(scope.item()).is_ok_and(|value| value.is_true())
+    }
+
+    fn item(&self, names: Item) -> Result<Item, Error> {
+        let value = self.compiled.eval(names)?;
+        match value.kind() {
+            ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),
+            ValueKind::Invalid => Err(invalid("not a value".into())),
+            _ => Ok(value),
+        }
+    }
+
+    fn describe(&self, error: &Error) -> String {
+        describe("expression", &self.source, error, None)
+    }
+}
+
+impl fmt::Debug for Expression {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Expression({:?})", self.source)
+    }
+}
+
+schema!(Expression, |_| json_schema!({ "type": ["string", "number", "boolean"] }));
+
+impl<'de> Deserialize<'de> for Expression {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let source = deserializer.deserialize_any(Scalar)?;
+        Self::parse(&source).map_err(D::Error::custom)
+    }
+}
+
+/// JSON whose texts are templates. A text that is exactly one `{{ expression }}` becomes the value
+/// of the expression, with its type.
+#[derive(Clone, Debug)]
+pub enum JsonTemplate {
+    Constant(Value),
+    Text(Template),
+    Native(Expression),
+    List(Vec<Self>),
+    Object(Vec<(Template, Self)>),
+}
+
+impl JsonTemplate {
+    /// Compiles all texts. An error is one of the file.
+    pub fn parse(value: Value) -> Result<Self, String> {
+        Ok(match value {
+            Value::String(text) => match only_expression(&text) {
+                Some(expression) => Self::Native(expression),
+                None => Self::Text(Template::parse(&text)?),
+            },
+            Value::Array(items) => {
+                Self::List(items.into_iter().map(Self::parse).collect::<Result<_, _>>()?)
+            }
+            Value::Object(fields) => {
+                let field = |(name, value): (String, Value)| {
+                    Ok::<_, String>((Template::parse(&name)?, Self::parse(value)?))
+                };
+                Self::Object(fields.into_iter().map(field).collect::<Result<_, _>>()?)
+            }
+            constant => Self::Constant(constant),
+        })
+    }
+
+    /// Fills in the values.
+    pub fn render(&self, scope: &Scope) -> Result<Value, String> {
+        Ok(match self {
+            Self::Constant(value) => value.clone(),
+            Self::Text(template) => Value::String(template.render(scope)?),
+            Self::Native(expression) => expression.evaluate(scope)?,
+            Self::List(items) => {
+                items.iter().map(|item| item.render(scope)).collect::<Result<_, _>>()?
+            }
+            Self::Object(fields) => {
+                let field = |(name, value): &(Template, Self)| {
+                    Ok::<_, String>((name.render(scope)?, value.render(scope)?))
+                };
+                Value::Object(fields.iter().map(field).collect::<Result<_, _>>()?)
+            }
+        })
+    }
+}
+
+schema!(JsonTemplate, |_| json_schema!({}));
+
+impl<'de> Deserialize<'de> for JsonTemplate {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::parse(Value::deserialize(deserializer)?).map_err(D::Error::custom)
+    }
+}
+
+/// Returns the expression if the text is nothing but one in braces.
+fn only_expression(text: &str) -> Option<Expression> {
+    let inner = text.trim().strip_prefix("{{")?.strip_suffix("}}")?;
+    // `{{ a }} {{ b }}` begins and ends like one, and is none.
+    Expression::parse(inner.trim()).ok()
+}
+
+fn pattern(pattern: &str) -> Regex {
+    Regex::new(pattern).expect("our patterns are well-formed")
+}
+
+/// Checks that all names exist somewhere.
+fn check_names(source: &str, used: HashSet<String>, names: &[&str]) -> Result<(), String> {
+    match used.into_iter().filter(|name| !names.contains(&name.as_str())).min() {
+        Some(name) => {
+            Err(format!("there is no name `{name}` for `{source}`{}", hint(&name, names)))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Checks that all filters exist. (The template engine itself would complain when it uses one.)
+fn check_filters(environment: &Environment<'_>, source: &str, code: &str) -> Result<(), String> {
+    let code = TEXTS.replace_all(code, "''");
+    let exists =
+        |name: &str| environment.render_str("{{ key is filter }}", context! { key => name });
+    for used in FILTERS.captures_iter(&code) {
+        if exists(&used[1]).is_ok_and(|exists| exists == "false") {
+            return Err(format!("there is no filter `{}` for `{source}`", &used[1]));
+        }
+    }
+    Ok(())
+}
+
+fn hint(name: &str, names: &[&str]) -> String {
+    let distance = |known: &&&str| strsim::damerau_levenshtein(known, name);
+    let near = names.iter().min_by_key(distance).filter(|known| distance(known) <= 2);
+    near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"))
+}
+
+/// Describes an error. `missing` says which field is missing, if one is.
+fn describe(what: &str, source: &str, error: &Error, missing: Option<String>) -> String {
+    let reason = match (error.kind(), error.detail()) {
+        (ErrorKind::UndefinedError, _) if let Some(missing) = missing => missing,
+        (ErrorKind::UndefinedError, _) => "it uses a name or a field that does not exist".into(),
+        (ErrorKind::OutOfFuel, _) => "it takes too long".into(),
+        (_, Some(detail)) => detail.to_string(),
+        (kind, None) => kind.to_string(),
+    };
+    let line = match error.line() {
+        Some(line) if source.trim_end().contains('\n') => format!(", line {line}"),
+        _ => String::new(),
+    };
+    format!("the {what} `{}`{line}: {reason}", beginning(source))
+}
+
+fn about(what: &str, source: &str, reason: &str) -> String {
+    format!("the {what} `{}`: {reason}", beginning(source))
+}
+
+/// Long texts (whole configuration files) are named by their beginning.
+fn beginning(source: &str) -> String {
+    faultline_base::sanitize::shortened(source.trim_end(), 100)
+}
+
+#[cfg(test)]
+mod tests;

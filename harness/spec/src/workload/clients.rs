@@ -1,0 +1,72 @@
+//! The section `clients` of a workload file.
+
+mod generator;
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use super::units;
+
+/// The clients.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Clients {
+    /// The number of clients; each has one operation in flight at a time.
+    pub count: u32,
+    /// The total rate of operations of all clients, such as `500/s`.
+    #[serde(with = "units::RateText")]
+    pub rate: f64,
+    /// Which node a client sends its operations to. Default `pinned`, or `leader` if there are
+    /// fewer clients than nodes: pinned clients would succeed at nothing while another node leads.
+    #[serde(default)]
+    pub routing: Option<Routing>,
+    /// Whether a follower answers reads itself, at the read index of the leader. If not, it
+    /// redirects the client to the leader.
+    #[serde(default)]
+    pub follower_reads: bool,
+    /// The share of reads that go to an object which another client has just changed; default 0%.
+    /// They see most mistakes of a faulty system, because nothing has replaced the change yet.
+    #[serde(default, with = "units::ShareText")]
+    pub read_after_write: f64,
+    /// How long a client waits for an answer; default 1s. After that the operation is *info*, or is
+    /// retried if `retry_for` is given.
+    #[serde(default = "default_timeout", with = "units::DurationText")]
+    pub timeout: Duration,
+    /// How long a client retries an unanswered operation on other nodes, counted from its start.
+    /// Operations that change state are numbered within a session, so each takes effect only once.
+    /// If left out, nothing is retried.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub retry_for: Option<Duration>,
+    /// The version of the generator of operations; default 2. Version 1 keeps a fixed beat, never
+    /// writes 0, and sends nothing that must be refused. Runs that it made are replayed with it.
+    #[serde(default = "latest_generator")]
+    pub generator: u32,
+}
+
+/// Returns the latest version of the generator. A change of the operations that a seed gives needs
+/// a new one, so that stored runs still replay.
+pub fn latest_generator() -> u32 {
+    2
+}
+
+fn default_timeout() -> Duration {
+    Duration::from_secs(1)
+}
+
+/// Which node a client sends its operations to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Routing {
+    /// Always the same node, leader or not. Its refusals are recorded. This finds stale answers of
+    /// deposed leaders.
+    Pinned,
+    /// The leader, as far as the client knows it.
+    Leader,
+    /// A random node for each operation.
+    Any,
+    /// Reads go to the client's own node, and everything else to the leader. So reads are answered
+    /// by other nodes than writes, where followers answer.
+    Near,
+}

@@ -1,0 +1,51 @@
+//! What the generator of operations may do in a workload, beyond its mix.
+
+use crate::workload::shape::Workload;
+use crate::workload::work::ObjectKind;
+
+impl Workload {
+    /// Whether clients do what they did in the first version of the generator.
+    pub(crate) fn has_first_generator(&self) -> bool {
+        self.clients.generator == 1
+    }
+
+    /// Whether clients write the value 0, which programs tend to take for "nothing".
+    pub fn writes_zero(&self) -> bool {
+        use ObjectKind::{ListAppend, Queue, Register, RwRegister, Stream};
+        let by_default = match self.workload.kind {
+            // Maelstrom begins these with 1, and its programs rely on that.
+            ListAppend | RwRegister | Stream if self.system.maelstrom.is_some() => false,
+            // These return one value or none, and a user's adapter may have 0 for none.
+            Register | RwRegister | Queue => self.system.file.is_none(),
+            _ => true,
+        };
+        self.may_write_zero() && self.workload.zero.unwrap_or(by_default)
+    }
+
+    /// Whether a register gets its 0 after the final reads, because the system may have 0 for none.
+    pub fn writes_zero_at_end(&self) -> bool {
+        let work = &self.workload;
+        let writes = work.weights().iter().any(|(name, weight)| *name == "write" && *weight > 0);
+        let is_open = self.may_write_zero() && work.zero.is_none() && !self.writes_zero();
+        work.kind == ObjectKind::Register && writes && is_open
+    }
+
+    /// An initial value may be 0, and the files of nodes do not show which 0 is a write.
+    fn may_write_zero(&self) -> bool {
+        !self.has_first_generator() && self.workload.initial.is_none() && !self.follows_writes()
+    }
+
+    /// Whether clients send operations that a correct system must refuse. They would count against
+    /// a limit on the share of failures, or on the time between successes of one operation.
+    pub fn provokes_refusals(&self) -> bool {
+        let expect = &self.expect;
+        !self.has_first_generator()
+            && expect.availability.is_none()
+            && expect.gap_max.by_operation.is_empty()
+    }
+
+    /// Whether one request may poll several streams. Templates and bridges know one key.
+    pub(crate) fn polls_several_keys(&self) -> bool {
+        !self.has_first_generator() && self.system.maelstrom.is_some()
+    }
+}

@@ -1,0 +1,85 @@
+//! Breaks TCP connections.
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Harm, Objections, Packets};
+use crate::workload::Target;
+use crate::workload::units::{self, bytes_words, duration_words};
+
+/// What happens to TCP connections, and to which. Exactly one thing does.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Connections {
+    /// Resets the connections that are open when the fault begins. New ones work.
+    #[serde(skip_serializing_if = "is_false")]
+    pub reset: bool,
+    /// Resets one end of the open connections. The other end hears nothing while the fault lasts.
+    #[serde(skip_serializing_if = "is_false")]
+    pub half_open: bool,
+    /// How long it takes until the other end learns that a connection was closed.
+    #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
+    pub slow_close: Duration,
+    /// Resets each connection once it has carried so much data, such as `64kB`.
+    #[serde(with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
+    pub limit: Option<u64>,
+    /// One end of the connections; with `half_open` the end that is reset. Default `all`.
+    #[serde(skip_serializing_if = "Target::is_all")]
+    pub from: Target,
+    /// The other end; default `all`.
+    #[serde(skip_serializing_if = "Target::is_all")]
+    pub to: Target,
+}
+
+fn is_false(value: &bool) -> bool {
+    !value
+}
+
+impl Connections {
+    /// Returns how many things happen to the connections. Only one can.
+    fn count(&self) -> usize {
+        let slow = !self.slow_close.is_zero();
+        [self.reset, self.half_open, slow, self.limit.is_some()]
+            .into_iter()
+            .filter(|is| *is)
+            .count()
+    }
+
+    /// Describes the fault in words: `connections reset after 64kB`.
+    pub fn describe(&self) -> String {
+        match self.limit {
+            Some(limit) => format!("connections reset after {}", bytes_words(limit)),
+            None if self.half_open => "connections half open".into(),
+            None if self.reset => "connections reset".into(),
+            None => format!("connections closed {} late", duration_words(self.slow_close)),
+        }
+    }
+}
+
+impl FaultKind for Connections {
+    const EVENTS: (&'static str, &'static str) = ("start-connections", "stop-connections");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("from", &self.from), ("to", &self.to)]
+    }
+
+    fn harm(&self) -> Harm<'_> {
+        Harm::LinksImpaired { from: &self.from, to: &self.to }
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        let message = "say one thing that happens: `reset`, `half_open`, `slow_close` or `limit`";
+        objections.require(self.count() == 1, &[], message);
+        let among_clients = self.from == Target::Clients && self.to == Target::Clients;
+        objections.require(!among_clients, &[], "clients send each other nothing");
+        let soon = self.slow_close <= Packets::LATE_MAX;
+        objections.require(soon, &["slow_close"], "at most a minute");
+        objections.ends(&self.from, &self.to);
+    }
+
+    fn objection_to_simulation(&self) -> Option<&'static str> {
+        Some("a simulation has no TCP connections")
+    }
+}

@@ -1,0 +1,172 @@
+//! Damages the files of nodes.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Objections};
+use crate::workload::units::{self, bytes_words};
+use crate::workload::{FilePattern, Target};
+
+/// The largest range that is copied.
+const RANGE_BYTES_MAX: u64 = 64_000_000;
+/// The largest number of bits or pages that are changed in a file.
+const PLACES_MAX: u32 = 100_000;
+
+/// Which files of which nodes are damaged, and how. Exactly one thing happens to them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FileDamage {
+    /// The nodes to kill, and whose files to damage; default `minority`.
+    #[serde(default = "FileDamage::default_node", skip_serializing_if = "is_minority")]
+    pub node: Target,
+    /// The files, by a pattern of their path within the data directory: `*` stands for any part of
+    /// a name, `**` for any folders.
+    pub files: String,
+    /// The probability with which each of these files is damaged; default 100%.
+    #[serde(default = "certain", with = "units::ShareText", skip_serializing_if = "is_certain")]
+    pub share: f64,
+    /// How many of these files are damaged at most; they are drawn. Default all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub count: Option<u32>,
+    /// Flips this many bits in each file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) bitflip: Option<u32>,
+    /// Cuts so much off the end of each file, such as `100B`. Zeros at the end do not count.
+    #[serde(default, with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
+    pub truncate: Option<u64>,
+    /// Fills this many pages of 4096 bytes in each file with zeros.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) zero_page: Option<u32>,
+    /// Copies so much of each file to another place in it, as a misdirected write does.
+    #[serde(default, with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
+    pub copy_range: Option<u64>,
+    /// Brings back an old copy of each file when the fault ends. Until then the nodes run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restore: Option<Restore>,
+}
+
+/// Which copy comes back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Restore {
+    /// The moment of the copy: `before`.
+    pub from: CopiedAt,
+}
+
+/// When a copy was taken.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum CopiedAt {
+    /// When the fault began.
+    Before,
+}
+
+/// What happens to a file while its node is down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FileChange {
+    /// So many bits are flipped.
+    FlipBits(u32),
+    /// So many bytes are cut off.
+    Truncate(u64),
+    /// So many pages become zeros.
+    ZeroPages(u32),
+    /// So many bytes are copied to another place.
+    CopyRange(u64),
+}
+
+fn certain() -> f64 {
+    1.0
+}
+
+fn is_certain(share: &f64) -> bool {
+    *share >= 1.0
+}
+
+fn is_minority(node: &Target) -> bool {
+    *node == Target::Minority
+}
+
+impl FileDamage {
+    fn default_node() -> Target {
+        Target::Minority
+    }
+
+    /// Returns the changes that the fault asks for. It must be one, or `restore`.
+    fn changes(&self) -> impl Iterator<Item = FileChange> {
+        let Self { bitflip, truncate, zero_page, copy_range, .. } = self;
+        let changes = [
+            bitflip.map(FileChange::FlipBits),
+            truncate.map(FileChange::Truncate),
+            zero_page.map(FileChange::ZeroPages),
+            copy_range.map(FileChange::CopyRange),
+        ];
+        changes.into_iter().flatten()
+    }
+
+    /// Returns what happens to the files, or None if an old copy comes back.
+    pub fn change(&self) -> Option<FileChange> {
+        self.changes().next()
+    }
+
+    /// Returns why the fault makes no sense, with the key that is wrong.
+    fn objection(&self) -> Option<(&'static str, String)> {
+        let of = |key, message: &str| Some((key, message.to_string()));
+        if self.changes().count() + usize::from(self.restore.is_some()) != 1 {
+            let message = "expected exactly one of `bitflip`, `truncate`, `zero_page`, \
+                           `copy_range`, `restore`";
+            return of("", message);
+        }
+        if let Some(message) = FilePattern::objection(&self.files) {
+            return Some(("files", message));
+        }
+        for (key, amount) in [
+            ("count", self.count.map(u64::from)),
+            ("bitflip", self.bitflip.map(u64::from)),
+            ("truncate", self.truncate),
+            ("zero_page", self.zero_page.map(u64::from)),
+            ("copy_range", self.copy_range),
+        ] {
+            if amount == Some(0) {
+                return of(key, "0 damages nothing");
+            }
+        }
+        for (key, places) in [("bitflip", self.bitflip), ("zero_page", self.zero_page)] {
+            if places.is_some_and(|places| places > PLACES_MAX) {
+                return Some((key, format!("at most {PLACES_MAX} in each file")));
+            }
+        }
+        if self.copy_range.is_some_and(|bytes| bytes > RANGE_BYTES_MAX) {
+            return of("copy_range", "at most 64MB");
+        }
+        let share = "a share of 0% damages nothing";
+        if self.share <= 0.0 { of("share", share) } else { None }
+    }
+}
+
+impl FileChange {
+    /// Describes the change in words: `8 bits flipped`.
+    pub fn describe(self) -> String {
+        match self {
+            Self::FlipBits(1) => "1 bit flipped".into(),
+            Self::FlipBits(bits) => format!("{bits} bits flipped"),
+            Self::Truncate(bytes) => format!("{} cut off", bytes_words(bytes)),
+            Self::ZeroPages(1) => "1 page zeroed".into(),
+            Self::ZeroPages(pages) => format!("{pages} pages zeroed"),
+            Self::CopyRange(bytes) => format!("{} copied elsewhere", bytes_words(bytes)),
+        }
+    }
+}
+
+impl FaultKind for FileDamage {
+    const EVENTS: (&'static str, &'static str) = ("damage-files", "restart");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("node", &self.node)]
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        if let Some((key, message)) = self.objection() {
+            objections.add(key, message);
+        }
+    }
+}

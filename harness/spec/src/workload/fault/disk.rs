@@ -1,0 +1,191 @@
+//! Makes operations on files fail or wait.
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Objections};
+use crate::capability::Capability;
+use crate::workload::units::{self, duration_words};
+use crate::workload::{FilePattern, Target};
+
+/// The longest delay of an operation.
+const DELAY_MAX: Duration = Duration::from_secs(60);
+
+/// Which operations on which files fail or are late. Exactly one thing happens to them.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Disk {
+    /// The nodes with a bad disk.
+    pub node: Target,
+    /// The files, by a pattern of their path within the data directory: `*` stands for any part of
+    /// a name, `**` for any folders. Default all.
+    #[serde(default = "Disk::all_files", skip_serializing_if = "Disk::is_all_files")]
+    pub files: String,
+    /// The operation.
+    pub on: FileOperation,
+    /// The error with which it fails. With `ENOSPC` on `write` the disk is full.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<DiskError>,
+    /// Whether a failed fsync also loses what it should have made durable, as Linux does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lose: bool,
+    /// How late it is carried out.
+    #[serde(default, with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
+    pub delay: Duration,
+    /// Whether it is carried out only when the fault ends.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stall: bool,
+    /// Whether only the first half is written. The program is told so.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub short: bool,
+    /// The share of matching operations that are affected; default 100%.
+    #[serde(default = "certain", with = "units::ShareText", skip_serializing_if = "is_certain")]
+    pub share: f64,
+}
+
+/// An operation on files.
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "lowercase")]
+pub enum FileOperation {
+    /// Makes the content of files durable: fsync, fdatasync, msync, sync, syncfs.
+    Fsync,
+    /// Writes to a file, or allocates space for it.
+    Write,
+    /// Opens or creates a file.
+    Open,
+    /// Gives a file this name.
+    Rename,
+}
+
+/// An error of the operating system.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum DiskError {
+    /// The disk failed.
+    #[serde(rename = "EIO")]
+    Io,
+    /// The disk is full.
+    #[serde(rename = "ENOSPC")]
+    NoSpace,
+    /// The user's quota is used up.
+    #[serde(rename = "EDQUOT")]
+    Quota,
+}
+
+/// What happens to an operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Disturbance {
+    /// It fails.
+    Fail(DiskError),
+    /// It is late.
+    Delay(Duration),
+    /// It waits for the end of the fault.
+    Stall,
+    /// It writes less than it was asked to.
+    Shorten,
+}
+
+fn certain() -> f64 {
+    1.0
+}
+
+fn is_certain(share: &f64) -> bool {
+    *share >= 1.0
+}
+
+impl Disk {
+    fn all_files() -> String {
+        "**".into()
+    }
+
+    fn is_all_files(files: &str) -> bool {
+        files == "**"
+    }
+
+    fn disturbances(&self) -> impl Iterator<Item = Disturbance> {
+        let delay = (!self.delay.is_zero()).then_some(Disturbance::Delay(self.delay));
+        let stall = self.stall.then_some(Disturbance::Stall);
+        let short = self.short.then_some(Disturbance::Shorten);
+        [self.error.map(Disturbance::Fail), delay, stall, short].into_iter().flatten()
+    }
+
+    /// Returns what happens to the operations.
+    pub fn disturbance(&self) -> Disturbance {
+        self.disturbances().next().expect("a workload with anything else is refused")
+    }
+
+    /// Returns why the fault makes no sense, with the key that is wrong.
+    fn objection(&self) -> Option<(&'static str, String)> {
+        if self.disturbances().count() != 1 {
+            let message = "expected exactly one of `error`, `delay`, `stall`, `short`";
+            return Some(("", message.into()));
+        }
+        if let Some(message) = FilePattern::objection(&self.files) {
+            return Some(("files", message));
+        }
+        if self.short && self.on != FileOperation::Write {
+            return Some(("short", "only a `write` can be short".into()));
+        }
+        if self.lose && (self.on != FileOperation::Fsync || self.error.is_none()) {
+            return Some(("lose", "only an `fsync` with an `error` loses anything".into()));
+        }
+        if self.delay > DELAY_MAX {
+            return Some(("delay", "an operation is late by a minute at most".into()));
+        }
+        let nothing = "a share of 0% disturbs nothing";
+        (self.share <= 0.0).then(|| ("share", nothing.into()))
+    }
+}
+
+impl Disturbance {
+    /// Describes what happens in words: `fails with EIO`.
+    pub fn describe(self) -> String {
+        match self {
+            Self::Fail(error) => format!("fails with {}", error.name()),
+            Self::Delay(delay) => format!("is late by {}", duration_words(delay)),
+            Self::Stall => "stalls".into(),
+            Self::Shorten => "writes half".into(),
+        }
+    }
+}
+
+impl FileOperation {
+    /// Returns the name as in workloads.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Fsync => "fsync",
+            Self::Write => "write",
+            Self::Open => "open",
+            Self::Rename => "rename",
+        }
+    }
+}
+
+impl DiskError {
+    /// Returns the name as in workloads.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Io => "EIO",
+            Self::NoSpace => "ENOSPC",
+            Self::Quota => "EDQUOT",
+        }
+    }
+}
+
+impl FaultKind for Disk {
+    const EVENTS: (&'static str, &'static str) = ("start-disk", "stop-disk");
+    const NEEDS: &'static [Capability] = &[Capability::FileCalls];
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("node", &self.node)]
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        if let Some((key, message)) = self.objection() {
+            objections.add(key, message);
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! Kills processes.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::FaultKind;
+use crate::workload::Target;
+
+/// Kills processes (SIGKILL).
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Kill {
+    /// The nodes to kill.
+    pub node: Target,
+}
+
+impl FaultKind for Kill {
+    const EVENTS: (&'static str, &'static str) = ("kill", "restart");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("node", &self.node)]
+    }
+}

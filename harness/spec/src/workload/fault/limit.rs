@@ -1,0 +1,41 @@
+//! Limits the resources of processes.
+
+use faultline_base::random::Random;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Objections};
+use crate::capability::Capability;
+use crate::workload::Target;
+
+/// Limits the resources of processes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Limit {
+    /// The nodes to limit.
+    pub node: Target,
+    /// The maximum number of file descriptors. Descriptors that are already open stay open.
+    pub open_files: u64,
+}
+
+impl FaultKind for Limit {
+    const EVENTS: (&'static str, &'static str) = ("limit", "lift-limit");
+    const NEEDS: &'static [Capability] = &[Capability::Limits];
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("node", &self.node)]
+    }
+
+    fn vary(&mut self, random: &mut Random) {
+        self.open_files = (self.open_files as f64 * random.factor()).round().max(1.0) as u64;
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        let message = "a process without any descriptor cannot even be limited: at least 1";
+        objections.require(self.open_files > 0, &["open_files"], message);
+    }
+
+    fn objection_to_simulation(&self) -> Option<&'static str> {
+        Some("a simulated node uses no resources of a kernel")
+    }
+}

@@ -1,0 +1,106 @@
+//! Changes the members, as an operator does. To the system that is normal operation.
+
+use schemars::JsonSchema;
+use serde::ser::SerializeMap;
+use serde::{Deserialize, Serialize, Serializer};
+
+use super::{FaultKind, Harm, Objections};
+use crate::workload::Target;
+
+/// A membership change. All but a removal are reverted when the fault ends.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(try_from = "RawMembers")]
+pub enum Members {
+    /// Demotes a voter to a learner, and promotes it again when the fault ends. A removal could not
+    /// be reverted, because node names are not reused.
+    Demote(Target),
+    /// Promotes a non-voter, which first joins as a learner if necessary. It becomes a learner
+    /// again when the fault ends.
+    Promote(Target),
+    /// Replaces a voter by a non-voter in one joint change, and reverts this when the fault ends.
+    Replace {
+        /// `replace`: the voter before and after the fault.
+        node: Target,
+        /// `by`: the voter during the fault.
+        by: Target,
+    },
+    /// Removes a voter for good; nothing is reverted when the fault ends.
+    Remove(Target),
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Members")]
+struct RawMembers {
+    /// Demotes a voter to a learner, and promotes it again when the fault ends.
+    demote: Option<Target>,
+    /// Promotes a non-voter, which becomes a learner again when the fault ends.
+    promote: Option<Target>,
+    /// Replaces this voter by the node in `by` while the fault lasts.
+    replace: Option<Target>,
+    /// The voter in place of the one in `replace`.
+    by: Option<Target>,
+    /// Removes a voter for good.
+    remove: Option<Target>,
+}
+
+impl TryFrom<RawMembers> for Members {
+    type Error = &'static str;
+
+    fn try_from(written: RawMembers) -> Result<Self, Self::Error> {
+        let RawMembers { demote, promote, replace, by, remove } = written;
+        match (demote, promote, replace, by, remove) {
+            (Some(node), None, None, None, None) => Ok(Self::Demote(node)),
+            (None, Some(node), None, None, None) => Ok(Self::Promote(node)),
+            (None, None, Some(node), Some(by), None) => Ok(Self::Replace { node, by }),
+            (None, None, None, None, Some(node)) => Ok(Self::Remove(node)),
+            _ => Err("expected one of `demote`, `promote`, `remove`, or `replace` with `by`"),
+        }
+    }
+}
+
+impl FaultKind for Members {
+    const EVENTS: (&'static str, &'static str) = ("change-members", "restore-members");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        match self {
+            Self::Demote(node) => vec![("demote", node)],
+            Self::Promote(node) => vec![("promote", node)],
+            Self::Replace { node, by } => vec![("replace", node), ("by", by)],
+            Self::Remove(node) => vec![("remove", node)],
+        }
+    }
+
+    fn harm(&self) -> Harm<'_> {
+        Harm::Nothing
+    }
+
+    /// Requires new voters to be given by name, because no role selects a non-voter.
+    fn validate(&self, objections: &mut Objections<'_>) {
+        for (key, target) in self.targets() {
+            objections.one_node(key, target);
+        }
+        match self {
+            Self::Demote(_) | Self::Remove(_) => {
+                let least = objections.nodes() >= 2;
+                objections.require(least, &[], "somebody must be left to vote");
+            }
+            Self::Promote(new) | Self::Replace { by: new, .. } => {
+                let named = matches!(new, Target::Node(_));
+                objections.require(named, &[], "the new voter must be named, as n4");
+            }
+        }
+    }
+}
+
+// Written by hand, as for a partition, because the workload has a single mapping.
+impl Serialize for Members {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let targets = self.targets();
+        let mut map = serializer.serialize_map(Some(targets.len()))?;
+        for (key, target) in targets {
+            map.serialize_entry(key, target)?;
+        }
+        map.end()
+    }
+}

@@ -1,0 +1,130 @@
+//! Drops, holds, delays, duplicates and reorders messages between nodes.
+
+use std::time::Duration;
+
+use faultline_base::random::Random;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Harm, Objections};
+use crate::workload::message_kind::{self, MessageKind};
+use crate::workload::{Target, units};
+
+/// Selects messages between nodes, and drops, holds, delays, duplicates or reorders them.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Messages {
+    /// The message type or a list of types; all types if left out.
+    #[serde(
+        rename = "type",
+        deserialize_with = "message_kind::one_or_more",
+        skip_serializing_if = "Vec::is_empty"
+    )]
+    #[schemars(with = "message_kind::OneOrMore")]
+    pub kinds: Vec<MessageKind>,
+    /// The sender; default `all`.
+    #[serde(skip_serializing_if = "Target::is_all")]
+    pub from: Target,
+    /// The receiver; default `all`.
+    #[serde(skip_serializing_if = "Target::is_all")]
+    pub to: Target,
+    /// Selects only the n-th matching message on each link, counted from 1 since the fault began.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nth: Option<u64>,
+    /// The share of messages that are lost.
+    #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
+    pub drop: f64,
+    /// Whether to hold the messages back until the fault ends.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub hold: bool,
+    /// The minimum delay of each message.
+    #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
+    pub delay: Duration,
+    /// The maximum additional delay of each message.
+    #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
+    pub jitter: Duration,
+    /// The share of messages that are duplicated; the copy arrives later, by `behind`.
+    #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
+    pub duplicate: f64,
+    /// The share of messages that are delayed by `behind`, so that others overtake them.
+    #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
+    pub reorder: f64,
+    /// How much later duplicates and reordered messages arrive; default 50ms.
+    #[serde(with = "units::SomeDurationText", skip_serializing_if = "Option::is_none")]
+    pub behind: Option<Duration>,
+}
+
+impl Messages {
+    /// The maximum delay of a message.
+    const LATE_MAX: Duration = Duration::from_secs(60);
+
+    /// Returns how much later duplicates and reordered messages arrive.
+    pub fn behind(&self) -> Duration {
+        self.behind.unwrap_or(Duration::from_millis(50))
+    }
+
+    /// Describes the fault in words: `hold append_entries`.
+    pub fn describe(&self) -> String {
+        let mut done = Vec::new();
+        let share = |share: f64, what: &str| match share {
+            1.0 => what.to_string(),
+            share => format!("{what} {}", units::share_words(share)),
+        };
+        for (part, what) in
+            [(self.drop, "drop"), (self.duplicate, "duplicate"), (self.reorder, "reorder")]
+        {
+            if part > 0.0 {
+                done.push(share(part, what));
+            }
+        }
+        if self.hold {
+            done.push("hold".into());
+        }
+        let late = self.delay + self.jitter;
+        if !late.is_zero() {
+            done.push(format!("delay up to {}", units::duration_words(late)));
+        }
+        let kinds: Vec<_> = self.kinds.iter().map(|kind| kind.name()).collect();
+        let which = if kinds.is_empty() { "messages".into() } else { kinds.join(" and ") };
+        let nth = self.nth.map_or_else(String::new, |nth| format!(" number {nth}"));
+        format!("{} of {which}{nth}", done.join(", "))
+    }
+}
+
+fn is_zero(share: &f64) -> bool {
+    *share == 0.0
+}
+
+impl FaultKind for Messages {
+    const EVENTS: (&'static str, &'static str) = ("start-messages", "stop-messages");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("from", &self.from), ("to", &self.to)]
+    }
+
+    fn harm(&self) -> Harm<'_> {
+        Harm::LinksImpaired { from: &self.from, to: &self.to }
+    }
+
+    fn vary(&mut self, random: &mut Random) {
+        for share in [&mut self.drop, &mut self.duplicate, &mut self.reorder] {
+            *share = random.scaled_share(*share);
+        }
+        for delay in [&mut self.delay, &mut self.jitter] {
+            *delay = random.scaled(*delay);
+        }
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        let is_shared = [self.drop, self.duplicate, self.reorder].iter().any(|share| *share > 0.0);
+        let is_late = !(self.delay + self.jitter).is_zero();
+        let message = "expected `drop`, `hold`, `delay`, `duplicate` or `reorder`";
+        objections.require(is_shared || self.hold || is_late, &[], message);
+        objections.require(self.nth != Some(0), &[], "messages are counted from 1");
+        let message = "`hold` excludes the others: add another fault that drops or delays messages";
+        objections.require(!self.hold || !is_shared && !is_late, &[], message);
+        let late = self.delay.max(self.jitter).max(self.behind());
+        objections.require(late <= Self::LATE_MAX, &[], "a message is late by a minute at most");
+        objections.ends(&self.from, &self.to);
+    }
+}

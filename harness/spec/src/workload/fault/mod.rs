@@ -1,0 +1,411 @@
+//! Faults as data. Each kind has a file with all that the program has to know of it, except how it
+//! begins and heals: that is in `faults/`.
+//!
+//! Faults serialise as written in the workload, without defaults
+//! (`{"partition":{"isolate":"leader"}}`). The history and `schedule.jsonl` contain them in this
+//! form.
+
+use faultline_base::random::Random;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use super::target::Target;
+use crate::capability::Capability;
+use crate::yaml;
+
+mod clock;
+mod connections;
+mod damage;
+mod disk;
+mod hook;
+mod kill;
+mod limit;
+mod members;
+mod messages;
+mod objections;
+mod packets;
+mod partition;
+mod pause;
+mod power_loss;
+mod replace;
+mod restart;
+mod starve;
+mod terminate;
+mod transfer;
+mod upgrade;
+mod wipe;
+
+pub use self::clock::Amount;
+pub use self::clock::{ClockChange, Strobe, WhichClocks};
+pub use self::connections::Connections;
+pub use self::damage::{FileChange, FileDamage};
+pub use self::disk::{Disk, DiskError, Disturbance, FileOperation};
+pub use self::hook::Hook;
+pub use self::kill::Kill;
+pub use self::limit::Limit;
+pub use self::members::Members;
+pub use self::messages::Messages;
+use self::objections::{Objection, Objections};
+pub use self::packets::{Distribution, EcnMark, Packets};
+use self::partition::RawPartition;
+pub use self::partition::Shape;
+pub use self::partition::{Cut, Direction, Mode, Partition};
+pub use self::pause::Pause;
+pub use self::power_loss::{DirectoryEntries, PowerLoss, TornWrite};
+pub use self::replace::Replace;
+pub use self::restart::{EndedBy, Restart};
+pub use self::starve::Starve;
+pub use self::terminate::Terminate;
+pub use self::transfer::Transfer;
+pub use self::upgrade::{Upgrade, Version};
+pub use self::wipe::Wipe;
+
+/// A kind of fault. Its parameters implement this.
+trait FaultKind {
+    /// The names of its beginning and its end in the history: those of Jepsen, if it has any.
+    const EVENTS: (&'static str, &'static str);
+
+    /// What it needs of the machine, beyond what every run needs.
+    const NEEDS: &'static [Capability] = &[];
+
+    /// A variant that needs something else.
+    const VARIANT: Option<Requirement> = None;
+
+    /// Whether this is the variant.
+    fn is_variant(&self) -> bool {
+        false
+    }
+
+    /// Returns the targets, each with its key in the workload.
+    fn targets(&self) -> Vec<(&'static str, &Target)>;
+
+    /// Returns what the fault takes from the cluster, which the fault budget adds up.
+    fn harm(&self) -> Harm<'_> {
+        Harm::NodesDown
+    }
+
+    /// Changes its severity at random, for a swarm run.
+    fn vary(&mut self, _random: &mut Random) {}
+
+    /// Objects to parameters that make no sense.
+    fn validate(&self, _objections: &mut Objections<'_>) {}
+
+    /// Returns why a simulation cannot have the fault, if so.
+    fn objection_to_simulation(&self) -> Option<&'static str> {
+        None
+    }
+}
+
+/// What a fault takes from the cluster while it is in force.
+pub enum Harm<'a> {
+    /// Nothing that availability depends on.
+    Nothing,
+    /// Its targets. They may run and still not answer in time.
+    NodesDown,
+    /// The quality of the links between two targets. They can still serve.
+    LinksImpaired { from: &'a Target, to: &'a Target },
+    /// The links that a partition cuts.
+    LinksCut(&'a Partition),
+}
+
+/// What a kind of fault needs of the machine, beyond what every run needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Requirement {
+    /// The kind as in workloads, with the parameter that makes it a variant.
+    pub name: &'static str,
+    pub needs: &'static [Capability],
+}
+
+impl Requirement {
+    /// Returns that of a fault, which may be a variant of its kind.
+    fn of<F: FaultKind>(fault: &F, name: &'static str) -> Self {
+        let kind = Self { name, needs: F::NEEDS };
+        F::VARIANT.filter(|_| fault.is_variant()).unwrap_or(kind)
+    }
+}
+
+/// Defines [`Fault`] from the list of all kinds: key in workloads, variant, and parameters. The
+/// attributes are those of the key in the schema.
+macro_rules! faults {
+    ($($(#[$schema:meta])* $key:ident: $fault:ident($parameters:ty),)*) => {
+        /// A fault. [`RawFault`] says what each does.
+        #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+        #[serde(rename_all = "snake_case", try_from = "RawFault")]
+        pub enum Fault {
+            $($fault($parameters),)*
+        }
+
+        /// A fault as written in YAML: a mapping with one key, and optionally its weight.
+        #[derive(Deserialize, JsonSchema)]
+        #[serde(deny_unknown_fields)]
+        #[schemars(
+            rename = "Fault",
+            description = "A fault as written in YAML: a mapping with one key, and optionally its \
+                           weight. Serde's own\nformat for enums would be a YAML tag (`!partition`)."
+        )]
+        pub(crate) struct RawFault {
+            /// How often `one_of` draws this fault, relative to the others; default 1.
+            pub weight: Option<u32>,
+            $($(#[$schema])* $key: Option<$parameters>,)*
+        }
+
+        impl TryFrom<RawFault> for Fault {
+            type Error = String;
+
+            fn try_from(written: RawFault) -> Result<Self, Self::Error> {
+                let mut named = [$(written.$key.map(Self::$fault)),*].into_iter().flatten();
+                match (named.next(), named.next()) {
+                    (Some(fault), None) => Ok(fault),
+                    _ => {
+                        let known = Self::KINDS.map(|kind| format!("`{kind}`")).join(", ");
+                        Err(format!("expected exactly one of {known}"))
+                    }
+                }
+            }
+        }
+
+        impl Fault {
+            /// The names of all kinds of faults.
+            pub const KINDS: [&str; [$(stringify!($key)),*].len()] =
+                [$(stringify!($key)),*];
+
+            /// Returns what all kinds and their variants need of the machine.
+            pub fn requirements() -> impl Iterator<Item = Requirement> {
+                let all = [$(
+                    Some(Requirement { name: stringify!($key), needs: <$parameters>::NEEDS }),
+                    <$parameters>::VARIANT,
+                )*];
+                all.into_iter().flatten()
+            }
+
+            /// Returns what this fault needs of the machine.
+            pub fn requirement(&self) -> Requirement {
+                match self { $(Self::$fault(fault) => Requirement::of(fault, stringify!($key))),* }
+            }
+
+            /// Returns the name of the kind in workloads.
+            pub fn kind(&self) -> &'static str {
+                match self { $(Self::$fault(_) => stringify!($key)),* }
+            }
+
+            /// Returns the names of its beginning and its end in the history.
+            pub fn events(&self) -> (&'static str, &'static str) {
+                match self { $(Self::$fault(_) => <$parameters>::EVENTS),* }
+            }
+
+            /// Returns the targets, each with its key in the workload.
+            pub fn targets(&self) -> Vec<(&'static str, &Target)> {
+                match self { $(Self::$fault(fault) => fault.targets()),* }
+            }
+
+            /// Returns what the fault takes from the cluster.
+            pub fn harm(&self) -> Harm<'_> {
+                match self { $(Self::$fault(fault) => fault.harm()),* }
+            }
+
+            /// Changes its severity at random, for a swarm run.
+            pub(crate) fn vary(&mut self, random: &mut Random) {
+                match self { $(Self::$fault(fault) => fault.vary(random)),* }
+            }
+
+            /// Returns why a simulation cannot have the fault, if so.
+            pub fn objection_to_simulation(&self) -> Option<&'static str> {
+                match self { $(Self::$fault(fault) => fault.objection_to_simulation()),* }
+            }
+
+            /// Returns what makes no sense in a cluster of these nodes.
+            pub fn objections(&self, nodes: &[String]) -> Vec<Objection> {
+                let mut objections = Objections::new(nodes);
+                match self { $(Self::$fault(fault) => fault.validate(&mut objections)),* }
+                objections.found
+            }
+        }
+    };
+}
+
+faults! {
+    /// Cuts links between nodes.
+    #[schemars(with = "Option<RawPartition>")]
+    #[schemars(example = json!({"isolate": "leader"}))]
+    partition: Partition(Partition),
+    /// Drops, delays, duplicates, reorders, corrupts or limits packets.
+    #[schemars(example = json!({"loss": "10%", "delay": "40ms", "jitter": "20ms"}))]
+    packets: Packets(Packets),
+    /// Resets TCP connections, leaves them half open, or closes them late.
+    #[schemars(example = json!({"reset": true, "from": "clients"}))]
+    connections: Connections(Connections),
+    /// Drops, delays, duplicates, reorders or holds back messages between nodes.
+    #[schemars(example = json!({"type": "append_entries", "duplicate": "20%"}))]
+    messages: Messages(Messages),
+    /// Kills processes (SIGKILL). The heal restarts them from their data on disk.
+    #[schemars(example = json!({"node": "leader"}))]
+    kill: Kill(Kill),
+    /// Kills processes, and takes back what they had not synced. The heal restarts them.
+    #[schemars(example = json!({"node": "all"}))]
+    power_loss: PowerLoss(PowerLoss),
+    /// Terminates processes (SIGTERM). The heal restarts them.
+    #[schemars(example = json!({"node": "leader"}))]
+    terminate: Terminate(Terminate),
+    /// Ends processes and restarts them at once, optionally again and again.
+    #[schemars(example = json!({"node": "majority"}))]
+    restart: Restart(Restart),
+    /// Pauses processes (SIGSTOP). The heal resumes them (SIGCONT).
+    #[schemars(example = json!({"node": "leader"}))]
+    pause: Pause(Pause),
+    /// Starves processes of CPU time by stopping and continuing them in turn.
+    #[schemars(example = json!({"node": "leader", "cpu": "5%"}))]
+    starve: Starve(Starve),
+    /// Limits a resource of processes.
+    #[schemars(example = json!({"node": "leader", "open_files": 8}))]
+    limit: Limit(Limit),
+    /// Changes the clocks that processes see. The clocks of the machine stay right.
+    #[schemars(example = json!({"node": "leader", "jump": "+1d"}))]
+    clock: Clock(ClockChange),
+    /// Terminates processes and restarts them with another binary, for good.
+    #[schemars(example = json!({"node": "follower", "to": "next"}))]
+    upgrade: Upgrade(Upgrade),
+    /// Kills processes and moves their data aside. The heal restarts them with an empty disk.
+    #[schemars(example = json!({"node": "follower"}))]
+    wipe: Wipe(Wipe),
+    /// Kills a node and removes it from the members. The heal adds it again, with an empty disk.
+    #[schemars(example = json!({"node": "follower"}))]
+    replace: Replace(Replace),
+    /// Changes the cluster membership. The heal reverts the change, except for a removal.
+    #[schemars(example = json!({"demote": "leader"}))]
+    members: Members(Members),
+    /// Transfers leadership to another node.
+    #[schemars(example = json!({"to": "follower"}))]
+    transfer: Transfer(Transfer),
+    /// Carries out an action of the system file on nodes.
+    #[schemars(example = json!({"name": "defragment", "node": "any"}))]
+    hook: Hook(Hook),
+    /// Kills processes and damages their files. The heal restarts them.
+    #[schemars(example = json!({"node": "follower", "files": "*.wal", "bitflip": 3}))]
+    damage: Damage(FileDamage),
+    /// Makes operations on files fail, wait, or write less than they should.
+    #[schemars(example = json!({"node": "leader", "on": "fsync", "error": "EIO"}))]
+    disk: Disk(Disk),
+}
+
+/// Returns the schema of a fault, which has the explanation and an example of each kind.
+pub fn fault_schema() -> serde_json::Value {
+    yaml::schema_of::<RawFault>()
+}
+
+impl Fault {
+    /// Whether the fault is an operator action, that is, a request to the cluster.
+    pub fn is_operator_action(&self) -> bool {
+        matches!(self, Self::Members(_) | Self::Transfer(_) | Self::Hook(_))
+    }
+
+    /// Whether the fault moves with the leader while it lasts.
+    pub fn follows_leader(&self) -> bool {
+        match self {
+            Self::Partition(partition) => partition.follow,
+            Self::Packets(packets) => packets.follow,
+            _ => false,
+        }
+    }
+
+    /// Whether the fault can only be injected while there is a leader.
+    pub fn needs_leader(&self) -> bool {
+        match self {
+            Self::Partition(partition) => partition.depends_on_leader(),
+            _ => self.targets().iter().any(|(_, target)| target.depends_on_leader()),
+        }
+    }
+
+    /// Whether the fault can only be injected while there is a candidate.
+    pub fn needs_candidate(&self) -> bool {
+        self.targets().iter().any(|(_, target)| **target == Target::Candidate)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fault_serialises_as_written_without_defaults() {
+        for written in [
+            r#"{"partition":{"isolate":"leader"}}"#,
+            r#"{"partition":{"isolate":"n2","direction":"out","clients":true}}"#,
+            r#"{"partition":{"shape":"majorities-ring"}}"#,
+            r#"{"partition":{"shape":"bridge","direction":"in","mode":"hold","clients":true}}"#,
+            r#"{"partition":{"shape":"one","mode":"reject"}}"#,
+            r#"{"partition":{"grudge":{"n1":["n2","n3"]},"flapping":{"up":"300ms","down":"500ms"}}}"#,
+            r#"{"packets":{"loss":"10%","delay":"40ms","jitter":"20ms","from":"leader"}}"#,
+            r#"{"packets":{"delay":"2s","to":"n3"}}"#,
+            r#"{"connections":{"reset":true,"from":"clients"}}"#,
+            r#"{"connections":{"half_open":true,"from":"leader"}}"#,
+            r#"{"connections":{"slow_close":"5s"}}"#,
+            r#"{"connections":{"limit":"64kB"}}"#,
+            r#"{"messages":{"type":["append_entries"],"from":"leader","duplicate":"20%","behind":"1s"}}"#,
+            r#"{"messages":{"to":"n1","nth":3,"drop":"100%"}}"#,
+            r#"{"messages":{"hold":true,"delay":"40ms","jitter":"20ms","reorder":"5%"}}"#,
+            r#"{"packets":{"loss_bursts":{"begin":"1%","end":"20%","within":"100%","between":"0%"}}}"#,
+            r#"{"packets":{"delay":"5ms","jitter":"5ms","distribution":"pareto","correlation":"25%"}}"#,
+            r#"{"packets":{"reorder":"10%","reorder_by":"20ms","duplicate":"5%","corrupt":"1%"}}"#,
+            r#"{"packets":{"corrupt":"1%","undetected":true}}"#,
+            r#"{"packets":{"rate":"200kB/s","queue":"32kB","mtu":"1300B"}}"#,
+            r#"{"packets":{"ecn":"bleach","rebind":true}}"#,
+            r#"{"partition":{"isolate":"leader","follow":true}}"#,
+            r#"{"partition":{"grudge":{"leader":"followers"}}}"#,
+            r#"{"packets":{"loss":"10%","follow":true,"from":"leader"}}"#,
+            r#"{"upgrade":{"node":"n1","to":"original"}}"#,
+            r#"{"kill":{"node":"all"}}"#,
+            r#"{"kill":{"node":["n1","n3"]}}"#,
+            r#"{"power_loss":{"node":"all"}}"#,
+            r#"{"power_loss":{"node":"n1","torn":{"of":"last"}}}"#,
+            r#"{"terminate":{"node":"leader"}}"#,
+            r#"{"restart":{"node":"majority"}}"#,
+            r#"{"restart":{"node":"n2","how":"terminate","every":"500ms"}}"#,
+            r#"{"pause":{"node":"candidate"}}"#,
+            r#"{"starve":{"node":"minority","cpu":"5%"}}"#,
+            r#"{"limit":{"node":"n1","open_files":8}}"#,
+            r#"{"clock":{"node":"leader","jump":"+1d"}}"#,
+            r#"{"clock":{"node":"all","which":"both","jump":"-5m..+5m","rate":1.05,"backwards":true}}"#,
+            r#"{"clock":{"node":"n1","strobe":{"by":"+4ms..+262s","every":"200ms"}}}"#,
+            r#"{"clock":{"node":"n1","reset":true}}"#,
+            r#"{"upgrade":{"node":"follower","to":"next"}}"#,
+            r#"{"wipe":{"node":"n3"}}"#,
+            r#"{"replace":{"node":"follower"}}"#,
+            r#"{"members":{"demote":"leader"}}"#,
+            r#"{"members":{"replace":"follower","by":"n4"}}"#,
+            r#"{"transfer":{"to":"n2"}}"#,
+            r#"{"hook":{"name":"defragment","node":"any"}}"#,
+            r#"{"damage":{"files":"*.wal","bitflip":3}}"#,
+            r#"{"disk":{"node":"leader","on":"fsync","error":"EIO"}}"#,
+            r#"{"disk":{"node":"n1","files":"*.wal","on":"write","delay":"200ms","share":"10%"}}"#,
+            r#"{"disk":{"node":"n1","on":"open","stall":true}}"#,
+            r#"{"disk":{"node":"n1","on":"write","short":true}}"#,
+            r#"{"damage":{"node":"n1","files":"**","share":"50%","count":2,"truncate":"100B"}}"#,
+            r#"{"damage":{"node":"all","files":"wal/*","zero_page":1}}"#,
+            r#"{"damage":{"files":"*","copy_range":"4kB"}}"#,
+            r#"{"damage":{"files":"*","restore":{"from":"before"}}}"#,
+        ] {
+            let fault: Fault = serde_json::from_str(written).unwrap();
+            assert_eq!(serde_json::to_string(&fault).unwrap(), written);
+        }
+    }
+
+    #[test]
+    fn variants_need_more_of_the_machine_than_their_kind() {
+        for (written, name, needs) in [
+            (r#"{"partition":{"isolate":"n1"}}"#, "partition", &[] as &[_]),
+            (
+                r#"{"partition":{"isolate":"n1","mode":"reject"}}"#,
+                "partition, mode: reject",
+                &[Capability::Refusal],
+            ),
+            (r#"{"packets":{"loss":"10%"}}"#, "packets", &[]),
+            (r#"{"packets":{"ecn":"bleach"}}"#, "packets, ecn", &[Capability::Ecn]),
+            (r#"{"pause":{"node":"n1"}}"#, "pause", &[Capability::Stop]),
+        ] {
+            let fault: Fault = serde_json::from_str(written).unwrap();
+            assert_eq!(fault.requirement(), Requirement { name, needs }, "{written}");
+            assert!(Fault::requirements().any(|requirement| requirement.name == name), "{name}");
+        }
+    }
+}

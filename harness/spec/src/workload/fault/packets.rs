@@ -1,0 +1,310 @@
+//! Drops, delays, reorders, duplicates, corrupts and limits packets.
+
+use std::time::Duration;
+
+use faultline_base::random::Random;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Harm, Objections, Requirement};
+use crate::capability::Capability;
+use crate::workload::Target;
+use crate::workload::units::{self, bytes_words, duration_words, share_words};
+
+/// Impairments of packets, and the links that they apply to.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct Packets {
+    /// The share of packets that are lost, such as `10%`. Each loss is independent, unless
+    /// `correlation` is given.
+    #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
+    pub loss: f64,
+    /// Loses packets in bursts instead of independently.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub loss_bursts: Option<LossBursts>,
+    /// The delay of each packet.
+    #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
+    pub delay: Duration,
+    /// The variation of the delay, as defined by `distribution`. Jitter reorders packets.
+    #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
+    pub jitter: Duration,
+    /// The probability distribution of the delay; default `uniform`.
+    #[serde(skip_serializing_if = "is_uniform")]
+    pub distribution: Distribution,
+    /// The share of packets that are delayed by another `reorder_by`, so that later ones overtake
+    /// them.
+    #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
+    pub reorder: f64,
+    /// The extra delay of reordered packets.
+    #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
+    pub reorder_by: Duration,
+    /// The share of packets that are duplicated.
+    #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
+    pub duplicate: f64,
+    /// The share of packets in which one bit is flipped.
+    #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
+    pub corrupt: f64,
+    /// Whether checksums fit the corrupted data, so that programs get wrong bytes.
+    #[serde(skip_serializing_if = "is_false")]
+    pub undetected: bool,
+    /// The share of packets that repeat the random outcome of the packet before. This makes streaks
+    /// without changing the other shares.
+    #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
+    pub correlation: f64,
+    /// The bandwidth of each link, such as `200kB/s`.
+    #[serde(with = "units::SomeByteRateText", skip_serializing_if = "Option::is_none")]
+    pub rate: Option<u64>,
+    /// The size of the queue in front of a link with a `rate`, such as `32kB`; default 64kB.
+    #[serde(with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
+    pub queue: Option<u64>,
+    /// The largest UDP payload that passes, such as `1300B`. Larger packets are lost.
+    #[serde(with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
+    pub mtu: Option<u64>,
+    /// Changes the ECN marks of packets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ecn: Option<EcnMark>,
+    /// Whether connections get a new source port when the fault begins, as after a NAT rebinding.
+    #[serde(skip_serializing_if = "is_false")]
+    pub rebind: bool,
+    /// Whether the fault moves with the leader while it lasts.
+    #[serde(skip_serializing_if = "is_false")]
+    pub follow: bool,
+    /// The sending end of the affected links; default `all`.
+    #[serde(skip_serializing_if = "Target::is_all")]
+    pub from: Target,
+    /// The receiving end of the affected links; default `all`.
+    #[serde(skip_serializing_if = "Target::is_all")]
+    pub to: Target,
+}
+
+/// The probability distribution of delays.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Distribution {
+    /// Uniform between `delay` and `delay` plus `jitter`.
+    #[default]
+    Uniform,
+    /// Normal with mean `delay` and standard deviation `jitter`, but never below zero.
+    Normal,
+    /// `delay` plus a random part with mean `jitter` and a Pareto tail of index 4.
+    Pareto,
+}
+
+/// How ECN marks are changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum EcnMark {
+    /// Clears them, as broken middleboxes do.
+    Bleach,
+    /// `ce`: marks packets of ECN-capable senders with Congestion Experienced.
+    #[serde(rename = "ce")]
+    CongestionExperienced,
+}
+
+/// Burst losses by the Gilbert-Elliott model, in which a link is either in a burst or not.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LossBursts {
+    /// The probability that a burst begins at a packet.
+    #[serde(with = "units::ShareText")]
+    pub begin: f64,
+    /// The probability that a burst ends at a packet.
+    #[serde(with = "units::ShareText")]
+    pub end: f64,
+    /// The share of packets lost within bursts; default 100%.
+    #[serde(default = "everything", with = "units::ShareText")]
+    pub within: f64,
+    /// The share of packets lost between bursts; default 0%.
+    #[serde(default, with = "units::ShareText")]
+    pub between: f64,
+}
+
+fn everything() -> f64 {
+    1.0
+}
+
+fn is_zero(share: &f64) -> bool {
+    *share == 0.0
+}
+
+fn is_uniform(distribution: &Distribution) -> bool {
+    *distribution == Distribution::Uniform
+}
+
+fn is_false(value: &bool) -> bool {
+    !value
+}
+
+impl Packets {
+    /// The maximum delay that a fault can add to a packet.
+    pub(super) const LATE_MAX: Duration = Duration::from_secs(60);
+    /// The minimum size of a queue: the largest packet of a QUIC endpoint on an ordinary network. A
+    /// smaller queue would pass nothing.
+    const QUEUE_BYTES_MIN: u64 = 1_500;
+    /// The default queue size of a link with a `rate`, in bytes.
+    pub const QUEUE_BYTES: u64 = 64_000;
+
+    /// Describes the fault in words: `10% loss, 40ms to 60ms delay`.
+    pub fn describe(&self) -> String {
+        let mut words = Vec::new();
+        let mut share = |share: f64, what: &str| {
+            if share > 0.0 {
+                words.push(format!("{} {what}", share_words(share)));
+            }
+        };
+        share(self.loss, "loss");
+        if let Some(bursts) = self.loss_bursts {
+            share(bursts.within, "loss in bursts");
+        }
+        share(self.duplicate, "twice");
+        share(self.corrupt, if self.undetected { "corrupt, undetected" } else { "corrupt" });
+        let late = format!("late by {}", duration_words(self.reorder_by));
+        share(self.reorder, &late);
+        words.extend(self.delay_words());
+        if let Some(rate) = self.rate {
+            words.push(format!("{}/s", bytes_words(rate)));
+        }
+        if let Some(mtu) = self.mtu {
+            words.push(format!("at most {}", bytes_words(mtu)));
+        }
+        words.extend(self.ecn.map(|mark| match mark {
+            EcnMark::Bleach => "ECN bleached".to_string(),
+            EcnMark::CongestionExperienced => "congestion marked".to_string(),
+        }));
+        if self.rebind {
+            words.push("new ports".to_string());
+        }
+        words.join(", ")
+    }
+
+    fn delay_words(&self) -> Option<String> {
+        let (base, jitter) = (duration_words(self.delay), duration_words(self.jitter));
+        match self.distribution {
+            _ if self.delay.is_zero() && self.jitter.is_zero() => None,
+            _ if self.jitter.is_zero() => Some(format!("{base} delay")),
+            Distribution::Uniform => {
+                Some(format!("{base} to {} delay", duration_words(self.delay + self.jitter)))
+            }
+            Distribution::Normal => Some(format!("{base} ± {jitter} delay")),
+            Distribution::Pareto => Some(format!("{base} + {jitter} delay with a long tail")),
+        }
+    }
+}
+
+impl FaultKind for Packets {
+    const EVENTS: (&'static str, &'static str) = ("start-packets", "stop-packets");
+    const VARIANT: Option<Requirement> =
+        Some(Requirement { name: "packets, ecn", needs: &[Capability::Ecn] });
+
+    fn is_variant(&self) -> bool {
+        self.ecn.is_some()
+    }
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("from", &self.from), ("to", &self.to)]
+    }
+
+    fn harm(&self) -> Harm<'_> {
+        Harm::LinksImpaired { from: &self.from, to: &self.to }
+    }
+
+    /// ECN marks, the MTU and source ports stay the same.
+    fn vary(&mut self, random: &mut Random) {
+        let Self { loss, reorder, duplicate, corrupt, .. } = self;
+        for share in [loss, reorder, duplicate, corrupt] {
+            *share = random.scaled_share(*share);
+        }
+        if let Some(bursts) = &mut self.loss_bursts {
+            bursts.begin = random.scaled_share(bursts.begin);
+            bursts.end = random.scaled_share(bursts.end);
+        }
+        for late in [&mut self.delay, &mut self.jitter, &mut self.reorder_by] {
+            *late = random.scaled(*late);
+        }
+        self.rate = self.rate.map(|rate| ((rate as f64 * random.factor()) as u64).max(1));
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        let Self { from, to, .. } = self;
+        let moves = [from, to].iter().any(|end| end.depends_on_leader()) && !self.rebind;
+        let message = "`follow` needs a target that depends on the leader, and excludes `rebind`";
+        objections.require(!self.follow || moves, &["follow"], message);
+        let message = "nothing is done to the packets: say `loss`, `delay`, …";
+        objections.require(self.touches(), &[], message);
+        let among_clients = [from, to].iter().all(|end| **end == Target::Clients);
+        objections.require(!among_clients, &[], "clients send each other nothing");
+        self.validate_delay(objections);
+        let corrupts = self.corrupt > 0.0 || !self.undetected;
+        let message = "say by `corrupt` how many packets are damaged";
+        objections.require(corrupts, &["undetected"], message);
+        let streaks = self.correlation == 0.0 || self.is_random();
+        let message = "nothing is left to chance that could be correlated";
+        objections.require(streaks, &["correlation"], message);
+        let never = "at 100% the luck of the first packet would be that of all";
+        objections.require(self.correlation < 1.0, &["correlation"], never);
+        self.validate_bursts(objections);
+        self.validate_capacity(objections);
+        objections.ends(from, to);
+    }
+
+    fn objection_to_simulation(&self) -> Option<&'static str> {
+        if self.rebind {
+            return Some("a simulated node has no port");
+        }
+        if self.mtu.is_some() {
+            return Some("a simulated link carries messages, not packets of a largest size");
+        }
+        self.ecn.map(|_| "a simulated link has no congestion marks")
+    }
+}
+
+impl Packets {
+    /// Whether chance decides what happens to a packet, bursts left out.
+    fn is_random(&self) -> bool {
+        let shares = [self.loss, self.reorder, self.duplicate, self.corrupt];
+        shares.iter().any(|share| *share > 0.0) || !self.jitter.is_zero()
+    }
+
+    fn touches(&self) -> bool {
+        self.is_random()
+            || !self.delay.is_zero()
+            || self.rate.is_some()
+            || self.loss_bursts.is_some()
+            || self.mtu.is_some()
+            || self.ecn.is_some()
+            || self.rebind
+    }
+
+    fn validate_delay(&self, objections: &mut Objections<'_>) {
+        let delays = [self.delay, self.jitter, self.reorder_by];
+        let late = delays.iter().all(|late| *late <= Self::LATE_MAX);
+        objections.require(late, &[], "a packet is late by a minute at most");
+        let varies = self.distribution == Distribution::default() || !self.jitter.is_zero();
+        let message = "without `jitter` there is nothing to distribute";
+        objections.require(varies, &["distribution"], message);
+        let both = (self.reorder > 0.0) != self.reorder_by.is_zero();
+        let message = "`reorder` says how many, `reorder_by` by how much: both are needed";
+        objections.require(both, &[], message);
+    }
+
+    fn validate_bursts(&self, objections: &mut Objections<'_>) {
+        let Some(bursts) = &self.loss_bursts else { return };
+        let message = "losses are either single (`loss`) or in bursts (`loss_bursts`)";
+        objections.require(self.loss == 0.0, &["loss_bursts"], message);
+        let message = "a burst must be able to begin, to end, and to lose something";
+        let possible = bursts.begin > 0.0 && bursts.end > 0.0 && bursts.within > 0.0;
+        objections.require(possible, &["loss_bursts"], message);
+    }
+
+    /// Validates the limits of a link: bandwidth, MTU and queue.
+    fn validate_capacity(&self, objections: &mut Objections<'_>) {
+        objections.require(self.rate != Some(0), &["rate"], "a rate of 0 is a partition");
+        objections.require(self.mtu != Some(0), &["mtu"], "an MTU of 0 is a partition");
+        let least = Self::QUEUE_BYTES_MIN;
+        let queue = self.queue.is_none_or(|queue| queue >= least);
+        let message = format!("a queue of less than {least}B has no room for a packet");
+        objections.require(queue, &["queue"], message);
+        let waits = self.queue.is_none() || self.rate.is_some();
+        objections.require(waits, &["queue"], "without `rate` nothing queues");
+    }
+}

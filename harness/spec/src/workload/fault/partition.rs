@@ -1,0 +1,310 @@
+//! Partitions the network: which links are cut, in which direction, and what happens to packets.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::ser::SerializeMap;
+use serde::{Deserialize, Serialize, Serializer};
+
+use super::{FaultKind, Harm, Objections, Requirement};
+use crate::capability::Capability;
+use crate::workload::{Target, units};
+
+/// A network partition.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[serde(try_from = "RawPartition")]
+pub struct Partition {
+    /// `isolate`, `shape` or `grudge`: which nodes are cut off from which.
+    pub cut: Cut,
+    /// The direction in which links are cut, if the workload gives one. Default `in` for a grudge,
+    /// else `both`.
+    direction: Option<Direction>,
+    /// What happens to packets on a cut link; default `drop`.
+    pub mode: Mode,
+    /// Whether to cut the links between the affected nodes and clients too, in the same direction.
+    pub clients: bool,
+    /// Cuts and restores the links in turn while the fault lasts.
+    pub flapping: Option<Flapping>,
+    /// Whether the partition moves with the leader while the fault lasts.
+    pub follow: bool,
+}
+
+/// Which nodes are cut off from which.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Cut {
+    /// `isolate`: one node from all others.
+    Isolate(Target),
+    /// `shape`: all nodes by a pattern.
+    Shape(Shape),
+    /// `grudge`: each node from the nodes listed for it, as in Jepsen's grudges.
+    Grudge(Vec<(Target, Target)>),
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Partition")]
+pub(super) struct RawPartition {
+    /// Cuts one node off from all others.
+    isolate: Option<Target>,
+    /// Partitions all nodes by a pattern.
+    shape: Option<Shape>,
+    /// Cuts each node off from the nodes listed for it, as in Jepsen's grudges.
+    grudge: Option<BTreeMap<Target, Target>>,
+    /// The direction in which links are cut. Default `in` for a grudge, else `both`.
+    direction: Option<Direction>,
+    /// What happens to packets on a cut link; default `drop`.
+    mode: Option<Mode>,
+    /// Whether to cut the links between the affected nodes and clients too.
+    clients: Option<bool>,
+    /// Cuts and restores the links in turn while the fault lasts.
+    flapping: Option<Flapping>,
+    /// Whether the partition moves with the leader while the fault lasts.
+    follow: Option<bool>,
+}
+
+impl TryFrom<RawPartition> for Partition {
+    type Error = &'static str;
+
+    fn try_from(written: RawPartition) -> Result<Self, Self::Error> {
+        let RawPartition { isolate, shape, grudge, direction, mode, clients, flapping, follow } =
+            written;
+        let cut = match (isolate, shape, grudge) {
+            (Some(node), None, None) => Cut::Isolate(node),
+            (None, Some(shape), None) => Cut::Shape(shape),
+            (None, None, Some(grudge)) => Cut::Grudge(grudge.into_iter().collect()),
+            _ => return Err("a partition has exactly one of `isolate`, `shape` and `grudge`"),
+        };
+        let (mode, clients) = (mode.unwrap_or_default(), clients.unwrap_or_default());
+        let follow = follow.unwrap_or_default();
+        Ok(Self { cut, direction, mode, clients, flapping, follow })
+    }
+}
+
+impl Partition {
+    #[cfg(test)]
+    pub fn new(cut: Cut, direction: Direction, clients: bool) -> Self {
+        let direction = Some(direction);
+        Self { cut, direction, mode: Mode::Drop, clients, flapping: None, follow: false }
+    }
+
+    /// Whether the partition changes when the leader changes.
+    pub(super) fn depends_on_leader(&self) -> bool {
+        match &self.cut {
+            Cut::Isolate(node) => node.depends_on_leader(),
+            Cut::Shape(shape) => *shape == Shape::LeaderWithFollower,
+            Cut::Grudge(grudge) => {
+                grudge.iter().any(|(a, b)| a.depends_on_leader() || b.depends_on_leader())
+            }
+        }
+    }
+
+    /// Returns the direction in which links are cut. By default a grudge cuts incoming links, as in
+    /// Jepsen, and any other partition cuts both directions.
+    pub fn direction(&self) -> Direction {
+        let usual = match self.cut {
+            Cut::Grudge(_) => Direction::In,
+            Cut::Isolate(_) | Cut::Shape(_) => Direction::Both,
+        };
+        self.direction.unwrap_or(usual)
+    }
+}
+
+impl FaultKind for Partition {
+    const EVENTS: (&'static str, &'static str) = ("start-partition", "stop-partition");
+    const VARIANT: Option<Requirement> =
+        Some(Requirement { name: "partition, mode: reject", needs: &[Capability::Refusal] });
+
+    fn is_variant(&self) -> bool {
+        self.mode == Mode::Reject
+    }
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        match &self.cut {
+            Cut::Isolate(node) => vec![("isolate", node)],
+            Cut::Grudge(grudge) => {
+                let sides = grudge.iter().flat_map(|(struck, others)| [struck, others]);
+                sides.map(|target| ("grudge", target)).collect()
+            }
+            Cut::Shape(_) => Vec::new(),
+        }
+    }
+
+    fn harm(&self) -> Harm<'_> {
+        Harm::LinksCut(self)
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        self.validate_cut(objections);
+        let fixed = self.mode == Mode::Reject || !self.depends_on_leader();
+        let message = "`follow` needs a target that depends on the leader, and excludes `reject`";
+        objections.require(!self.follow || !fixed, &["follow"], message);
+        let Some(flapping) = self.flapping else { return };
+        let takes_time = !flapping.up.is_zero() && !flapping.down.is_zero();
+        let message = "a link flaps only if it is both up and down for a while";
+        objections.require(takes_time, &["flapping"], message);
+        let message = "`flapping` needs the mode `drop` or `hold`";
+        objections.require(self.mode != Mode::Reject, &["flapping"], message);
+    }
+}
+
+impl Partition {
+    fn validate_cut(&self, objections: &mut Objections<'_>) {
+        let nodes = objections.nodes();
+        match &self.cut {
+            Cut::Isolate(node) => {
+                let message = "one node is isolated; for several there are `shape` and `grudge`";
+                objections.require(node.is_one(), &[], message);
+                let message = "a partition needs at least 2 nodes, or `clients: true`";
+                objections.require(nodes >= 2 || self.clients, &[], message);
+            }
+            Cut::Shape(shape) => {
+                let least = shape.nodes_min();
+                let message = format!("this shape needs at least {least} nodes");
+                objections.require(nodes >= least, &[], message);
+            }
+            Cut::Grudge(grudge) => {
+                let message = "an empty grudge cuts nothing";
+                objections.require(!grudge.is_empty(), &["grudge"], message);
+                for (struck, others) in grudge {
+                    let keys = ["grudge", &struck.to_string()];
+                    let itself = (struck == others && struck.is_one())
+                        || struck.named().iter().any(|node| others.named().contains(node));
+                    objections.require(!itself, &keys, "no link leads from a node to itself");
+                    objections.target(&keys, struck);
+                    objections.target(&keys, &distinct(others));
+                }
+            }
+        }
+    }
+}
+
+/// Returns a target without repeated names. Who is named twice in a grudge is cut off once.
+fn distinct(target: &Target) -> Target {
+    match target {
+        Target::Nodes(names) => {
+            Target::Nodes(BTreeSet::from_iter(names.clone()).into_iter().collect())
+        }
+        other => other.clone(),
+    }
+}
+
+// Written by hand because the three kinds of cut share one mapping. This module avoids serde's
+// `untagged` and `flatten`.
+impl Serialize for Partition {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { cut, direction, mode, clients, flapping, follow } = self;
+        let mut map = serializer.serialize_map(None)?;
+        match cut {
+            Cut::Isolate(node) => map.serialize_entry("isolate", node)?,
+            Cut::Shape(shape) => map.serialize_entry("shape", shape)?,
+            Cut::Grudge(grudge) => {
+                let grudge: BTreeMap<_, _> = grudge.iter().map(|(a, b)| (a, b)).collect();
+                map.serialize_entry("grudge", &grudge)?;
+            }
+        }
+        if let Some(direction) = direction {
+            map.serialize_entry("direction", direction)?;
+        }
+        if *mode != Mode::Drop {
+            map.serialize_entry("mode", mode)?;
+        }
+        if *clients {
+            map.serialize_entry("clients", clients)?;
+        }
+        if let Some(flapping) = flapping {
+            map.serialize_entry("flapping", flapping)?;
+        }
+        if *follow {
+            map.serialize_entry("follow", follow)?;
+        }
+        map.end()
+    }
+}
+
+/// The direction in which links are cut, as seen from the affected nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Direction {
+    /// Both directions.
+    Both,
+    /// Incoming: from the other nodes to the affected ones.
+    In,
+    /// Outgoing: from the affected nodes to the others.
+    Out,
+}
+
+/// What happens to packets on a cut link.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Mode {
+    /// Drops the packets.
+    #[default]
+    Drop,
+    /// Drops the packets, and the kernel reports to the sender that the port is closed (ICMP port
+    /// unreachable).
+    Reject,
+    /// Holds the packets back, and delivers them in order when the partition ends.
+    Hold,
+}
+
+/// A pattern that partitions all nodes. The affected nodes are those of the first group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Shape {
+    /// A random node | the rest.
+    One,
+    /// A random minority of any size | the rest.
+    Minority,
+    /// A random majority of any size | the rest.
+    Majority,
+    /// A random half of the nodes, rounded down | the rest.
+    Halves,
+    /// The largest group below a third of the nodes, at random | the rest.
+    MinorityThird,
+    /// The leader and a random follower | the rest.
+    LeaderWithFollower,
+    /// A random half | the other half, with one node in between that reaches both.
+    Bridge,
+    /// Every node reaches a majority, but no two nodes reach the same one.
+    MajoritiesRing,
+}
+
+impl Shape {
+    /// Returns the minimum cluster size for which the shape makes sense.
+    pub(crate) fn nodes_min(self) -> u32 {
+        match self {
+            Self::One | Self::Halves => 2,
+            Self::Minority | Self::Majority | Self::LeaderWithFollower | Self::Bridge => 3,
+            Self::MinorityThird => 4,
+            // In a smaller ring, the shape cuts nothing or isolates nodes.
+            Self::MajoritiesRing => 5,
+        }
+    }
+
+    /// Returns the name in words.
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::One => "one",
+            Self::Minority => "minority",
+            Self::Majority => "majority",
+            Self::Halves => "halves",
+            Self::MinorityThird => "minority third",
+            Self::LeaderWithFollower => "leader with a follower",
+            Self::Bridge => "bridge",
+            Self::MajoritiesRing => "majorities ring",
+        }
+    }
+}
+
+/// Links that go down and up in turn, starting with down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Flapping {
+    /// How long the links are up in each cycle.
+    #[serde(with = "units::DurationText")]
+    pub up: Duration,
+    /// How long the links are down in each cycle.
+    #[serde(with = "units::DurationText")]
+    pub down: Duration,
+}

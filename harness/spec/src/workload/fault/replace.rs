@@ -1,0 +1,34 @@
+//! Replaces a broken machine.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Objections};
+use crate::workload::Target;
+
+/// Replaces a broken machine as an operator does: its node is killed and removed from the members,
+/// and joins again with an empty disk.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Replace {
+    /// The node to replace.
+    pub node: Target,
+}
+
+impl FaultKind for Replace {
+    const EVENTS: (&'static str, &'static str) = ("remove-member", "add-member");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("node", &self.node)]
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        objections.one_node("node", &self.node);
+        let message = "two other nodes must be left to remove it: at least 3 nodes";
+        objections.require(objections.nodes() >= 3, &[], message);
+    }
+
+    fn objection_to_simulation(&self) -> Option<&'static str> {
+        Some("only a system file says how to do that")
+    }
+}

@@ -1,0 +1,64 @@
+//! Ends processes and restarts them at once, once or periodically.
+
+use std::time::Duration;
+
+use faultline_base::random::Random;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Objections};
+use crate::workload::{Target, units};
+
+/// Ends processes and restarts them at once.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Restart {
+    /// The nodes to restart.
+    pub node: Target,
+    /// How to end the processes: `kill` (default) or `terminate`.
+    #[serde(default, skip_serializing_if = "EndedBy::is_kill")]
+    pub how: EndedBy,
+    /// The time between two restarts. If left out, the processes restart only once.
+    #[serde(default, with = "units::SomeDurationText", skip_serializing_if = "Option::is_none")]
+    pub every: Option<Duration>,
+}
+
+/// How to end a process.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum EndedBy {
+    /// Kills it (SIGKILL).
+    #[default]
+    Kill,
+    /// Terminates it (SIGTERM).
+    Terminate,
+}
+
+impl EndedBy {
+    fn is_kill(&self) -> bool {
+        *self == Self::Kill
+    }
+}
+
+impl Restart {
+    /// The minimum of `every`, because a node needs some time to start.
+    const EVERY_MIN: Duration = Duration::from_millis(100);
+}
+
+impl FaultKind for Restart {
+    const EVENTS: (&'static str, &'static str) = ("start-restarts", "stop-restarts");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("node", &self.node)]
+    }
+
+    fn vary(&mut self, random: &mut Random) {
+        self.every = self.every.map(|every| random.scaled(every));
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        let slow = self.every.is_none_or(|every| every >= Self::EVERY_MIN);
+        let message = "a node needs some time to come up: at least 100ms";
+        objections.require(slow, &["every"], message);
+    }
+}

@@ -1,0 +1,66 @@
+//! Starves processes of CPU time.
+
+use std::time::Duration;
+
+use faultline_base::random::Random;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Objections};
+use crate::capability::Capability;
+use crate::workload::{Target, units};
+
+/// Starves processes of CPU time.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Starve {
+    /// The nodes to starve.
+    pub node: Target,
+    /// The share of time in which the processes may run, from 1% to 90%.
+    #[serde(with = "units::ShareText")]
+    pub cpu: f64,
+    /// The length of a cycle of one stop and one continuation; default 100ms. With short cycles the
+    /// processes are slow all the time. With long cycles they fall silent in between.
+    #[serde(
+        default = "Starve::default_cycle",
+        with = "units::DurationText",
+        skip_serializing_if = "Starve::is_default_cycle"
+    )]
+    pub cycle: Duration,
+}
+
+impl Starve {
+    /// The range of `cpu` that pauses of some milliseconds can achieve.
+    const CPU: std::ops::RangeInclusive<f64> = 0.01..=0.9;
+    /// The minimum of `cycle`. One percent of it is a millisecond, which timers can resolve.
+    const CYCLE_MIN: Duration = Duration::from_millis(100);
+
+    fn default_cycle() -> Duration {
+        Self::CYCLE_MIN
+    }
+
+    fn is_default_cycle(cycle: &Duration) -> bool {
+        *cycle == Self::default_cycle()
+    }
+}
+
+impl FaultKind for Starve {
+    const EVENTS: (&'static str, &'static str) = ("start-starving", "stop-starving");
+    const NEEDS: &'static [Capability] = &[Capability::Stop];
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("node", &self.node)]
+    }
+
+    fn vary(&mut self, random: &mut Random) {
+        self.cpu = random.scaled_share(self.cpu).clamp(*Self::CPU.start(), *Self::CPU.end());
+        self.cycle = random.scaled(self.cycle).max(Self::CYCLE_MIN);
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        let message = "from 1% to 90%: below it is a `pause`, above nothing is felt";
+        objections.require(Self::CPU.contains(&self.cpu), &["cpu"], message);
+        let message = "a process is stopped ten times a second at most: at least 100ms";
+        objections.require(self.cycle >= Self::CYCLE_MIN, &["cycle"], message);
+    }
+}

@@ -1,0 +1,34 @@
+//! Transfers leadership, as an operator does. To the system that is normal operation.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{FaultKind, Harm, Objections};
+use crate::workload::Target;
+
+/// Transfers leadership. Nothing is reverted when the fault ends.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Transfer {
+    /// The new leader.
+    pub to: Target,
+}
+
+impl FaultKind for Transfer {
+    const EVENTS: (&'static str, &'static str) = ("transfer", "end-transfer");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("to", &self.to)]
+    }
+
+    fn harm(&self) -> Harm<'_> {
+        Harm::Nothing
+    }
+
+    fn validate(&self, objections: &mut Objections<'_>) {
+        objections.one_node("to", &self.to);
+        let message = "a cluster of one node cannot transfer its leadership";
+        objections.require(objections.nodes() >= 2, &[], message);
+        objections.require(self.to != Target::Leader, &[], "the leader already leads");
+    }
+}

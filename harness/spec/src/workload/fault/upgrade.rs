@@ -1,0 +1,39 @@
+//! Restarts processes with another binary.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::FaultKind;
+use crate::workload::Target;
+
+/// Terminates processes and restarts them with another binary.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Upgrade {
+    /// The nodes to upgrade.
+    pub node: Target,
+    /// The binary to restart with: `next` or `original`.
+    pub to: Version,
+}
+
+/// A binary that the command line names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Version {
+    /// The binary given by `--next-bin`.
+    Next,
+    /// The binary that the node ran first, for a downgrade.
+    Original,
+}
+
+impl FaultKind for Upgrade {
+    const EVENTS: (&'static str, &'static str) = ("upgrade", "end-upgrade");
+
+    fn targets(&self) -> Vec<(&'static str, &Target)> {
+        vec![("node", &self.node)]
+    }
+
+    fn objection_to_simulation(&self) -> Option<&'static str> {
+        Some("a simulation runs the node of this build only")
+    }
+}

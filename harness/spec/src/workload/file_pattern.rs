@@ -1,0 +1,65 @@
+//! Patterns of files within the data directory of a node.
+
+use glob::{MatchOptions, Pattern, PatternError};
+
+/// `*` and `?` stand for parts of a name, `**` for any folders.
+const OPTIONS: MatchOptions = MatchOptions {
+    case_sensitive: true,
+    require_literal_separator: true,
+    require_literal_leading_dot: false,
+};
+
+/// The folder of the data directory of a described system. Paths began beside it once.
+const OUTER_FOLDER: &str = "data/";
+
+/// Chooses files by their path within the data directory.
+#[derive(Debug)]
+pub struct FilePattern {
+    within: Pattern,
+    /// What follows after [`OUTER_FOLDER`], if the pattern begins with that.
+    from_outside: Option<Pattern>,
+}
+
+impl FilePattern {
+    pub fn new(written: &str) -> Result<Self, PatternError> {
+        let from_outside = written.strip_prefix(OUTER_FOLDER).map(Pattern::new).transpose()?;
+        Ok(Self { within: Pattern::new(written)?, from_outside })
+    }
+
+    /// Whether the pattern means a file.
+    pub fn matches(&self, path: &str) -> bool {
+        let patterns = [Some(&self.within), self.from_outside.as_ref()];
+        patterns.into_iter().flatten().any(|pattern| pattern.matches_with(path, OPTIONS))
+    }
+
+    /// Returns why a text is no pattern of files within a data directory, if so.
+    pub fn objection(written: &str) -> Option<String> {
+        if let Err(error) = Self::new(written) {
+            return Some(format!("not a pattern of files: {error}"));
+        }
+        let is_outside = written.split('/').any(|part| part == ".." || part.is_empty());
+        is_outside.then(|| {
+            "must be a path within the data directory, such as `*.wal` or `wal/**`".to_string()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn pattern_begins_in_the_data_directory() {
+        let matches = |pattern, path| FilePattern::new(pattern).unwrap().matches(path);
+        for (pattern, path) in [
+            ("member/wal/*.wal", "member/wal/1.wal"),
+            ("data/member/wal/*.wal", "member/wal/1.wal"),
+            ("data/*.wal", "data/1.wal"),
+            ("**/*.wal", "1.wal"),
+            ("**", "member/.hidden"),
+        ] {
+            assert!(matches(pattern, path), "{pattern}, {path}");
+        }
+        assert!(!matches("*.wal", "member/1.wal"));
+    }
+}

@@ -1,0 +1,355 @@
+//! Fault rules: when faults happen, how long they last, and how they are chosen.
+//!
+//! A rule is a single step or a *sequence* of steps. It runs at a fixed time, periodically, or on
+//! an event. Each step first waits for its event, if it has one, and then injects its faults. It
+//! heals them when their time is over or when the event in `until` happens.
+
+use std::time::Duration;
+
+use schemars::{JsonSchema, json_schema};
+use serde::Deserialize;
+
+use super::fault::{Fault, RawFault};
+use super::trigger::Trigger;
+use super::units::{self, Time};
+use crate::yaml::schema;
+
+/// A rule of `faults`: which faults happen, and when.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(try_from = "RawRule")]
+pub struct FaultRule {
+    /// The position of the rule in the workload, counted from 1.
+    pub number: usize,
+    /// `every`, `at` or `on`: when the rule runs.
+    pub when: When,
+    /// The steps in order; a single one without `sequence`.
+    pub steps: Vec<RuleStep>,
+    /// Whether the rule is written as a `sequence`.
+    pub in_sequence: bool,
+}
+
+/// When a rule runs. Times count from the start of clients and faults.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum When {
+    /// `every`: once in each period of this length, at a random time that lets the faults end
+    /// within the period.
+    Every(Duration),
+    /// `at`: once, at this time.
+    At(Duration),
+    /// `on`: whenever the event happens, at most `times` times (default 1).
+    On(Trigger, u32),
+}
+
+/// A step of a rule.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(try_from = "RawStep")]
+pub struct RuleStep {
+    /// `on`: the event that the step waits for before it begins.
+    pub on: Option<Trigger>,
+    /// `for`: how long the faults last. `wait`: how long a step without faults takes.
+    pub lasts: Lasts,
+    /// `until`: an event that ends the faults before their time is over.
+    pub until: Option<Trigger>,
+    /// `next`: the time from the start of this step to the start of the next one. If left out, the
+    /// next step begins when this one ends.
+    pub next: Option<Duration>,
+    /// `one_of` or `all_of`: whether to inject one of the faults or all of them.
+    pub choice: Choice,
+    /// The faults to choose from; empty if the step only waits.
+    pub faults: Vec<Weighted>,
+}
+
+/// How long a fault lasts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lasts {
+    /// For this duration.
+    For(Duration),
+    /// `ever`: until the end of the run, without a heal.
+    Ever,
+}
+
+impl Lasts {
+    /// Returns the duration, or zero for `ever`, whose length is not known in advance.
+    pub fn duration(self) -> Duration {
+        match self {
+            Self::For(duration) => duration,
+            Self::Ever => Duration::ZERO,
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Lasts {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(match units::duration_or(deserializer, "ever")? {
+            Some(duration) => Self::For(duration),
+            None => Self::Ever,
+        })
+    }
+}
+
+schema!(Lasts, |_| json_schema!({ "type": "string", "pattern": "^([0-9]+(ms|s|m)|ever)$" }));
+
+/// How many of its faults a step injects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Choice {
+    /// One fault, drawn at random each time.
+    OneOf,
+    /// All faults at once.
+    AllOf,
+}
+
+impl Choice {
+    /// Returns the key in the workload.
+    pub fn key(self) -> &'static str {
+        match self {
+            Self::OneOf => "one_of",
+            Self::AllOf => "all_of",
+        }
+    }
+}
+
+/// A fault with its weight in `one_of`.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(try_from = "RawFault")]
+pub struct Weighted {
+    /// `weight`: the relative probability of the fault; default 1. A fault of weight 2 is drawn
+    /// twice as often as one of weight 1.
+    pub weight: u32,
+    /// The fault.
+    pub fault: Fault,
+}
+
+impl TryFrom<RawFault> for Weighted {
+    type Error = String;
+
+    fn try_from(written: RawFault) -> Result<Self, Self::Error> {
+        Ok(Self { weight: written.weight.unwrap_or(1), fault: written.try_into()? })
+    }
+}
+
+/// A rule as written in YAML.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "FaultRule")]
+pub(crate) struct RawRule {
+    /// Runs the rule once in each period of this length, at a random time.
+    every: Option<Time>,
+    /// Runs the rule once, at this time after the start of the clients.
+    at: Option<Time>,
+    /// Runs the rule when this event happens.
+    on: Option<Trigger>,
+    /// How often the event triggers the rule: a number or `always`. Default 1.
+    times: Option<Times>,
+    /// How long the faults last: a duration, or `ever` for the rest of the run.
+    r#for: Option<Lasts>,
+    /// An event that ends the faults earlier.
+    until: Option<Trigger>,
+    /// Injects one of these faults, drawn at random.
+    #[schemars(with = "Option<Vec<RawFault>>")]
+    one_of: Option<Vec<Weighted>>,
+    /// Injects all of these faults together.
+    #[schemars(with = "Option<Vec<RawFault>>")]
+    all_of: Option<Vec<Weighted>>,
+    /// Runs several steps, one after the other.
+    #[schemars(with = "Option<Vec<RawStep>>")]
+    sequence: Option<Vec<RuleStep>>,
+}
+
+impl TryFrom<RawRule> for FaultRule {
+    type Error = &'static str;
+
+    fn try_from(written: RawRule) -> Result<Self, Self::Error> {
+        let RawRule { every, at, on, times, r#for, until, one_of, all_of, sequence } = written;
+        let when = match (every, at, on) {
+            (Some(Time(period)), None, None) => When::Every(period),
+            (None, Some(Time(at)), None) => When::At(at),
+            (None, None, Some(trigger)) => When::On(trigger, times.map_or(1, |Times(times)| times)),
+            _ => return Err("a fault rule has exactly one of `every`, `at` and `on`"),
+        };
+        if times.is_some() && !matches!(when, When::On(..)) {
+            return Err("`times` goes with `on`");
+        }
+        let (in_sequence, steps) = match (sequence, one_of.is_some() || all_of.is_some()) {
+            (None, true) => {
+                let lasts = r#for.ok_or("missing key `for`")?;
+                let (choice, faults) = chosen(one_of, all_of)?;
+                (false, vec![RuleStep { on: None, lasts, until, next: None, choice, faults }])
+            }
+            (Some(steps), false) if r#for.is_none() && until.is_none() => (true, steps),
+            (Some(_), false) => return Err("`for` and `until` belong to the steps of a sequence"),
+            _ => return Err("a fault rule has exactly one of `one_of`, `all_of` and `sequence`"),
+        };
+        Ok(Self { number: 0, when, steps, in_sequence })
+    }
+}
+
+/// `times`: how often an event triggers the rule, a number or `always`.
+#[derive(Clone, Copy, Debug)]
+struct Times(u32);
+
+/// The maximum of `times`, which is also the meaning of `always`.
+pub const TIMES_MAX: u32 = 1_000;
+
+impl<'de> Deserialize<'de> for Times {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        units::number_or(deserializer, "always").map(|times| Self(times.unwrap_or(TIMES_MAX)))
+    }
+}
+
+schema!(Times, |_| json_schema!({
+    "anyOf": [{ "type": "integer", "minimum": 1 }, { "const": "always" }]
+}));
+
+/// A step of a sequence as written in YAML.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Step")]
+struct RawStep {
+    /// An event that the step waits for before it begins.
+    on: Option<Trigger>,
+    /// How long a step without faults takes.
+    wait: Option<Time>,
+    /// How long the faults last: a duration, or `ever` for the rest of the run.
+    r#for: Option<Lasts>,
+    /// An event that ends the faults earlier.
+    until: Option<Trigger>,
+    /// The time from the start of this step to the start of the next one.
+    next: Option<Time>,
+    /// Injects one of these faults, drawn at random.
+    #[schemars(with = "Option<Vec<RawFault>>")]
+    one_of: Option<Vec<Weighted>>,
+    /// Injects all of these faults together.
+    #[schemars(with = "Option<Vec<RawFault>>")]
+    all_of: Option<Vec<Weighted>>,
+}
+
+impl TryFrom<RawStep> for RuleStep {
+    type Error = &'static str;
+
+    fn try_from(written: RawStep) -> Result<Self, Self::Error> {
+        let RawStep { on, wait, r#for, until, next, one_of, all_of } = written;
+        let next = next.map(|Time(next)| next);
+        match (wait, r#for) {
+            (Some(_), Some(_)) => Err("a step either waits or lasts: `wait` or `for`"),
+            (Some(Time(wait)), None) if one_of.is_none() && all_of.is_none() => {
+                let (lasts, choice) = (Lasts::For(wait), Choice::AllOf);
+                Ok(Self { on, lasts, until, next, choice, faults: Vec::new() })
+            }
+            (Some(_), None) => Err("a step with `wait` has no faults: use `for` instead"),
+            (None, Some(lasts)) => {
+                let (choice, faults) = chosen(one_of, all_of)?;
+                Ok(Self { on, lasts, until, next, choice, faults })
+            }
+            (None, None) => Err("a step has `for` or `wait`"),
+        }
+    }
+}
+
+fn chosen(
+    one_of: Option<Vec<Weighted>>,
+    all_of: Option<Vec<Weighted>>,
+) -> Result<(Choice, Vec<Weighted>), &'static str> {
+    match (one_of, all_of) {
+        (Some(faults), None) => Ok((Choice::OneOf, faults)),
+        (None, Some(faults)) => Ok((Choice::AllOf, faults)),
+        _ => Err("expected exactly one of `one_of` and `all_of`"),
+    }
+}
+
+impl FaultRule {
+    /// Returns the minimum length of the rule, from its start to the end of its last fault. The
+    /// time spent waiting for events is not included.
+    pub fn length(&self) -> Duration {
+        let (mut begin, mut end) = (Duration::ZERO, Duration::ZERO);
+        for step in &self.steps {
+            end = end.max(begin + step.lasts.duration());
+            begin += step.next.unwrap_or_else(|| step.lasts.duration());
+        }
+        end
+    }
+
+    /// Whether the rule strikes as often as its event comes (`times: always`).
+    pub fn is_unlimited(&self) -> bool {
+        matches!(self.when, When::On(_, TIMES_MAX))
+    }
+
+    /// Describes the rule in words: `every 5s: kill, pause`.
+    pub fn describe(&self) -> String {
+        let when = match &self.when {
+            When::Every(period) => format!("every {}", units::duration_words(*period)),
+            When::At(at) => format!("at {}", units::duration_words(*at)),
+            When::On(trigger, _) => format!("on {}", trigger.describe()),
+        };
+        let mut kinds: Vec<_> = self.faults().map(Fault::kind).collect();
+        kinds.dedup();
+        format!("{when}: {}", kinds.join(", "))
+    }
+
+    /// Iterates over the faults of all steps.
+    pub fn faults(&self) -> impl Iterator<Item = &Fault> {
+        self.steps.iter().flat_map(|step| &step.faults).map(|weighted| &weighted.fault)
+    }
+
+    /// Iterates over all events that the rule and its steps wait for.
+    pub(crate) fn triggers(&self) -> impl Iterator<Item = &Trigger> {
+        let when = match &self.when {
+            When::On(trigger, _) => Some(trigger),
+            When::Every(_) | When::At(_) => None,
+        };
+        let steps = self.steps.iter().flat_map(|step| step.on.iter().chain(&step.until));
+        when.into_iter().chain(steps)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(yaml: &str) -> Result<FaultRule, serde_yaml::Error> {
+        serde_yaml::from_str(yaml)
+    }
+
+    #[test]
+    fn next_lets_steps_of_a_sequence_overlap() {
+        let rule = read(
+            "every: 10s\nsequence:\n  - { for: 4s, next: 1s, all_of: [kill: { node: n1 }] }\n  \
+             - { wait: 500ms }\n  - { on: { operations: 5 }, for: 1s, one_of: [{ weight: 3, pause: { node: n2 } }] }\n",
+        )
+        .unwrap();
+        assert!(rule.in_sequence);
+        assert_eq!(rule.length(), Duration::from_secs(4));
+        assert_eq!((rule.faults().count(), rule.triggers().count()), (2, 1));
+        assert_eq!(rule.steps[2].faults[0].weight, 3);
+    }
+
+    #[test]
+    fn always_means_the_maximum_number_of_times() {
+        let rule =
+            "on: { leader: elected }\ntimes: always\nfor: 1s\nall_of: [kill: { node: leader }]";
+        assert!(matches!(read(rule).unwrap().when, When::On(_, TIMES_MAX)));
+    }
+
+    #[test]
+    fn conflicting_or_missing_keys_of_a_rule_are_rejected() {
+        for (yaml, words) in [
+            ("at: 1s\nevery: 2s\nfor: 1s\nall_of: []", "exactly one of `every`, `at` and `on`"),
+            ("at: 1s\ntimes: 2\nfor: 1s\nall_of: []", "`times` goes with `on`"),
+            ("on: { operations: 5 }\ntimes: often\nfor: 1s\nall_of: []", "nor `always`"),
+            ("at: 1s\nall_of: []", "missing key `for`"),
+            ("at: 1s\nfor: 1s", "exactly one of `one_of`, `all_of` and `sequence`"),
+            ("at: 1s\nfor: 1s\nsequence: []", "belong to the steps"),
+            ("at: 1s\nsequence: [{ all_of: [] }]", "`for` or `wait`"),
+            ("at: 1s\nsequence: [{ wait: 1s, all_of: [] }]", "has no faults"),
+            ("at: 1s\nfor: never\nall_of: []", "`never` is not a duration"),
+        ] {
+            let error = read(yaml).unwrap_err().to_string();
+            assert!(error.contains(words), "{yaml}: {error}");
+        }
+    }
+
+    #[test]
+    fn fault_can_last_until_the_end_of_the_run() {
+        let rule = read("at: 1s\nfor: ever\nall_of: [kill: { node: n1 }]").unwrap();
+        assert_eq!(rule.steps[0].lasts, Lasts::Ever);
+    }
+}

@@ -1,0 +1,400 @@
+//! The top level of a workload file, and all sections except faults.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use checker::properties::raft;
+use schemars::{JsonSchema, json_schema};
+use serde::de::{self, SeqAccess, Unexpected, Visitor};
+use serde::{Deserialize, Deserializer};
+
+use super::check::Check;
+use super::clients::{Clients, Routing};
+use super::expect::{Copies, GapMax, Progress, StableLatency, Staleness};
+use super::fault::Fault;
+use super::rule::{FaultRule, RawRule};
+use super::selection::Selection;
+use super::system::{LinkKind, SystemSection};
+use super::trigger::Trigger;
+use super::units;
+use super::work::{ObjectKind, Work};
+use crate::yaml::{Drawn, Setting, schema};
+
+/// How long emptying queues may take, unless the workload says, without the time in which they stay
+/// empty.
+const DRAINS_WITHIN: Duration = Duration::from_secs(60);
+/// For how long queues of a broker must stay empty, unless the workload says.
+const REDELIVERS_WITHIN: Duration = Duration::from_secs(5);
+
+/// A workload file.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Workload {
+    /// The name of the workload; defaults to the file name without its extension.
+    #[serde(default)]
+    pub name: String,
+    /// The system under test.
+    pub system: SystemSection,
+    /// The clients and how they send operations.
+    pub clients: Clients,
+    /// The objects and the operations on them.
+    pub workload: Work,
+    /// How long clients and faults run.
+    #[serde(with = "units::DurationText")]
+    pub duration: Duration,
+    /// The fault rules: a list, or `none` for a run without faults. Without the key there are none.
+    #[serde(default, deserialize_with = "fault_rules")]
+    #[schemars(with = "RulesOrNone")]
+    pub faults: Vec<FaultRule>,
+    /// The seed of the first run, unless the command line gives one.
+    #[serde(default)]
+    pub seed: Option<u64>,
+    /// The number of runs, each with the next seed, unless the command line gives one.
+    #[serde(default)]
+    pub runs: Option<u32>,
+    /// Whether to use swarm testing: each run draws from its seed which faults are on, and how
+    /// severe they are.
+    #[serde(default)]
+    pub swarm: bool,
+    /// The fault budget: how much damage faults may do at once.
+    #[serde(default)]
+    pub budget: Budget,
+    /// Changes to the default checks, as in `{ add: [monotonic-ids], skip: [state-digests] }`, or a
+    /// list that replaces them.
+    pub checks: Option<Selection>,
+    /// Minimum results without which the run proves nothing, and limits on unavailability.
+    #[serde(default)]
+    pub expect: Expectations,
+    /// The text of the file, with what the command line sets and the seed draws in it.
+    #[serde(skip)]
+    pub text: String,
+    /// What the seed draws.
+    #[serde(skip)]
+    pub drawn: Vec<Drawn>,
+    /// What another seed draws from. None if the workload draws nothing.
+    #[serde(skip)]
+    pub source: Option<Arc<Source>>,
+}
+
+/// The text of a workload file, and what it needs to become a workload.
+#[derive(Clone, Debug)]
+pub struct Source {
+    /// The path for messages and for the default name.
+    pub path: PathBuf,
+    pub text: String,
+    /// What the command line sets.
+    pub settings: Vec<Setting>,
+    /// Where relative paths begin.
+    pub folder: PathBuf,
+    /// The copy of the system file that a run made.
+    pub system: Option<PathBuf>,
+    /// Whether it is the copy that a run made, with the file of its objects beside it.
+    pub is_recorded: bool,
+}
+
+impl Source {
+    pub fn new(path: &Path, text: &str, folder: &Path) -> Self {
+        Self {
+            path: path.into(),
+            text: text.into(),
+            settings: Vec::new(),
+            folder: folder.into(),
+            system: None,
+            is_recorded: false,
+        }
+    }
+}
+
+/// The schema of [`fault_rules`].
+struct RulesOrNone;
+
+schema!(RulesOrNone, |generator| {
+    let rule = generator.subschema_for::<RawRule>();
+    json_schema!({
+        "anyOf": [{ "type": "array", "items": rule }, { "const": "none" }, { "type": "null" }]
+    })
+});
+
+/// Reads a list of rules, or `none`. An empty list, or a key without a value, means the same.
+fn fault_rules<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<FaultRule>, D::Error> {
+    struct Rules;
+    impl<'de> Visitor<'de> for Rules {
+        type Value = Vec<FaultRule>;
+        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+            f.write_str("a list of rules, or `none` for a run without faults")
+        }
+        fn visit_str<E: de::Error>(self, word: &str) -> Result<Self::Value, E> {
+            if word == "none" {
+                Ok(Vec::new())
+            } else {
+                Err(E::invalid_type(Unexpected::Str(word), &self))
+            }
+        }
+        fn visit_seq<A: SeqAccess<'de>>(self, mut rules: A) -> Result<Self::Value, A::Error> {
+            let mut read = Vec::new();
+            while let Some(mut rule) = rules.next_element::<FaultRule>()? {
+                rule.number = read.len() + 1;
+                read.push(rule);
+            }
+            Ok(read)
+        }
+        fn visit_unit<E: de::Error>(self) -> Result<Self::Value, E> {
+            Ok(Vec::new())
+        }
+    }
+    deserializer.deserialize_any(Rules)
+}
+
+impl Workload {
+    /// Returns the checks that count for the verdict.
+    pub fn checks(&self) -> Vec<Check> {
+        let defaults = self.default_checks();
+        self.checks.as_ref().map(|selection| selection.apply(&defaults)).unwrap_or(defaults)
+    }
+
+    /// Returns the checks that count only if they find something to judge.
+    pub fn optional_checks(&self) -> Vec<Check> {
+        let named = self.checks();
+        let optional = self.default_optional_checks().iter().copied();
+        optional.filter(|check| !named.contains(check) && !self.leaves_out(*check)).collect()
+    }
+
+    /// Returns the checks that the workload leaves out, and the optional ones that it leaves out.
+    pub fn skipped_checks(&self) -> [Vec<Check>; 2] {
+        let mut checks = self.default_checks();
+        let by_name = self.checks.iter().flat_map(Selection::skipped);
+        // These run wherever the messages between nodes can be read.
+        let reads_wire = self.system.protocol().is_some();
+        checks.extend(by_name.filter(|it| reads_wire && raft::OF_MESSAGES.contains(&it.name())));
+        [checks, self.default_optional_checks().to_vec()]
+            .map(|checks| checks.into_iter().filter(|check| self.leaves_out(*check)).collect())
+    }
+
+    /// Says what a list of checks leaves out, perhaps by mistake.
+    pub fn omission(&self) -> Option<String> {
+        let Some(Selection::Only(_)) = self.checks else { return None };
+        let names: Vec<_> = self.skipped_checks().concat().into_iter().map(Check::name).collect();
+        let advice = "`checks: { add: […], skip: […] }` changes single checks";
+        (!names.is_empty()).then(|| {
+            let names = names.join(", ");
+            format!(
+                "the list in `checks` leaves out {names}, which cannot fail a run then; {advice}"
+            )
+        })
+    }
+
+    /// Returns the checks of nodes that the system tells too little for. A workload that lists its
+    /// checks wants no others.
+    pub fn blind_checks(&self) -> Vec<Check> {
+        let judged = self.checks();
+        let nodes = Check::DEFAULT.iter().chain(Check::OPTIONAL).copied();
+        let is_blind = |check: &Check| !judged.contains(check) && !self.leaves_out(*check);
+        nodes.filter(|check| self.system.described.is_some() && is_blind(check)).collect()
+    }
+
+    /// Returns the checks for its kind of object, and those that fit every run of its system.
+    pub fn default_checks(&self) -> Vec<Check> {
+        let of_objects = match self.expect.staleness {
+            Some(_) => &[Check::BoundedStaleness],
+            None => Check::of_objects(self.workload.kind),
+        };
+        let of_nodes = match &self.system.described {
+            None if self.system.is_reference() => Check::DEFAULT.to_vec(),
+            None => Check::of_described(false, false),
+            Some(file) => file.node_checks(),
+        };
+        let checks = of_objects.iter().copied().chain(of_nodes);
+        checks.filter(|check| self.system.nodes > 1 || !check.compares_nodes()).collect()
+    }
+
+    pub fn default_optional_checks(&self) -> &'static [Check] {
+        if self.system.is_reference() { Check::OPTIONAL } else { &[] }
+    }
+
+    fn leaves_out(&self, check: Check) -> bool {
+        self.checks.as_ref().is_some_and(|selection| selection.leaves_out(check))
+    }
+}
+
+impl Workload {
+    /// Returns which node a client sends its operations to.
+    pub fn routing(&self) -> Routing {
+        self.clients.routing.unwrap_or(match self.clients.count < self.system.nodes {
+            true => Routing::Leader,
+            false => Routing::Pinned,
+        })
+    }
+
+    /// Returns how long emptying the queues may take.
+    pub fn drains_within(&self) -> Duration {
+        self.expect.drains_within.unwrap_or_else(|| DRAINS_WITHIN + self.quiet_time())
+    }
+
+    /// Returns for how long a queue must stay empty before it counts as drained.
+    pub fn quiet_time(&self) -> Duration {
+        let default = match self.workload.kind {
+            ObjectKind::Broker => REDELIVERS_WITHIN,
+            _ => Duration::ZERO,
+        };
+        self.expect.redelivers_within.unwrap_or(default)
+    }
+
+    /// Whether the nodes have network namespaces of their own.
+    pub fn needs_switch(&self) -> bool {
+        match self.system.links {
+            Some(kind) => kind == LinkKind::Switch,
+            None => self.system.described.is_some() && !self.system.runs_already(),
+        }
+    }
+
+    /// Whether clients write numbers that can be recognised in the files of nodes.
+    pub fn follows_writes(&self) -> bool {
+        self.expect.copies.is_some()
+    }
+
+    /// Whether the run must observe or change single messages between nodes.
+    pub fn needs_messages(&self) -> bool {
+        let waits = |rule: &FaultRule| rule.triggers().any(Trigger::needs_messages);
+        self.system.observe_messages || self.strikes_messages() || self.faults.iter().any(waits)
+    }
+
+    /// Whether a fault strikes single messages between nodes.
+    pub fn strikes_messages(&self) -> bool {
+        let mut faults = self.faults.iter().flat_map(FaultRule::faults);
+        faults.any(|fault| matches!(fault, Fault::Messages(_)))
+    }
+
+    /// Whether a fault upgrades nodes to another binary, which the command line must name.
+    pub fn needs_next_binary(&self) -> bool {
+        if !self.system.is_reference() {
+            return false;
+        }
+        let mut faults = self.faults.iter().flat_map(FaultRule::faults);
+        faults.any(|fault| matches!(fault, Fault::Upgrade(_)))
+    }
+}
+
+/// The fault budget: how much damage faults may do at once.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Budget {
+    /// No limit. The run records when faults exceed what the system must tolerate.
+    #[default]
+    Unlimited,
+    /// Withholds every fault that would leave no healthy majority, and records that.
+    Minority,
+}
+
+/// Minimum results and availability limits of a run.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Expectations {
+    /// The minimum number of successful operations by name, as in `{ read: 100 }`; default 1 for
+    /// each operation in the mix.
+    #[serde(default)]
+    pub ok: BTreeMap<String, u64>,
+    /// How often each rule of `faults` must have taken effect: one number for all rules, or a list
+    /// with one for each. Default 1.
+    #[serde(default)]
+    pub faults: Option<Floors>,
+    /// The maximum time from the heal until the cluster serves operations again. Nodes
+    /// may take so long, and at least 10s, to learn of changes to eventually consistent objects.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub recovers_within: Option<Duration>,
+    /// `queue`, `broker`: how long emptying the queues may take after the heal; default 1m more
+    /// than `redelivers_within`.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub drains_within: Option<Duration>,
+    /// `broker`: how soon a message comes again that nobody acknowledges, such as `ack_wait` of
+    /// NATS, or the visibility timeout of SQS. Queues are drained until they have stayed empty for
+    /// this time; default 5s, and 0s for `queue`.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub redelivers_within: Option<Duration>,
+    /// The maximum time without a successful operation.
+    #[serde(default)]
+    pub gap_max: GapMax,
+    /// The minimum share of operations that succeed, such as `99%`.
+    #[serde(default)]
+    pub availability: Option<units::Share>,
+    /// `maelstrom`: the maximum number of messages between nodes, and between them and services,
+    /// for each operation.
+    #[serde(default)]
+    pub messages_per_operation: Option<f64>,
+    /// The maximum time until an operation succeeds while a majority is healthy.
+    #[serde(default)]
+    pub progress: Progress,
+    /// The maximum age of what reads of a `register` return, which is linearizable without it.
+    #[serde(default)]
+    pub staleness: Option<Staleness>,
+    /// The maximum time from when an element of a `set-full` is known until every read has it, as
+    /// in `{ median: 400ms, max: 600ms }`.
+    #[serde(default)]
+    pub stable_latency: Option<StableLatency>,
+    /// The minimum number of split votes: terms with several candidates and no leader.
+    #[serde(default)]
+    pub split_votes: Option<u64>,
+    /// The minimum number of reads that nodes answered as followers since their last start.
+    #[serde(default)]
+    pub follower_reads: Option<u64>,
+    /// The minimum number of disks on which a write must be durable when it is acknowledged, or
+    /// `majority`. With 0, the run only tells how many they were.
+    #[serde(default)]
+    pub copies: Option<Copies>,
+    /// The share of mistakes that the run must be able to notice, by kind, as in
+    /// `{ lost_write: 95% }`.
+    #[serde(default)]
+    pub notices: BTreeMap<String, units::Share>,
+}
+
+/// How often rules must have taken effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Floors {
+    /// The same minimum for every rule.
+    All(u32),
+    /// A minimum for each rule, in the order of the rules.
+    Each(Vec<u32>),
+}
+
+impl Floors {
+    /// Returns the minimum for a rule, given its position from 0.
+    pub fn of(&self, place: usize) -> u32 {
+        match self {
+            Self::All(floor) => *floor,
+            Self::Each(floors) => floors.get(place).copied().unwrap_or(1),
+        }
+    }
+}
+
+schema!(Floors, |_| json_schema!({
+    "anyOf": [
+        { "type": "integer", "minimum": 0 },
+        { "type": "array", "items": { "type": "integer", "minimum": 0 } }
+    ]
+}));
+
+impl<'de> Deserialize<'de> for Floors {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Numbers;
+        impl<'de> Visitor<'de> for Numbers {
+            type Value = Floors;
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a whole number, or a list with one for each rule")
+            }
+            fn visit_u64<E: de::Error>(self, floor: u64) -> Result<Floors, E> {
+                let floor = u32::try_from(floor);
+                floor.map(Floors::All).map_err(|_| E::custom("no rule strikes so often"))
+            }
+            fn visit_seq<A: SeqAccess<'de>>(self, mut numbers: A) -> Result<Floors, A::Error> {
+                let mut floors = Vec::new();
+                while let Some(floor) = numbers.next_element()? {
+                    floors.push(floor);
+                }
+                Ok(Floors::Each(floors))
+            }
+        }
+        deserializer.deserialize_any(Numbers)
+    }
+}

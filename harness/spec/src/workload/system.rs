@@ -1,0 +1,262 @@
+//! The `system` section: what is tested, and how its nodes are set up.
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use schemars::{JsonSchema, json_schema};
+use serde::{Deserialize, Deserializer, de};
+use serde_json::Value;
+
+use super::check::Check;
+use super::fault::DirectoryEntries;
+use super::limits::NodeLimits;
+use super::maelstrom::{LatencyDistribution, MaelstromProgram, SetWorkload, Topology};
+use super::protocol::Protocol;
+use super::units;
+use crate::shipped::{READY_MADE, ReadyMade};
+use crate::yaml::schema;
+
+/// The system under test: our own node, a ready-made system, or what a system file describes.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SystemSection {
+    /// The kind of system; needed unless `file` is given.
+    #[serde(default)]
+    pub kind: Option<SystemKind>,
+    /// The path of a system file, relative to the workload.
+    #[serde(default)]
+    pub file: Option<PathBuf>,
+    /// The number of nodes, named n1, n2, …; not needed where the system file lists them.
+    #[serde(default)]
+    pub nodes: u32,
+    /// Values for the templates of the system file.
+    #[serde(default)]
+    pub with: BTreeMap<String, Value>,
+    /// The version of all nodes, as the system file names it.
+    #[serde(default)]
+    pub version: Option<String>,
+    /// The versions of single nodes.
+    #[serde(default)]
+    pub versions: BTreeMap<String, String>,
+    /// The version to which the fault `upgrade` leads.
+    #[serde(default)]
+    pub next: Option<String>,
+    /// How the links between nodes are made. By default as the system needs them.
+    #[serde(default)]
+    pub links: Option<LinkKind>,
+    /// `maelstrom`: the program of every node: a path relative to the workload, or a name on the
+    /// PATH.
+    #[serde(default)]
+    pub program: Option<String>,
+    /// `maelstrom`: the arguments of the program.
+    #[serde(default)]
+    pub arguments: Vec<String>,
+    /// `maelstrom`: the names of the nodes; default n0, n1, …
+    #[serde(default)]
+    pub names: Vec<String>,
+    /// `maelstrom`: the mean time that a message between nodes travels; default 0ms.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub latency: Option<Duration>,
+    /// `maelstrom`: how that time varies; default `constant`.
+    #[serde(default)]
+    pub latency_distribution: Option<LatencyDistribution>,
+    /// `maelstrom`: the neighbours that `broadcast` names to each node; default `grid`.
+    #[serde(default)]
+    pub topology: Option<Topology>,
+    /// `maelstrom`: which of Maelstrom's workloads a `set-full` is; default `broadcast`.
+    #[serde(default)]
+    pub workload: Option<SetWorkload>,
+    /// The description of the system, if it has a system file.
+    #[serde(skip)]
+    pub described: Option<Arc<dyn SystemFacts>>,
+    /// The program for Maelstrom, if the nodes run one.
+    #[serde(skip)]
+    pub maelstrom: Option<Arc<MaelstromProgram>>,
+    /// The number of initial cluster members, counted from n1. The other nodes wait until they are
+    /// added. Defaults to all nodes.
+    #[serde(default)]
+    pub members: Option<u32>,
+    /// The minimum election timeout. Each node draws its timeouts between this and twice as much.
+    /// Defaults to the node's own setting.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub election_timeout: Option<Duration>,
+    /// The first election timeout of every node, which expires at the same instant on all of them.
+    /// If left out, each node draws its own.
+    ///
+    /// With this key, clients and faults do not wait for the first leader, because the first
+    /// election is part of the test.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub first_election_timeout: Option<Duration>,
+    /// The number of applied entries after which a node takes a snapshot and compacts its log.
+    /// Defaults to the node's own setting.
+    #[serde(default)]
+    pub snapshot_entries: Option<u64>,
+    /// Internal limits of the node, lower than its own. Small ones make frequent what is rare
+    /// otherwise.
+    #[serde(default)]
+    pub limits: Option<NodeLimits>,
+    /// Whether to observe the messages between nodes even if no fault needs it. The messages show
+    /// which node acts as leader.
+    #[serde(default)]
+    pub observe_messages: bool,
+    /// How a leader confirms its leadership before it answers a read. Defaults to the node's own
+    /// setting.
+    #[serde(default)]
+    pub reads: Option<ReadPath>,
+    /// Which names of files survive a `power_loss`: those that ext4 keeps (default), or those that
+    /// POSIX guarantees.
+    #[serde(default)]
+    pub directory_entries: DirectoryEntries,
+    /// How long after it first became dirty a file survives a `power_loss` without a sync, as
+    /// kernels write back what is old. If left out, it never does: no program may rely on it.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub writeback: Option<Duration>,
+}
+
+/// The facts in a system file that shape a workload. The file itself belongs to the crate that can
+/// run it, which gets it back by `SystemFile::of`.
+pub trait SystemFacts: Any + Debug + Send + Sync {
+    /// Returns the node names of an existing cluster. None if Faultline starts the nodes.
+    fn existing_nodes(&self) -> Option<Vec<String>>;
+
+    /// Returns the protocol between nodes, if its messages can be read.
+    fn protocol(&self) -> Option<Protocol>;
+
+    /// Returns the TCP port of that protocol, if it is not the default.
+    fn protocol_port(&self) -> Option<u16>;
+
+    /// Returns the checks of nodes for which the system reports enough.
+    fn node_checks(&self) -> Vec<Check>;
+}
+
+impl SystemSection {
+    /// Whether the nodes are our own, or others that follow their contract.
+    pub fn is_reference(&self) -> bool {
+        self.described.is_none() && self.maelstrom.is_none()
+    }
+
+    /// Returns how to run the program for Maelstrom, if the nodes run one. Relative paths begin in
+    /// `folder`.
+    pub fn maelstrom_program(&self, folder: &Path) -> Option<MaelstromProgram> {
+        matches!(self.kind, Some(SystemKind::Maelstrom)).then(|| MaelstromProgram {
+            program: self.program.clone().unwrap_or_default(),
+            arguments: self.arguments.clone(),
+            folder: folder.into(),
+            latency: self.latency.unwrap_or_default(),
+            latency_distribution: self.latency_distribution.unwrap_or_default(),
+            topology: self.topology.unwrap_or_default(),
+            set_workload: self.workload.unwrap_or_default(),
+        })
+    }
+
+    /// Returns the names of all nodes.
+    pub fn node_names(&self) -> Vec<String> {
+        match self.described.as_ref().and_then(|file| file.existing_nodes()) {
+            Some(names) => names,
+            _ if !self.names.is_empty() => self.names.clone(),
+            _ => {
+                // Programs for Maelstrom may know the name of its first node.
+                let first = if self.maelstrom.is_some() { 0 } else { 1 };
+                (first..first + self.nodes).map(|number| format!("n{number}")).collect()
+            }
+        }
+    }
+
+    /// Whether somebody else started the nodes.
+    pub fn runs_already(&self) -> bool {
+        self.described.as_ref().is_some_and(|file| file.existing_nodes().is_some())
+    }
+
+    /// Returns the protocol between nodes that somebody else wrote, if the run can read it.
+    pub fn protocol(&self) -> Option<Protocol> {
+        let file = self.described.as_ref().filter(|_| !self.runs_already())?;
+        file.protocol().filter(|_| self.links != Some(LinkKind::Proxy))
+    }
+
+    /// Returns the TCP port at which nodes listen for this protocol.
+    pub fn protocol_port(&self, protocol: Protocol) -> u16 {
+        let port = self.described.as_ref().and_then(|file| file.protocol_port());
+        port.unwrap_or_else(|| protocol.port())
+    }
+
+    /// Returns the path of the system file, for a workload in this folder.
+    pub fn file_in(&self, folder: &Path) -> Option<PathBuf> {
+        self.file.as_ref().map(|file| folder.join(file))
+    }
+
+    /// Returns the version of a node, if the workload names one.
+    pub fn version_of(&self, node: &str) -> Option<&str> {
+        self.versions.get(node).or(self.version.as_ref()).map(String::as_str)
+    }
+
+    /// Returns the version to which nodes are upgraded, if the workload names one.
+    pub fn next_version(&self) -> Option<&str> {
+        self.next.as_deref()
+    }
+
+    /// Returns the names of the initial cluster members, if `members` is given.
+    pub fn member_names(&self) -> Option<Vec<String>> {
+        let names = self.node_names();
+        self.members.map(|members| names.into_iter().take(members as usize).collect())
+    }
+}
+
+/// How a leader confirms its leadership before it answers a read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ReadPath {
+    /// `read-index`: contacts a majority for each read.
+    ReadIndex,
+    /// `lease`: holds a leader lease, which relies on its clock.
+    Lease,
+}
+
+/// The kinds of systems that can be tested.
+#[derive(Clone, Copy, Debug)]
+pub enum SystemKind {
+    /// `raft`: the reference node, or any binary that implements the same contract.
+    Raft,
+    /// `maelstrom`: a program that was written for Maelstrom.
+    Maelstrom,
+    ReadyMade(&'static ReadyMade),
+}
+
+impl<'de> Deserialize<'de> for SystemKind {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        match name.as_str() {
+            "raft" => return Ok(Self::Raft),
+            "maelstrom" => return Ok(Self::Maelstrom),
+            _ => {}
+        }
+        ReadyMade::find(&name).map(Self::ReadyMade).ok_or_else(|| {
+            let known = READY_MADE.iter().map(|system| format!(", `{}`", system.name));
+            let known: String = known.collect();
+            de::Error::custom(format!(
+                "unknown variant `{name}`, expected one of `raft`, `maelstrom`{known}"
+            ))
+        })
+    }
+}
+
+schema!(SystemKind, |_| {
+    let ready_made = READY_MADE.iter().map(|system| system.name);
+    let names: Vec<_> = ["raft", "maelstrom"].into_iter().chain(ready_made).collect();
+    json_schema!({ "enum": names })
+});
+
+/// How the links between nodes are made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum LinkKind {
+    /// `relay`: each datagram goes through a socket of the harness. For our own node only.
+    Relay,
+    /// `switch`: a switch between network namespaces, for any program that speaks TCP or UDP.
+    Switch,
+    /// `proxy`: a relay for each TCP connection, where there can be no switch. It can do less.
+    Proxy,
+}

@@ -1,0 +1,260 @@
+//! The targets of faults. They serialise as written in the workload.
+
+use std::fmt;
+
+use schemars::json_schema;
+use serde::de::{self, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::yaml::{schema, suggest};
+
+/// The most nodes of a cluster.
+pub const NODES_MAX: u32 = 9;
+
+/// The words for roles. A node cannot have such a name.
+const ROLES: [&str; 9] = [
+    "leader",
+    "follower",
+    "followers",
+    "candidate",
+    "any",
+    "minority",
+    "majority",
+    "all",
+    "clients",
+];
+
+/// The nodes that a fault affects, resolved when the fault is injected.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Target {
+    /// The current leader.
+    Leader,
+    /// One running node that is not the leader, chosen at random.
+    Follower,
+    /// All running nodes except the leader.
+    Followers,
+    /// One of the current candidates, chosen at random.
+    Candidate,
+    /// One running node, chosen at random.
+    Any,
+    /// A random set of running nodes, as large as a minority of the cluster can be.
+    Minority,
+    /// A random set of running nodes, as small as a majority of the cluster can be.
+    Majority,
+    /// All running nodes; at one end of links, all nodes.
+    #[default]
+    All,
+    /// The node of this name, such as `n1`.
+    Node(String),
+    /// The nodes in this list.
+    Nodes(Vec<String>),
+    /// The clients instead of nodes. Only valid as one end of links in `packets`.
+    Clients,
+}
+
+schema!(Target, |_| json_schema!({
+    "anyOf": [
+        {
+            "enum": [
+                "leader", "follower", "followers", "candidate", "any", "minority", "majority",
+                "all", "clients"
+            ]
+        },
+        { "type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]*$" },
+        {
+            "type": "array",
+            "items": { "type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]*$" }
+        }
+    ]
+}));
+
+impl Target {
+    pub(crate) fn is_all(&self) -> bool {
+        *self == Self::All
+    }
+
+    /// Whether a text means a role, and no node.
+    pub fn is_role(text: &str) -> bool {
+        ROLES.contains(&text)
+    }
+
+    /// Whether the target always resolves to a single node.
+    pub fn is_one(&self) -> bool {
+        match self {
+            Self::Leader | Self::Follower | Self::Candidate | Self::Any | Self::Node(_) => true,
+            Self::Followers
+            | Self::Minority
+            | Self::Majority
+            | Self::All
+            | Self::Nodes(_)
+            | Self::Clients => false,
+        }
+    }
+
+    /// Whether the target changes when the leader changes.
+    pub fn depends_on_leader(&self) -> bool {
+        matches!(self, Self::Leader | Self::Follower | Self::Followers)
+    }
+
+    /// Returns the nodes that the target lists by name.
+    pub fn named(&self) -> &[String] {
+        match self {
+            Self::Node(name) => std::slice::from_ref(name),
+            Self::Nodes(names) => names,
+            _ => &[],
+        }
+    }
+
+    /// Returns why a fault cannot strike the target in a cluster of these nodes.
+    pub fn objections(&self, nodes: &[String]) -> Vec<String> {
+        let mut found = Vec::new();
+        let mut require = |holds: bool, message: &str| {
+            if !holds {
+                found.push(message.to_string());
+            }
+        };
+        let alone = *self == Self::Follower && nodes.len() < 2;
+        require(!alone, "a cluster of one has no follower");
+        let few = *self == Self::Minority && nodes.len() < 3;
+        require(!few, "a cluster of fewer than 3 nodes has no minority");
+        let named = self.named();
+        for (place, name) in named.iter().enumerate() {
+            require(nodes.contains(name), &unknown_node(name, nodes));
+            require(!named[..place].contains(name), &format!("{name} is named twice"));
+        }
+        let message = "clients are no nodes: only `packets` go `from` them or `to` them";
+        require(*self != Self::Clients, message);
+        require(*self != Self::Nodes(Vec::new()), "the list of nodes is empty");
+        found
+    }
+
+    pub fn parse(text: &str) -> Result<Self, String> {
+        match text {
+            "leader" => Ok(Self::Leader),
+            "follower" => Ok(Self::Follower),
+            "followers" => Ok(Self::Followers),
+            "candidate" => Ok(Self::Candidate),
+            "any" => Ok(Self::Any),
+            "minority" => Ok(Self::Minority),
+            "majority" => Ok(Self::Majority),
+            "all" => Ok(Self::All),
+            "clients" => Ok(Self::Clients),
+            // Validation checks later whether the cluster has this node.
+            _ if is_name(text) => Ok(Self::Node(text.to_string())),
+            _ => Err(format!("`{text}` is neither a role nor the name of a node")),
+        }
+    }
+}
+
+/// Says that there is no such node. It may be a misspelt role.
+fn unknown_node(name: &str, nodes: &[String]) -> String {
+    if is_node_name(name) && nodes.iter().all(|node| is_node_name(node)) {
+        let [first, last] = [nodes.first(), nodes.last()].map(|end| end.map_or("", String::as_str));
+        return format!("there is no node {name}: the nodes are {first} to {last}");
+    }
+    let known: Vec<_> = ROLES.into_iter().chain(nodes.iter().map(String::as_str)).collect();
+    format!("unknown target `{name}`{}", suggest(name, &known))
+}
+
+/// Whether a node can have this name.
+fn is_name(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+}
+
+/// Whether a text is the name of a node that the harness starts: n1, n2, …
+pub fn is_node_name(text: &str) -> bool {
+    let number = text.strip_prefix('n').unwrap_or_default();
+    !number.is_empty() && number.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Leader => "leader",
+            Self::Follower => "follower",
+            Self::Followers => "followers",
+            Self::Candidate => "candidate",
+            Self::Any => "any",
+            Self::Minority => "minority",
+            Self::Majority => "majority",
+            Self::All => "all",
+            Self::Clients => "clients",
+            Self::Node(name) => name,
+            Self::Nodes(names) => return f.write_str(&names.join(", ")),
+        })
+    }
+}
+
+impl Serialize for Target {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self {
+            Self::Nodes(names) => names.serialize(serializer),
+            one => serializer.collect_str(one),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Target {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct RawTarget;
+        impl<'de> Visitor<'de> for RawTarget {
+            type Value = Target;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a target or a list of nodes")
+            }
+
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<Target, E> {
+                Target::parse(text).map_err(E::custom)
+            }
+
+            fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Target, A::Error> {
+                let mut names = Vec::new();
+                while let Some(name) = list.next_element::<String>()? {
+                    if !is_name(&name) || Target::is_role(&name) {
+                        let why = format!("a list names nodes, and `{name}` is none");
+                        return Err(de::Error::custom(why));
+                    }
+                    names.push(name);
+                }
+                Ok(Target::Nodes(names))
+            }
+        }
+        deserializer.deserialize_any(RawTarget)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn unknown_name_may_be_a_misspelt_role() {
+        let objection = |name: &str, nodes: &[&str]| {
+            let nodes: Vec<_> = nodes.iter().map(ToString::to_string).collect();
+            Target::Node(name.into()).objections(&nodes).concat()
+        };
+        assert_eq!(objection("n4", &["n1", "n2"]), "there is no node n4: the nodes are n1 to n2");
+        assert!(objection("laeder", &["n1"]).ends_with("did you mean `leader`?"));
+        assert!(objection("db-9", &["db-1", "db-2"]).starts_with("unknown target `db-9`; did you"));
+        assert_eq!(objection("db-1", &["db-1"]), "");
+    }
+
+    #[test]
+    fn target_serialises_as_written() {
+        for written in
+            ["leader", "follower", "candidate", "any", "minority", "majority", "all", "n3"]
+        {
+            let json = format!("\"{written}\"");
+            let target: Target = serde_json::from_str(&json).unwrap();
+            assert_eq!(serde_json::to_string(&target).unwrap(), json);
+        }
+        let list: Target = serde_json::from_str(r#"["n1","n2"]"#).unwrap();
+        assert_eq!(serde_json::to_string(&list).unwrap(), r#"["n1","n2"]"#);
+        assert_eq!(list.to_string(), "n1, n2");
+        for wrong in [r#""-n1""#, r#""""#, r#"["leader"]"#, "3"] {
+            assert!(serde_json::from_str::<Target>(wrong).is_err(), "{wrong}");
+        }
+    }
+}

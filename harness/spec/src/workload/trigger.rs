@@ -1,0 +1,218 @@
+//! Events that trigger faults. They serialise as written in the workload.
+
+use std::time::Duration;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::message_kind::{self, MessageKind};
+use super::target::Target;
+
+/// An event that a fault rule or one of its steps can wait for. Counts start when the wait begins.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case", try_from = "RawTrigger")]
+pub enum Trigger {
+    /// `leader`: a node becomes leader in a term that had no leader before.
+    Leader(Elected),
+    /// `operations`: this many operations have completed as *ok*, *fail* or *info*.
+    Operations(u64),
+    /// `message`: a matching message between nodes was observed.
+    Message(MessageEvent),
+    /// `behind`: a node lacks this many of the entries that the leader has committed.
+    Behind(Behind),
+    /// `caught_up`: a node has all entries that the leader has committed.
+    CaughtUp(CaughtUp),
+}
+
+/// An event as written in YAML: a mapping with one key.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Trigger")]
+struct RawTrigger {
+    /// A node becomes leader in a term that had no leader before.
+    leader: Option<Elected>,
+    /// This many operations have completed.
+    operations: Option<u64>,
+    /// A matching message between nodes was observed.
+    message: Option<MessageEvent>,
+    /// A node lacks this many of the entries that the leader has committed.
+    behind: Option<Behind>,
+    /// A node has all entries that the leader has committed.
+    caught_up: Option<CaughtUp>,
+}
+
+impl TryFrom<RawTrigger> for Trigger {
+    type Error = &'static str;
+
+    fn try_from(written: RawTrigger) -> Result<Self, Self::Error> {
+        let RawTrigger { leader, operations, message, behind, caught_up } = written;
+        let all = [
+            leader.map(Self::Leader),
+            operations.map(Self::Operations),
+            message.map(Self::Message),
+            behind.map(Self::Behind),
+            caught_up.map(Self::CaughtUp),
+        ];
+        let mut named = all.into_iter().flatten();
+        match (named.next(), named.next()) {
+            (Some(trigger), None) => Ok(trigger),
+            _ => Err(
+                "expected exactly one of `leader`, `operations`, `message`, `behind`, `caught_up`",
+            ),
+        }
+    }
+}
+
+/// The leadership events.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Elected {
+    /// A node was elected, whether or not it was the previous leader.
+    Elected,
+}
+
+/// Selects the message that triggers a rule.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct MessageEvent {
+    /// The message type or a list of types; any type if left out.
+    #[serde(
+        rename = "type",
+        deserialize_with = "message_kind::one_or_more",
+        skip_serializing_if = "Vec::is_empty"
+    )]
+    #[schemars(with = "message_kind::OneOrMore")]
+    pub kinds: Vec<MessageKind>,
+    /// The sender; any node if left out.
+    #[serde(skip_serializing_if = "Target::is_all")]
+    pub from: Target,
+    /// The receiver; any node if left out.
+    #[serde(skip_serializing_if = "Target::is_all")]
+    pub to: Target,
+    /// Waits for the n-th matching message on one link, counted from 1; default 1.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nth: Option<u64>,
+}
+
+/// Selects a node that lags behind the leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Behind {
+    /// The node to watch.
+    pub node: Target,
+    /// The number of committed entries that the node must lack.
+    pub entries: u64,
+}
+
+/// Selects a node that has caught up with the leader.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CaughtUp {
+    /// The node to watch.
+    pub node: Target,
+}
+
+impl Trigger {
+    /// Describes the event in words: `an append_entries message from n1`.
+    pub fn describe(&self) -> String {
+        match self {
+            Self::Leader(Elected::Elected) => "a new leader".into(),
+            Self::Operations(count) => format!("{count} operations"),
+            Self::Message(event) => event.describe(),
+            Self::Behind(Behind { node, entries }) => {
+                format!("{node} being {entries} entries behind")
+            }
+            Self::CaughtUp(CaughtUp { node }) => format!("{node} having caught up"),
+        }
+    }
+
+    /// Whether detecting the event requires observing messages between nodes.
+    pub fn needs_messages(&self) -> bool {
+        matches!(self, Self::Message(_))
+    }
+
+    /// Returns the targets that the event names, each with its key in the workload.
+    pub fn targets(&self) -> Vec<(&'static str, &Target)> {
+        match self {
+            Self::Leader(_) | Self::Operations(_) => Vec::new(),
+            Self::Message(event) => vec![("from", &event.from), ("to", &event.to)],
+            Self::Behind(behind) => vec![("node", &behind.node)],
+            Self::CaughtUp(caught_up) => vec![("node", &caught_up.node)],
+        }
+    }
+
+    /// Returns the key in the workload.
+    pub fn key(&self) -> &'static str {
+        match self {
+            Self::Leader(_) => "leader",
+            Self::Operations(_) => "operations",
+            Self::Message(_) => "message",
+            Self::Behind(_) => "behind",
+            Self::CaughtUp(_) => "caught_up",
+        }
+    }
+}
+
+impl MessageEvent {
+    fn describe(&self) -> String {
+        let kinds: Vec<_> = self.kinds.iter().map(|kind| kind.name()).collect();
+        let mut words = match (self.nth, kinds.as_slice()) {
+            (None | Some(1), []) => "a message".to_string(),
+            (None | Some(1), kinds) => format!("a message of type {}", kinds.join(" or ")),
+            (Some(nth), []) => format!("message number {nth}"),
+            (Some(nth), kinds) => format!("message number {nth} of type {}", kinds.join(" or ")),
+        };
+        for (word, target) in [("from", &self.from), ("to", &self.to)] {
+            if !target.is_all() {
+                words.push_str(&format!(" {word} {target}"));
+            }
+        }
+        words
+    }
+}
+
+/// A point in an earlier run, expressed so that a replay can find the same point in another run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RunProgress {
+    /// Nanoseconds since the clients started.
+    pub at: u64,
+    /// Operations completed since the clients started.
+    pub operations: u64,
+    /// The number of terms that had a new leader since the first fault began.
+    pub leaders: u64,
+}
+
+impl RunProgress {
+    /// Returns the time since the clients started.
+    pub fn time(&self) -> Duration {
+        Duration::from_nanos(self.at)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trigger_serialises_as_written_and_describes_itself() {
+        for (written, words) in [
+            (r#"{"leader":"elected"}"#, "a new leader"),
+            (r#"{"operations":120}"#, "120 operations"),
+            (
+                r#"{"message":{"type":["request_vote_reply"],"from":"n2","nth":3}}"#,
+                "message number 3 of type request_vote_reply from n2",
+            ),
+            (r#"{"message":{"to":"n3"}}"#, "a message to n3"),
+            (r#"{"behind":{"node":"n3","entries":50}}"#, "n3 being 50 entries behind"),
+            (r#"{"caught_up":{"node":"follower"}}"#, "follower having caught up"),
+        ] {
+            let trigger: Trigger = serde_json::from_str(written).unwrap();
+            assert_eq!(serde_json::to_string(&trigger).unwrap(), written);
+            assert_eq!(trigger.describe(), words);
+        }
+        for wrong in [r#"{}"#, r#"{"operations":1,"leader":"elected"}"#, r#"{"operation":1}"#] {
+            assert!(serde_json::from_str::<Trigger>(wrong).is_err(), "{wrong}");
+        }
+    }
+}

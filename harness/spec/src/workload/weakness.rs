@@ -1,0 +1,90 @@
+//! Says why the clients of a workload could hardly notice a mistake of the system.
+
+use checker::power::{Lie, Mutation};
+
+use super::{ObjectKind, Workload};
+use crate::yaml::words;
+
+/// If a smaller share of the operations on registers read, most changes are replaced before anybody
+/// reads them.
+const READS_MIN: f64 = 0.25;
+
+impl Workload {
+    /// Lists the mistakes that its operations can show, or the traces of our node.
+    pub fn mistakes(&self) -> Vec<&'static str> {
+        let functions = self.workload.functions().into_iter().filter(|(_, weight)| *weight > 0);
+        let functions: Vec<_> = functions.map(|(name, _)| name).collect();
+        // Only the end shows what nodes know for good, and the measurement looks at short parts.
+        let mut mistakes = match self.workload.is_eventual() {
+            true => Vec::new(),
+            false => Mutation::of_operations(self.workload.model(), &functions),
+        };
+        if self.system.is_reference() {
+            mistakes.extend(Lie::IN_TRACES.map(Mutation::from));
+        }
+        mistakes.into_iter().map(Mutation::name).collect()
+    }
+
+    /// Whether the seed decides on what clients work.
+    pub fn draws_objects(&self) -> bool {
+        self.drawn.iter().any(|drawn| words(&drawn.path).starts_with("workload"))
+    }
+
+    /// Returns the reason why its clients could hardly notice a mistake, and what helps.
+    pub fn weakness(&self) -> Option<String> {
+        let mistakes = self.mistakes();
+        let is_shown = |name: &&String| mistakes.contains(&name.as_str());
+        if let Some(name) = self.expect.notices.keys().find(|name| !is_shown(name))
+            && !self.draws_objects()
+        {
+            let known = mistakes.join(", ");
+            return Some(format!(
+                "no operation shows a `{name}`, so `expect` is never met; they can show {known}"
+            ));
+        }
+        if self.workload.kind != ObjectKind::Register {
+            return None;
+        }
+        let weights = self.workload.weights();
+        let sum = |counts: fn(&str) -> bool| -> u32 {
+            weights.iter().filter(|(name, _)| counts(name)).map(|(_, weight)| weight).sum()
+        };
+        let reads = f64::from(sum(|name| name == "read")) / f64::from(sum(|_| true).max(1));
+        if reads == 1.0 {
+            return Some("nothing changes anything, so every answer is right; add writes".into());
+        }
+        (reads < READS_MIN).then(|| {
+            let share = (100.0 * reads).round();
+            format!(
+                "{share} % of the operations read, so most changes are replaced before anybody \
+                 reads them; a `mix` with more reads would notice more"
+            )
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::examples::{of_kind, workload};
+    use super::super::units::Share;
+
+    #[test]
+    fn streams_and_brokers_have_mutants_of_their_own() {
+        let (stream, broker) = (of_kind("stream", "keys: 2"), of_kind("broker", "keys: 2"));
+        assert!(stream.mistakes().contains(&"lost_entry"));
+        assert_eq!(broker.mistakes(), ["lost_message", "duplicated_message", "invented_message"]);
+    }
+
+    #[test]
+    fn workloads_that_hardly_look_are_told_why() {
+        let weakness = |workload: super::Workload| workload.weakness().unwrap_or_default();
+        assert_eq!(weakness(workload("mix: { read: 1, write: 1 }")), "");
+        assert_eq!(weakness(of_kind("queue", "keys: 2")), "");
+        let mut impossible = of_kind("lock", "keys: 2");
+        impossible.expect.notices.insert("lost_write".into(), Share(0.95));
+        assert!(weakness(impossible).starts_with("no operation shows a `lost_write`"));
+        assert!(weakness(workload("mix: { read: 1, write: 9 }")).starts_with("10 % of the"));
+        assert!(weakness(workload("mix: { write: 1 }")).starts_with("0 % of the"));
+        assert!(weakness(workload("mix: { read: 1 }")).starts_with("nothing changes"));
+    }
+}

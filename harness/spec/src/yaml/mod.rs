@@ -1,0 +1,284 @@
+//! Reads YAML files: workloads and system files. Every error has its line and column and, where
+//! possible, the nearest valid word.
+
+mod diagnostics;
+mod draw;
+mod kind;
+mod setting;
+mod spans;
+
+use std::path::Path;
+
+use faultline_base::bounded_file::read_text;
+use schemars::JsonSchema;
+use schemars::generate::SchemaSettings;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+use serde_path_to_error::Segment as PathSegment;
+
+pub use self::diagnostics::{Diagnostic, Diagnostics, nearest, suggest};
+pub use self::draw::{Drawn, allow_draws, words};
+pub use self::kind::FileKind;
+pub use self::setting::Setting;
+pub(crate) use self::spans::Problem;
+pub use self::spans::{Node, Place, Segment};
+use crate::shipped;
+
+/// Gives a type that reads itself from YAML the schema of what it accepts.
+#[macro_export]
+macro_rules! schema {
+    ($type:ty, $schema:expr) => {
+        impl schemars::JsonSchema for $type {
+            fn inline_schema() -> bool {
+                true
+            }
+
+            fn schema_name() -> std::borrow::Cow<'static, str> {
+                stringify!($type).into()
+            }
+
+            fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+                let schema: fn(&mut schemars::SchemaGenerator) -> schemars::Schema = $schema;
+                schema(generator)
+            }
+        }
+    };
+}
+
+pub use crate::schema;
+
+/// The maximum size of a file. The copy in a run directory, which has the settings in it, is longer
+/// than what people write.
+const FILE_MIB_MAX: u64 = 16;
+
+/// Reads the text of a file, from the program if it is a shipped one and not on disk. `what` names
+/// it in the error.
+pub fn read(path: &Path, what: &str) -> Result<String, Diagnostics> {
+    if let Some(text) = shipped::text(path) {
+        return Ok(text.into());
+    }
+    read_text(path, FILE_MIB_MAX).map_err(|error| {
+        let message = format!("cannot read the {what}: {error}");
+        Diagnostics::new(path, "", vec![Diagnostic { place: None, message }])
+    })
+}
+
+/// Returns the JSON Schema of a type as a file writes it. Editors know draft 7.
+pub fn schema_of<T: JsonSchema>() -> Value {
+    let generator = SchemaSettings::draft07().for_deserialize().into_generator();
+    let mut schema = generator.into_root_schema_for::<T>().to_value();
+    forbid_null(&mut schema);
+    schema
+}
+
+/// Removes `null` from a schema. A key without a value is a mistake, though serde takes it for a
+/// missing key. An optional time that is missing is not `0s`, as its type would write it.
+fn forbid_null(schema: &mut Value) {
+    match schema {
+        Value::Array(items) => {
+            items.retain(|item| *item != "null" && *item != json!({ "type": "null" }));
+            items.iter_mut().for_each(forbid_null);
+        }
+        Value::Object(fields) => {
+            if fields.get("default").is_some_and(|default| default == "0s") {
+                fields.remove("default");
+            }
+            fields.values_mut().for_each(forbid_null);
+        }
+        _ => {}
+    }
+}
+
+/// Formats a value in a line, as a person would write it: `{ node: leader }`.
+pub fn in_line(value: &Value) -> String {
+    let joined = |parts: Vec<String>| parts.join(", ");
+    match value {
+        Value::Object(fields) => {
+            let field = |(key, value): (&String, &Value)| format!("{key}: {}", in_line(value));
+            format!("{{ {} }}", joined(fields.iter().map(field).collect()))
+        }
+        Value::Array(items) => format!("[{}]", joined(items.iter().map(in_line).collect())),
+        scalar => {
+            let document = serde_yaml::to_string(scalar).unwrap_or_default();
+            let plain = document.trim_end_matches('\n').to_string();
+            scalar.as_str().filter(|text| needs_quotes(text)).map_or(plain, double_quoted)
+        }
+    }
+}
+
+/// Whether a text that YAML writes well as a document would be misread within braces on one line.
+fn needs_quotes(text: &str) -> bool {
+    text.starts_with([':', '?']) || text.contains(|c| ",[]{}".contains(c) || needs_escape(c))
+}
+
+/// Whether YAML forbids a character, or takes it for the end of a line.
+fn needs_escape(c: char) -> bool {
+    c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}')
+}
+
+/// Quotes a text as JSON does, which escapes fewer characters than YAML needs.
+fn double_quoted(text: &str) -> String {
+    let escaped = |c| if needs_escape(c) { format!("\\u{:04x}", c as u32) } else { c.to_string() };
+    Value::from(text).to_string().chars().map(escaped).collect()
+}
+
+/// Returns the comment at the beginning of a file, without the line for editors.
+pub fn leading_comment(text: &str) -> String {
+    let lines = text.lines().map_while(|line| line.strip_prefix('#')).map(str::trim);
+    lines.filter(|line| !line.starts_with(EDITOR_MARK)).collect::<Vec<_>>().join(" ")
+}
+
+/// Begins the line that tells an editor the schema of a file.
+const EDITOR_MARK: &str = "yaml-language-server:";
+
+/// Parses the text of a file. Returns its value, and where everything stands. `path` is used in
+/// messages.
+pub fn parse<T: DeserializeOwned>(path: &Path, text: &str) -> Result<(T, Node), Diagnostics> {
+    parse_with(path, text, &[], 0).map(|parsed| (parsed.value, parsed.map))
+}
+
+/// A file that was parsed.
+pub struct Parsed<T> {
+    pub value: T,
+    /// Where everything stands.
+    pub map: Node,
+    /// The text that has the settings and the drawn values in it. They cost the file its comments.
+    pub text: String,
+    /// What the seed drew.
+    pub drawn: Vec<Drawn>,
+}
+
+/// Parses the text of a file in which the command line sets some values, and the seed draws others.
+pub fn parse_with<T: DeserializeOwned>(
+    path: &Path,
+    text: &str,
+    settings: &[Setting],
+    seed: u64,
+) -> Result<Parsed<T>, Diagnostics> {
+    let failed = |(place, message)| Diagnostics {
+        settings: settings.to_vec(),
+        ..Diagnostics::new(path, text, vec![Diagnostic { place: Some(place), message }])
+    };
+    let malformed = |Problem { place, message }| failed((place, message));
+    let mut map = Node::map(text).map_err(malformed)?;
+    // Parse into a value first. Errors of the second step have no position of their own, and `map`
+    // has a better one.
+    let mut file: serde_yaml::Value = serde_yaml::from_str(text).map_err(|error| {
+        let place = error.location().map(|at| Place::in_file(at.line(), at.column()));
+        failed((place.unwrap_or(map.place), error.to_string()))
+    })?;
+    for (index, setting) in settings.iter().enumerate() {
+        setting.apply(index + 1, &mut file, &mut map).map_err(malformed)?;
+    }
+    let drawn = draw::draw(seed, &mut file, &mut map).map_err(malformed)?;
+    let text = match settings.is_empty() && drawn.is_empty() {
+        true => text.to_string(),
+        false => serde_yaml::to_string(&file).unwrap_or_default(),
+    };
+    let value = deserialise(file, &map).map_err(failed)?;
+    Ok(Parsed { value, map, text, drawn })
+}
+
+/// How many numbers in quotes a file may have.
+const QUOTED_MAX: usize = 100;
+
+/// Reads a value from a file. A number in quotes is a number where one is wanted.
+fn deserialise<T: DeserializeOwned>(
+    mut file: serde_yaml::Value,
+    map: &Node,
+) -> Result<T, (Place, String)> {
+    let mut quoted = 0;
+    loop {
+        let error = match serde_path_to_error::deserialize(&file) {
+            Ok(value) => return Ok(value),
+            Err(error) => error,
+        };
+        let path: Vec<_> = error.path().iter().filter_map(segment).collect();
+        let message = error.inner().to_string();
+        let may_be_quoted = message.starts_with("invalid type: string") && quoted < QUOTED_MAX;
+        if !may_be_quoted || !unquote(&mut file, &path) {
+            return Err(explain(&plain(&message), &path, map));
+        }
+        quoted += 1;
+    }
+}
+
+/// Replaces a text that is a number by that number. Returns whether it was one.
+fn unquote(file: &mut serde_yaml::Value, path: &[Segment]) -> bool {
+    let value = path.iter().try_fold(file, |value, segment| match segment {
+        Segment::Key(key) => value.get_mut(key),
+        Segment::Index(index) => value.get_mut(index),
+    });
+    let Some(value) = value else { return false };
+    let number = value.as_str().and_then(|text| text.trim().parse::<serde_yaml::Number>().ok());
+    number.map(|number| *value = serde_yaml::Value::Number(number)).is_some()
+}
+
+fn segment(segment: &PathSegment) -> Option<Segment> {
+    match segment {
+        PathSegment::Seq { index } => Some(Segment::Index(*index)),
+        PathSegment::Map { key } => Some(Segment::Key(key.clone())),
+        PathSegment::Enum { .. } | PathSegment::Unknown => None,
+    }
+}
+
+/// Replaces the names of Rust types in a serde message by plain words.
+fn plain(message: &str) -> String {
+    let Some((before, expected)) = message.rsplit_once("expected ") else {
+        return message.to_string();
+    };
+    let expected = match expected {
+        "u32" | "u64" | "usize" => "a whole number",
+        "u16" => "a whole number up to 65535",
+        "a sequence" => "a list",
+        "a map" => "a mapping",
+        "a string" => "a text (write it in quotes)",
+        "a Value::Tagged enum" => "a word",
+        _ if expected.starts_with("struct ") => "a mapping",
+        expected => expected,
+    };
+    format!("{before}expected {expected}")
+}
+
+/// Converts a serde error into our own message, with the position of the wrong word and the nearest
+/// valid one.
+fn explain(message: &str, path: &[Segment], map: &Node) -> (Place, String) {
+    let words: Vec<&str> = message.split('`').skip(1).step_by(2).collect();
+    let [word, known @ ..] = words.as_slice() else {
+        return (map.at(path).place, message.to_string());
+    };
+    let within = section(path, word);
+    if message.starts_with("unknown field") {
+        let place = map.at(&within).key(word).unwrap_or_else(|| map.at(&within).place);
+        return (
+            place,
+            format!("unknown key `{word}`{}{}", in_section(&within), suggest(word, known)),
+        );
+    }
+    if message.starts_with("missing field") {
+        return (map.at(path).place, format!("missing key `{word}`{}", in_section(path)));
+    }
+    if message.starts_with("unknown variant") || message.starts_with("unknown target") {
+        let what =
+            if message.starts_with("unknown target") { "unknown target" } else { "unknown value" };
+        return (map.at(path).place, format!("{what} `{word}`{}", suggest(word, known)));
+    }
+    (map.at(path).place, message.to_string())
+}
+
+/// Returns the path of the mapping that contains a key. An error about a key may have the key
+/// itself at the end of its path.
+fn section(path: &[Segment], word: &str) -> Vec<Segment> {
+    match path.split_last() {
+        Some((Segment::Key(key), rest)) if key == word => rest.to_vec(),
+        _ => path.to_vec(),
+    }
+}
+
+fn in_section(path: &[Segment]) -> String {
+    let name = path.iter().rev().find_map(|segment| match segment {
+        Segment::Key(key) => Some(key),
+        Segment::Index(_) => None,
+    });
+    name.map_or_else(String::new, |name| format!(" in `{name}`"))
+}

@@ -1,0 +1,45 @@
+//! How clients perform operations.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use faultline_spec::plan::Operation;
+
+use super::outcome::Outcome;
+
+/// The connections of one client process to the nodes.
+#[async_trait]
+pub trait Client: Send + Sync {
+    /// Connects to a node before the first operation, where that takes long.
+    async fn connect(&mut self, _node: &str) {}
+
+    /// Closes all connections, as the end of the client's program would.
+    fn disconnect(&mut self) {}
+
+    /// Makes one attempt at an operation on a node, which takes at most `limit`.
+    ///
+    /// The outcome is *fail* only if the operation certainly had no effect. Attempts with the same
+    /// number `once` take effect at most once together, if the system can do that.
+    async fn attempt(
+        &mut self,
+        node: &str,
+        operation: &Operation,
+        once: Option<u64>,
+        limit: Duration,
+    ) -> Outcome;
+
+    /// Makes one attempt at the same action on several keys, in one request if the system has such
+    /// requests. Returns an outcome for each operation.
+    async fn attempt_together(
+        &mut self,
+        node: &str,
+        operations: &[Operation],
+        limit: Duration,
+    ) -> Vec<Outcome> {
+        let mut outcomes = Vec::new();
+        for operation in operations {
+            outcomes.push(self.attempt(node, operation, None, limit).await);
+        }
+        outcomes
+    }
+}

@@ -1,0 +1,351 @@
+//! Operations as system files see them, and what they returned as histories record it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use checker::history::EventType;
+use faultline_spec::plan::{Action, Consumer, Lease, LeaseStep, Micro, Operation};
+use faultline_spec::template::Scope;
+use faultline_spec::workload::ObjectKind;
+use serde_json::{Value, json};
+
+use crate::Outcome;
+
+/// Returns an example of each operation on a kind of object. Those that a system file must be able
+/// to tell apart have several.
+pub(super) fn examples(kind: ObjectKind) -> Vec<Operation> {
+    let read = || Action::Read { missing: Value::Null };
+    let key = || "k0".to_string();
+    let insert = |tells| Action::Insert { element: 1, tells };
+    let transaction = |own| Action::Transaction(vec![Micro::Read { key: key() }, own]);
+    let actions = match kind {
+        ObjectKind::Register => vec![
+            read(),
+            Action::Write(1),
+            Action::Cas { old: None, new: 2 },
+            Action::Cas { old: Some(1), new: 2 },
+        ],
+        ObjectKind::Counter | ObjectKind::PnCounter => vec![read(), Action::Add(1)],
+        ObjectKind::SetFull => vec![read(), insert(false)],
+        ObjectKind::Set => vec![read(), insert(true), Action::Remove(1), Action::Contains(1)],
+        ObjectKind::Queue => vec![Action::Enqueue(1), Action::Dequeue],
+        ObjectKind::Broker => vec![
+            Action::Publish(1),
+            Action::Receive(Consumer::Acknowledges),
+            Action::Ack(json!("1")),
+        ],
+        ObjectKind::Lock => vec![Action::Acquire("c0".into()), Action::Release("c0".into())],
+        ObjectKind::ListAppend => vec![transaction(Micro::Append { key: key(), element: 1 })],
+        ObjectKind::RwRegister => vec![transaction(Micro::Write { key: key(), value: 1 })],
+        ObjectKind::Bank => vec![
+            Action::ReadAccounts(2),
+            Action::Transfer { from: 0, to: 1, amount: 1 },
+            Action::FillAccounts { accounts: 2, balance: 1 },
+        ],
+        ObjectKind::UniqueIds => vec![Action::Generate],
+        ObjectKind::Echo => vec![Action::Echo("message 1".into())],
+        ObjectKind::Stream => vec![
+            Action::Send(1),
+            Action::Poll { from: json!(0) },
+            Action::Commit(json!(0)),
+            Action::Committed,
+        ],
+        ObjectKind::Lease => [LeaseStep::Acquire, LeaseStep::Renew, LeaseStep::Release]
+            .map(|step| {
+                let (owner, ttl) = ("c0-1".into(), Duration::from_secs(2));
+                Action::Lease(Lease { step, owner, ttl })
+            })
+            .into(),
+        // Only the file of the object knows its operations.
+        ObjectKind::Described(_) => vec![],
+    };
+    let has_key =
+        !matches!(kind, ObjectKind::ListAppend | ObjectKind::RwRegister | ObjectKind::UniqueIds);
+    let operation = |action| Operation { key: has_key.then(key), action };
+    actions.into_iter().map(operation).collect()
+}
+
+/// Whether the history records what an operation returned. A lease may have no token.
+pub(super) fn returns_value(kind: ObjectKind, operation: &str) -> bool {
+    let operations = [
+        "read",
+        "contains",
+        "dequeue",
+        "send",
+        "poll",
+        "committed",
+        "receive",
+        "acquire",
+        "txn",
+        "generate",
+        "echo",
+    ];
+    kind != ObjectKind::Lease && operations.contains(&operation)
+}
+
+/// Adds the names of an operation to those that templates can use.
+pub(super) fn with_operation(scope: &Scope, operation: &Operation) -> Scope {
+    let scope = match &operation.key {
+        Some(key) => scope.clone().with("key", key),
+        None => scope.clone(),
+    };
+    match &operation.action {
+        Action::Write(value)
+        | Action::Add(value)
+        | Action::Remove(value)
+        | Action::Contains(value)
+        | Action::Enqueue(value)
+        | Action::Send(value)
+        | Action::Publish(value)
+        | Action::Insert { element: value, .. } => scope.with("value", value),
+        Action::Echo(text) => scope.with("value", text),
+        Action::Poll { from } | Action::Commit(from) => scope.with("offset", from),
+        Action::Ack(delivery) => scope.with("delivery", delivery),
+        Action::Cas { old, new } => scope.with("old", old).with("new", new),
+        Action::Acquire(owner) | Action::Release(owner) => scope.with("owner", owner),
+        Action::Lease(lease) => {
+            scope.with("owner", &lease.owner).with("ttl", lease.ttl.as_millis() as u64)
+        }
+        Action::Transaction(steps) => {
+            scope.with("steps", steps.iter().map(Micro::value).collect::<Vec<_>>())
+        }
+        Action::Transfer { from, to, amount } => {
+            scope.with("from", from).with("to", to).with("amount", amount)
+        }
+        Action::ReadAccounts(accounts) => scope.with("accounts", accounts),
+        Action::FillAccounts { accounts, balance } => {
+            scope.with("accounts", accounts).with("balance", balance)
+        }
+        Action::Call { f, argument } => scope.with("operation", f).with("argument", argument),
+        Action::Read { .. }
+        | Action::Dequeue
+        | Action::Receive(_)
+        | Action::Generate
+        | Action::Committed => scope,
+    }
+}
+
+/// Creates the outcome of an operation that succeeded. If `returned` does not fit the operation,
+/// nobody knows what the system did, and the outcome is *info*.
+pub(super) fn succeeded(operation: &Operation, returned: Value) -> Outcome {
+    match completion(operation, &returned) {
+        Some(value) => Outcome::ok(value),
+        None => {
+            let returned = faultline_base::sanitize::shortened(&returned.to_string(), 200);
+            let error = format!("a value that does not fit a {}: {returned}", operation.f());
+            Outcome::unanswered(EventType::Info, operation, error)
+        }
+    }
+}
+
+/// Creates the outcome of an operation that the state of the object forbids: a cas found another
+/// value, a lock is held, an account has too little.
+pub(super) fn forbidden(operation: &Operation, error: impl Into<String>) -> Outcome {
+    match operation.action {
+        // The word that the checker knows (`docs/formats.md`).
+        Action::Cas { .. } | Action::Lease(_) | Action::Call { .. } => {
+            Outcome::refused(operation, "mismatch")
+        }
+        _ => Outcome::refused(operation, error),
+    }
+}
+
+/// Returns the value of the completion, or None if what was returned does not fit.
+fn completion(operation: &Operation, returned: &Value) -> Option<Value> {
+    match &operation.action {
+        Action::Read { missing } if returned.is_null() => Some(missing.clone()),
+        Action::Read { missing: Value::Array(_) } => list(returned),
+        Action::Read { .. } | Action::Acquire(_) => integer(returned),
+        Action::Lease(Lease { step: LeaseStep::Acquire, .. }) if !returned.is_null() => {
+            identifier(returned)
+        }
+        Action::Write(_)
+        | Action::Cas { .. }
+        | Action::Lease(_)
+        | Action::Add(_)
+        | Action::Insert { tells: false, .. }
+        | Action::Enqueue(_)
+        | Action::Publish(_)
+        | Action::Ack(_)
+        | Action::Commit(_)
+        | Action::Release(_)
+        | Action::Transfer { .. }
+        | Action::FillAccounts { .. } => Some(operation.value()),
+        // Without a word on whether it changed anything, the element stands alone.
+        Action::Insert { element, .. } | Action::Remove(element) if returned.is_null() => {
+            Some(json!(element))
+        }
+        Action::Insert { element, .. } | Action::Remove(element) | Action::Contains(element) => {
+            returned.as_bool().map(|flag| json!([element, flag]))
+        }
+        Action::Call { .. } | Action::Echo(_) => Some(returned.clone()),
+        Action::Dequeue | Action::Receive(_) if returned.is_null() => Some(Value::Null),
+        Action::Receive(_) => delivery(returned),
+        Action::Dequeue => integer(returned),
+        Action::Generate => identifier(returned),
+        Action::Send(value) => is_offset(returned).then(|| json!([returned, value])),
+        Action::Poll { .. } => entries(returned),
+        Action::Committed => (returned.is_null() || is_offset(returned)).then(|| returned.clone()),
+        Action::ReadAccounts(accounts) => balances(*accounts, returned),
+        Action::Transaction(steps) => transaction(steps, returned),
+    }
+}
+
+fn integer(value: &Value) -> Option<Value> {
+    value.is_i64().then(|| value.clone())
+}
+
+fn identifier(value: &Value) -> Option<Value> {
+    (value.is_i64() || value.is_string()).then(|| value.clone())
+}
+
+fn list(value: &Value) -> Option<Value> {
+    value.as_array()?.iter().all(Value::is_i64).then(|| value.clone())
+}
+
+/// Whether a value is an offset: a number, or an ID of Redis Streams such as `1526919030474-55`.
+fn is_offset(value: &Value) -> bool {
+    let is_id = |id: &str| {
+        let parts = id.split_once('-');
+        parts.is_some_and(|(a, b)| a.parse::<u64>().is_ok() && b.parse::<u64>().is_ok())
+    };
+    value.is_i64() || value.as_str().is_some_and(is_id)
+}
+
+/// Returns entries, each with its offset. A change feed has null for what was deleted.
+fn entries(returned: &Value) -> Option<Value> {
+    let is_entry = |entry: &Value| match entry.as_array().map(Vec::as_slice) {
+        Some([offset, value]) => is_offset(offset) && (value.is_i64() || value.is_null()),
+        _ => false,
+    };
+    returned.as_array()?.iter().all(is_entry).then(|| returned.clone())
+}
+
+/// Returns a delivery: its id and the message.
+fn delivery(returned: &Value) -> Option<Value> {
+    let [id, message] = returned.as_array()?.as_slice() else { return None };
+    let is_id = id.is_string() || id.is_i64() || id.is_u64();
+    (is_id && message.is_i64()).then(|| returned.clone())
+}
+
+/// Returns the balance of every account. One that is missing is null.
+fn balances(accounts: u32, returned: &Value) -> Option<Value> {
+    let returned = returned.as_object()?;
+    let balance = |account: u32| {
+        let balance = returned.get(&account.to_string()).unwrap_or(&Value::Null);
+        (balance.is_i64() || balance.is_null()).then(|| (account.to_string(), balance.clone()))
+    };
+    let balances: BTreeMap<_, _> = (0..accounts).map(balance).collect::<Option<_>>()?;
+    let is_known = |account: &String| balances.contains_key(account);
+    returned.keys().all(is_known).then(|| json!(balances))
+}
+
+/// Returns the steps with the results of their reads. They must be the same steps.
+fn transaction(steps: &[Micro], returned: &Value) -> Option<Value> {
+    let returned = returned.as_array().filter(|returned| returned.len() == steps.len())?;
+    let step = |(step, returned): (&Micro, &Value)| {
+        let (mut value, returned) = (step.value(), returned.as_array()?);
+        let [f, key, result] = returned.as_slice() else { return None };
+        if *f != value[0] || *key != value[1] {
+            return None;
+        }
+        if matches!(step, Micro::Read { .. }) && !result.is_null() {
+            value[2] = integer(result).or_else(|| list(result))?;
+        }
+        Some(value)
+    };
+    steps.iter().zip(returned).map(step).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_spec::template::Template;
+
+    use super::*;
+
+    fn check(action: Action, returned: Value, expected: Option<Value>) {
+        let operation = Operation::on("k", action);
+        let outcome = succeeded(&operation, returned.clone());
+        match expected {
+            Some(value) => {
+                assert_eq!((outcome.event_type, outcome.value), (EventType::Ok, value));
+            }
+            None => assert_eq!(outcome.event_type, EventType::Info, "{returned}"),
+        }
+    }
+
+    #[test]
+    fn what_was_returned_is_recorded_as_the_formats_say() {
+        let read = |missing: Value| Action::Read { missing };
+        check(read(Value::Null), json!(5), Some(json!(5)));
+        check(read(json!([])), Value::Null, Some(json!([])));
+        check(read(json!([])), json!([3, 1]), Some(json!([3, 1])));
+        check(read(json!(0)), Value::Null, Some(json!(0)));
+        check(Action::Write(7), json!("OK"), Some(json!(7)));
+        check(Action::Cas { old: None, new: 2 }, Value::Null, Some(json!([null, 2])));
+        check(Action::Insert { element: 3, tells: false }, json!(1), Some(json!(3)));
+        check(Action::Insert { element: 3, tells: true }, json!(false), Some(json!([3, false])));
+        check(Action::Remove(3), Value::Null, Some(json!(3)));
+        check(Action::Contains(3), json!(true), Some(json!([3, true])));
+        check(Action::Dequeue, Value::Null, Some(Value::Null));
+        let receive = || Action::Receive(Consumer::Acknowledges);
+        check(receive(), Value::Null, Some(Value::Null));
+        check(receive(), json!(["d1", 5]), Some(json!(["d1", 5])));
+        check(Action::Ack(json!("d1")), json!(true), Some(json!("d1")));
+        check(Action::Acquire("c0".into()), json!(4), Some(json!(4)));
+        check(Action::Generate, json!("a-1"), Some(json!("a-1")));
+        check(Action::Committed, Value::Null, Some(Value::Null));
+        check(Action::Committed, json!([1]), None);
+        check(Action::Echo("a".into()), json!(5), Some(json!(5)));
+        check(Action::Send(7), json!(3), Some(json!([3, 7])));
+        check(Action::Send(7), json!("15-0"), Some(json!(["15-0", 7])));
+        let entries = json!([[3, 7], ["15-0", null]]);
+        check(Action::Poll { from: json!(0) }, entries.clone(), Some(entries));
+        check(Action::ReadAccounts(2), json!({ "0": 5 }), Some(json!({ "0": 5, "1": null })));
+        let steps = || {
+            let write = Micro::Append { key: "x".into(), element: 1 };
+            Action::Transaction(vec![Micro::Read { key: "x".into() }, write])
+        };
+        let returned = json!([["r", "x", [4]], ["append", "x", 1]]);
+        check(steps(), returned.clone(), Some(returned));
+        check(steps(), json!([["r", "y", [4]], ["append", "x", 1]]), None);
+        check(steps(), json!([["r", "x", [4]]]), None);
+    }
+
+    #[test]
+    fn system_files_can_use_what_each_operation_has() {
+        use ObjectKind::{
+            Bank, Broker, Counter, Echo, Lease, ListAppend, Lock, Queue, Register, RwRegister, Set,
+            SetFull, Stream, UniqueIds,
+        };
+        let objects = [Register, Counter, Set, SetFull, Queue, Broker, Lock, Stream, Lease, Bank];
+        for kind in objects.into_iter().chain([ListAppend, RwRegister, UniqueIds, Echo]) {
+            for operation in examples(kind) {
+                let scope = with_operation(&Scope::default(), &operation);
+                let names = serde_json::to_value(&scope).unwrap();
+                for name in names.as_object().unwrap().keys() {
+                    let template = format!("{{{{ {name} }}}}");
+                    serde_json::from_value::<Template>(json!(template)).expect("it is known");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn value_that_does_not_fit_is_never_taken_for_a_success() {
+        check(Action::Read { missing: Value::Null }, json!("5"), None);
+        check(Action::Read { missing: Value::Null }, json!(5.5), None);
+        check(Action::Read { missing: json!([]) }, json!(["1"]), None);
+        check(Action::Contains(3), Value::Null, None);
+        check(Action::Insert { element: 3, tells: true }, json!(1), None);
+        check(Action::Acquire("c0".into()), Value::Null, None);
+        check(Action::Generate, Value::Null, None);
+        check(Action::Send(7), json!("OK"), None);
+        check(Action::Poll { from: json!(0) }, Value::Null, None);
+        check(Action::Poll { from: json!(0) }, json!([7]), None);
+        check(Action::Receive(Consumer::Acknowledges), json!(5), None);
+        check(Action::Receive(Consumer::Acknowledges), json!([null, 5]), None);
+        check(Action::ReadAccounts(1), json!({ "0": 5, "9": 5 }), None);
+        check(Action::ReadAccounts(1), json!({ "0": "5" }), None);
+    }
+}

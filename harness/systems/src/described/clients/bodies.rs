@@ -1,0 +1,120 @@
+//! The message bodies of operations and their answers, as Maelstrom defines them, with its error
+//! codes. Bridges and Maelstrom's programs speak them.
+
+use checker::history::EventType;
+use faultline_base::sanitize::shortened;
+use faultline_spec::plan::{Action, Lease, Micro, Operation};
+use serde_json::{Value, json};
+
+use super::answer::{forbidden, succeeded};
+use crate::Outcome;
+
+/// Returns the body of the message for an operation.
+pub(crate) fn request(operation: &Operation) -> Value {
+    let (f, key) = (message_type(operation), &operation.key);
+    match &operation.action {
+        Action::Read { .. } | Action::Dequeue | Action::Receive(_) => {
+            json!({ "type": f, "key": key })
+        }
+        Action::Write(value) | Action::Enqueue(value) | Action::Publish(value) => {
+            json!({ "type": f, "key": key, "value": value })
+        }
+        Action::Ack(delivery) => json!({ "type": f, "key": key, "delivery": delivery }),
+        Action::Cas { old, new } => json!({ "type": f, "key": key, "from": old, "to": new }),
+        Action::Add(delta) => json!({ "type": f, "key": key, "delta": delta }),
+        Action::Insert { element, .. } | Action::Remove(element) | Action::Contains(element) => {
+            json!({ "type": f, "key": key, "element": element })
+        }
+        Action::Send(value) => json!({ "type": f, "key": key, "msg": value }),
+        Action::Poll { from } => {
+            json!({ "type": f, "offsets": { key.clone().unwrap_or_default(): from } })
+        }
+        Action::Acquire(owner) | Action::Release(owner) => {
+            json!({ "type": f, "key": key, "owner": owner })
+        }
+        Action::Lease(Lease { owner, ttl, .. }) => {
+            json!({ "type": f, "key": key, "owner": owner, "ttl": ttl.as_millis() as u64 })
+        }
+        Action::Transaction(steps) => {
+            json!({ "type": f, "txn": steps.iter().map(Micro::value).collect::<Vec<_>>() })
+        }
+        Action::Transfer { from, to, amount } => {
+            json!({ "type": f, "key": key, "from": from, "to": to, "amount": amount })
+        }
+        Action::ReadAccounts(accounts) => json!({ "type": f, "key": key, "accounts": accounts }),
+        Action::FillAccounts { accounts, balance } => {
+            json!({ "type": f, "key": key, "accounts": accounts, "balance": balance })
+        }
+        Action::Commit(offset) => {
+            json!({ "type": f, "offsets": { key.clone().unwrap_or_default(): offset } })
+        }
+        Action::Committed => json!({ "type": f, "keys": [key] }),
+        Action::Generate => json!({ "type": f }),
+        Action::Echo(text) => json!({ "type": f, "echo": text }),
+        Action::Call { argument, .. } => json!({ "type": f, "key": key, "value": argument }),
+    }
+}
+
+/// Returns the type of the message for an operation: its name, unless Maelstrom has another.
+fn message_type(operation: &Operation) -> &'static str {
+    match operation.action {
+        Action::Commit(_) => "commit_offsets",
+        Action::Committed => "list_committed_offsets",
+        _ => operation.f(),
+    }
+}
+
+/// Classifies the body of an answer.
+pub(crate) fn classify(operation: &Operation, answer: &Value) -> Outcome {
+    if answer["type"] == "error" {
+        return refused(operation, answer);
+    }
+    if answer["type"] != format!("{}_ok", message_type(operation)) {
+        let error = format!("the answer was `{}`", shortened(&answer.to_string(), 200));
+        return Outcome::unanswered(EventType::Info, operation, error);
+    }
+    let field = match operation.action {
+        Action::Acquire(_) | Action::Lease(_) => "token",
+        Action::Generate => "id",
+        Action::Echo(_) => "echo",
+        Action::Committed => {
+            let key = operation.key.as_deref().unwrap_or_default();
+            return succeeded(operation, answer["offsets"][key].clone());
+        }
+        Action::Send(_) => "offset",
+        Action::Poll { .. } => {
+            // A log without entries may be left out. Go writes null for an empty list.
+            let entries = answer["msgs"].as_object().map(|logs| {
+                let entries = logs.get(operation.key.as_deref().unwrap_or_default());
+                entries.filter(|entries| !entries.is_null()).cloned().unwrap_or_else(|| json!([]))
+            });
+            return succeeded(operation, entries.unwrap_or_default());
+        }
+        Action::Transaction(_) => "txn",
+        _ => "value",
+    };
+    succeeded(operation, answer[field].clone())
+}
+
+/// Classifies an error by Maelstrom's table. Codes that it does not have are indefinite.
+fn refused(operation: &Operation, answer: &Value) -> Outcome {
+    let text = answer["text"].as_str().unwrap_or_default();
+    let error = format!("error {}: {}", answer["code"], shortened(text, 200));
+    let failed = |event_type| Outcome::unanswered(event_type, operation, error.clone());
+    match (answer["code"].as_i64(), &operation.action) {
+        // The key does not exist.
+        (Some(20), Action::Read { .. } | Action::Dequeue | Action::Receive(_)) => {
+            succeeded(operation, Value::Null)
+        }
+        (Some(20), Action::Poll { .. }) => succeeded(operation, json!([])),
+        // A precondition failed, which a missing or an existing key can be as well.
+        (Some(22), _)
+        | (Some(20), Action::Cas { old: Some(_), .. } | Action::Lease(_))
+        | (Some(21), Action::Cas { old: None, .. }) => forbidden(operation, error),
+        // Node not found, not supported, temporarily unavailable, malformed request, aborted, key
+        // does not exist, key exists, conflict between transactions.
+        (Some(1 | 10..=12 | 14 | 20 | 21 | 30), _) => failed(EventType::Fail),
+        // Timeout, crash, and codes that the bridge made up.
+        _ => failed(EventType::Info),
+    }
+}

@@ -1,0 +1,357 @@
+//! Clients of described systems: how each operation is performed, and what its answer means.
+//!
+//! An operation is recorded as *fail* only if it certainly had no effect. Whatever no rule explains
+//! is *info*.
+
+mod answer;
+pub(crate) mod bodies;
+mod postgres;
+mod redis;
+mod requests;
+mod session;
+mod stdio;
+#[cfg(test)]
+mod tests;
+mod wire;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use faultline_spec::objects::{ObjectFile, lasting};
+use faultline_spec::plan::Operation;
+use faultline_spec::template::{Scope, Template};
+use faultline_spec::workload::ObjectKind;
+use faultline_spec::yaml::{nearest, schema};
+use schemars::json_schema;
+use serde::de::value::{Error as ValueError, StrDeserializer};
+use serde::de::{DeserializeSeed, Error, IntoDeserializer, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use serde_json::{Map, json};
+
+use self::postgres::{PostgresSession, PostgresSpec};
+use self::redis::{RedisSession, RedisSpec};
+use self::requests::{RequestClient, Rules, example_scope, try_example};
+use self::session::SessionClient;
+use self::stdio::{BridgeClient, BridgeSpec};
+use super::program::Launcher;
+use super::request::{Asked, Request};
+use super::requester::shown;
+use crate::Client;
+
+/// The requests of operations, by name.
+type Operations = BTreeMap<&'static str, Asked<Rules>>;
+
+/// How clients perform the operations on one kind of object.
+#[derive(Clone, Debug)]
+pub enum ClientSpec {
+    /// One request for each operation, by the name of the operation in the history.
+    Requests(Arc<Operations>),
+    /// A program that speaks for the client.
+    Bridge(Arc<BridgeSpec>),
+    Redis(Arc<RedisSpec>),
+    Postgres(PostgresSpec),
+}
+
+/// What clients know of the run.
+#[derive(Clone, Debug)]
+pub struct ClientContext {
+    /// The kind of object that they use.
+    pub kind: ObjectKind,
+    /// The names for templates, by the node that they concern.
+    pub scopes: Arc<BTreeMap<String, Scope>>,
+    pub launcher: Launcher,
+    /// The directory for what bridges print to their standard error.
+    pub logs: PathBuf,
+}
+
+/// The keys of a [`ClientSpec`]: the adapters, and the operations by their names in histories.
+/// `fill` prepares a bank, and is in no history.
+const KEYS: [&str; 26] = [
+    "stdio",
+    "redis",
+    "postgres",
+    "read",
+    "write",
+    "cas",
+    "add",
+    "remove",
+    "contains",
+    "enqueue",
+    "dequeue",
+    "send",
+    "poll",
+    "publish",
+    "receive",
+    "ack",
+    "acquire",
+    "release",
+    "txn",
+    "transfer",
+    "generate",
+    "echo",
+    "renew",
+    "fill",
+    "commit",
+    "committed",
+];
+
+/// The request of all operations on a described object that have none of their own.
+const EACH: &str = "each";
+
+/// Returns how an operation is requested.
+fn asked<'a>(requests: &'a Operations, f: &str) -> Option<&'a Asked<Rules>> {
+    requests.get(f).or_else(|| requests.get(EACH))
+}
+
+impl ClientSpec {
+    /// Checks whether objects of this kind can be had at all.
+    pub(crate) fn offers(&self, kind: ObjectKind) -> Result<(), String> {
+        let is_described = matches!(kind, ObjectKind::Described(_));
+        let operations = match self {
+            Self::Requests(_) | Self::Bridge(_) if is_described => return Ok(()),
+            Self::Redis(_) | Self::Postgres(_) if is_described => {
+                let name = kind.name();
+                return Err(format!("`{name}` needs a request for each operation, or a bridge"));
+            }
+            Self::Postgres(_) if matches!(kind, ObjectKind::Lease | ObjectKind::Echo) => {
+                return Err(format!("PostgreSQL has no `{}`", kind.name()));
+            }
+            Self::Requests(operations) => operations,
+            Self::Bridge(_) | Self::Redis(_) | Self::Postgres(_) => return Ok(()),
+        };
+        let mut of_kind: Vec<_> = answer::examples(kind).iter().map(Operation::f).collect();
+        of_kind.dedup();
+        let of_broker = answer::examples(ObjectKind::Broker);
+        match operations.keys().find(|name| !of_kind.contains(name)) {
+            Some(name) => Err(format!(
+                "`{}` has no operation `{name}`; it has {}{}",
+                kind.name(),
+                of_kind.join(", "),
+                match of_broker.iter().any(|operation| operation.f() == *name) {
+                    true => " (queues whose consumers acknowledge messages are a `broker`)",
+                    false => "",
+                }
+            )),
+            None => Ok(()),
+        }
+    }
+
+    /// Whether clients can perform an operation, by its name in the history.
+    pub(crate) fn performs(&self, operation: &str) -> bool {
+        match self {
+            Self::Requests(operations) => asked(operations, operation).is_some(),
+            Self::Redis(_) | Self::Postgres(_) => !matches!(operation, "commit" | "committed"),
+            Self::Bridge(_) => true,
+        }
+    }
+
+    /// Returns the first operation of a described object whose result is needed and not told.
+    pub fn mistake(&self, object: &ObjectFile) -> Option<String> {
+        let Self::Requests(requests) = self else { return None };
+        let is_silent = |f: &&str| {
+            let rules = asked(requests, f).map(|asked| &asked.rules);
+            object.needs_result(f) && rules.is_some_and(|rules| !rules.tells_value())
+        };
+        let f = object.operations().find(is_silent)?;
+        Some(format!("`{f}` needs `value`, its result"))
+    }
+
+    /// Checks the settings that depend on the values of a workload.
+    pub fn check(&self, scope: &Scope) -> Result<(), String> {
+        match self {
+            Self::Redis(spec) => spec.settings(scope).map(drop),
+            Self::Postgres(spec) => spec.port(scope).and_then(|_| spec.isolation(scope)).map(drop),
+            Self::Requests(_) | Self::Bridge(_) => Ok(()),
+        }
+    }
+
+    /// Fills in the templates of every operation on a kind of object with made-up values. Returns
+    /// the results by the keys of the file.
+    pub(crate) fn try_operations(
+        &self,
+        kind: ObjectKind,
+        scope: &Scope,
+    ) -> Vec<(&'static str, Result<(), String>)> {
+        match self {
+            Self::Requests(operations) => {
+                let examples = answer::examples(kind).into_iter();
+                let tried = examples.filter_map(|example| {
+                    Some((example.f(), try_example(operations, scope, &example)?))
+                });
+                tried.collect()
+            }
+            Self::Bridge(spec) => vec![("stdio", spec.command(scope).map(drop))],
+            // Other settings may be up to the workload. `check` knows its values.
+            Self::Redis(spec) => vec![("redis", spec.port(scope).map(drop))],
+            Self::Postgres(spec) => vec![("postgres", spec.port(scope).map(drop))],
+        }
+    }
+
+    /// Returns the program that speaks for clients.
+    pub fn program(&self) -> Option<&Template> {
+        match self {
+            Self::Requests(operations) => {
+                operations.values().find_map(|operation| match &operation.request {
+                    Request::Command(command) => command.first(),
+                    _ => None,
+                })
+            }
+            Self::Bridge(spec) => Some(&spec.program),
+            Self::Redis(_) | Self::Postgres(_) => None,
+        }
+    }
+
+    /// Returns examples of the requests that clients send, by the operation, as far as they are
+    /// known.
+    pub fn requests(&self, kind: ObjectKind, scope: &Scope) -> Vec<(&'static str, String)> {
+        let shown = |example: &Operation| match self {
+            Self::Requests(operations) => {
+                let scope = example_scope(operations, scope, example);
+                shown(&operations.get(example.f())?.request, &scope)
+            }
+            Self::Redis(_) => Some(redis::shown(example)),
+            Self::Bridge(_) | Self::Postgres(_) => None,
+        };
+        let examples = answer::examples(kind);
+        let performed = examples.iter().filter(|example| self.performs(example.f()));
+        performed.filter_map(|example| Some((example.f(), shown(example)?))).collect()
+    }
+
+    /// Creates the client of one client process, which is `number` from 0.
+    pub fn client(&self, number: usize, context: &ClientContext) -> Box<dyn Client> {
+        match self {
+            Self::Requests(operations) => {
+                Box::new(RequestClient::new(operations.clone(), number, context))
+            }
+            Self::Bridge(spec) => Box::new(BridgeClient::new(spec.clone(), number, context)),
+            Self::Redis(spec) => {
+                Box::new(SessionClient::<RedisSession>::new(spec.clone(), context))
+            }
+            Self::Postgres(spec) => {
+                let spec = Arc::new((spec.clone(), context.kind));
+                Box::new(SessionClient::<PostgresSession>::new(spec, context))
+            }
+        }
+    }
+}
+
+schema!(ClientSpec, |generator| {
+    let operation = generator.subschema_for::<Asked<Rules>>();
+    let mut properties: Map<_, _> =
+        KEYS.into_iter().map(|key| (key.to_string(), json!(operation))).collect();
+    for (key, adapter) in [
+        ("stdio", generator.subschema_for::<BridgeSpec>()),
+        ("redis", generator.subschema_for::<RedisSpec>()),
+        ("postgres", generator.subschema_for::<PostgresSpec>()),
+    ] {
+        properties.insert(key.into(), adapter.into());
+    }
+    // An object that a file describes has operations of its own.
+    json_schema!({ "type": "object", "properties": properties, "additionalProperties": operation })
+});
+
+/// Reads how clients use each kind of object. Any other name is that of an object that a file
+/// describes.
+pub(super) fn by_kind<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<BTreeMap<ObjectKind, ClientSpec>, D::Error> {
+    deserializer.deserialize_map(KindsVisitor)
+}
+
+struct KindsVisitor;
+
+impl<'de> Visitor<'de> for KindsVisitor {
+    type Value = BTreeMap<ObjectKind, ClientSpec>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a map")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
+        let mut kinds = BTreeMap::new();
+        while let Some(name) = map.next_key::<String>()? {
+            let known: Result<ObjectKind, A::Error> =
+                ObjectKind::deserialize(name.as_str().into_deserializer());
+            let kind = known.unwrap_or_else(|_| ObjectKind::Described(lasting(&name)));
+            let spec = map.next_value_seed(SpecOf(kind))?;
+            if let Some(meant) = misspelt_kind(&name, &spec) {
+                let message = format!("unknown field `{name}`, expected `{meant}`");
+                return Err(A::Error::custom(message));
+            }
+            kinds.insert(kind, spec);
+        }
+        Ok(kinds)
+    }
+}
+
+/// Returns the built-in kind that a name almost is, if all requests are of its operations. Any
+/// other name is that of an object that a file describes.
+fn misspelt_kind(name: &str, spec: &ClientSpec) -> Option<String> {
+    let kind = |name: &str| {
+        let name: StrDeserializer<'_, ValueError> = name.into_deserializer();
+        ObjectKind::deserialize(name)
+    };
+    // The error lists all kinds.
+    let error = kind(name).err()?.to_string();
+    let meant = nearest(name, error.split('`').skip(3).step_by(2))?;
+    let is_meant = !name.contains(meant)
+        && matches!(spec, ClientSpec::Requests(_))
+        && spec.offers(kind(meant).ok()?).is_ok();
+    is_meant.then(|| meant.to_string())
+}
+
+/// Reads how clients use one of the built-in kinds of objects.
+impl<'de> Deserialize<'de> for ClientSpec {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        SpecOf(ObjectKind::Register).deserialize(deserializer)
+    }
+}
+
+/// Reads how clients use a kind of object.
+struct SpecOf(ObjectKind);
+
+impl<'de> DeserializeSeed<'de> for SpecOf {
+    type Value = ClientSpec;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<ClientSpec, D::Error> {
+        deserializer.deserialize_map(self)
+    }
+}
+
+impl<'de> Visitor<'de> for SpecOf {
+    type Value = ClientSpec;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a map")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ClientSpec, A::Error> {
+        let mut adapter = None;
+        let mut operations = BTreeMap::new();
+        while let Some(key) = map.next_key::<String>()? {
+            let is_described = matches!(self.0, ObjectKind::Described(_));
+            let known = KEYS.into_iter().find(|known| *known == key);
+            let known = known.or_else(|| is_described.then(|| lasting(&key)));
+            match known.ok_or_else(|| A::Error::unknown_field(&key, &KEYS))? {
+                "stdio" => adapter = Some(ClientSpec::Bridge(Arc::new(map.next_value()?))),
+                "redis" => adapter = Some(ClientSpec::Redis(Arc::new(map.next_value()?))),
+                "postgres" => adapter = Some(ClientSpec::Postgres(map.next_value()?)),
+                name => {
+                    let asked: Asked<Rules> = map.next_value()?;
+                    asked.rules.check(self.0, name).map_err(A::Error::custom)?;
+                    operations.insert(name, asked);
+                }
+            }
+        }
+        match (adapter, operations.is_empty()) {
+            (Some(adapter), true) => Ok(adapter),
+            (None, false) => Ok(ClientSpec::Requests(Arc::new(operations))),
+            (None, true) => Err(A::Error::custom("say how clients perform the operations")),
+            (Some(_), false) => {
+                Err(A::Error::custom("either requests for the operations, or one adapter for all"))
+            }
+        }
+    }
+}

@@ -1,0 +1,395 @@
+//! Operations on Redis, and on systems that speak its protocol.
+
+#[cfg(test)]
+mod tests;
+
+use async_trait::async_trait;
+use checker::history::EventType;
+use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
+use faultline_spec::template::{Scope, Template};
+use redis::{Arg, Cmd, Value as Reply, cmd, parse_redis_value};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::super::request::port;
+use super::super::requester::NODE_ADDRESS;
+use super::answer::{forbidden, succeeded};
+use super::session::Session;
+use super::wire::Wire;
+use crate::Outcome;
+
+/// How clients use Redis.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RedisSpec {
+    /// Default 6379.
+    port: Option<Template>,
+    /// How many replicas must have a change before it counts as done (`WAIT`).
+    wait: Option<Template>,
+}
+
+impl RedisSpec {
+    pub(super) fn port(&self, scope: &Scope) -> Result<u16, String> {
+        self.port.as_ref().map_or(Ok(6379), |template| port(template, scope))
+    }
+
+    /// Returns the address of a node, and for how many replicas to wait.
+    pub(super) fn settings(&self, scope: &Scope) -> Result<(String, u32), String> {
+        let render = |template: &Option<Template>, default: &str| {
+            template.as_ref().map_or_else(|| Ok(default.to_string()), |text| text.render(scope))
+        };
+        let address = format!("{}:{}", NODE_ADDRESS.render(scope)?, self.port(scope)?);
+        let wait = render(&self.wait, "0")?;
+        let wait = wait.parse().map_err(|_| format!("`wait: {wait}` is not a whole number"))?;
+        Ok((address, wait))
+    }
+}
+
+/// Errors that Redis answers before it does anything. A script gets them at its first write only.
+const REFUSALS: [&str; 14] = [
+    "OOM",
+    "BUSY",
+    "READONLY",
+    "NOREPLICAS",
+    "MASTERDOWN",
+    "LOADING",
+    "CLUSTERDOWN",
+    "MOVED",
+    "ASK",
+    "TRYAGAIN",
+    "MISCONF",
+    "NOAUTH",
+    "NOPERM",
+    "DENIED",
+];
+
+// Redis runs a script as a whole, before any other command.
+
+/// Sets the key to `ARGV[2]` if it holds `ARGV[1]`. An empty text stands for a missing key.
+const CAS: &str = "if (redis.call('GET', KEYS[1]) or '') ~= ARGV[1] then return 0 end \
+    redis.call('SET', KEYS[1], ARGV[2]) return 1";
+/// Takes the lock and returns the next fencing token.
+const ACQUIRE: &str = "if redis.call('SET', KEYS[1], ARGV[1], 'NX') then \
+    return redis.call('INCR', KEYS[2]) end return false";
+const RELEASE: &str =
+    "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
+const RENEW: &str = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end \
+    return redis.call('PEXPIRE', KEYS[1], ARGV[2])";
+const TRANSFER: &str = "if tonumber(redis.call('GET', KEYS[1]) or 0) < tonumber(ARGV[1]) then \
+    return 0 end redis.call('DECRBY', KEYS[1], ARGV[1]) redis.call('INCRBY', KEYS[2], ARGV[1]) \
+    return 1";
+// A queue of a broker is a stream with a group of consumers.
+
+/// Receives a message that its consumer has had for `ARGV[1]` milliseconds, or else the next one.
+const RECEIVE: &str = "redis.pcall('XGROUP', 'CREATE', KEYS[1], 'all', '0', 'MKSTREAM') \
+    local held = redis.call('XPENDING', KEYS[1], 'all', 'IDLE', ARGV[1], '-', '+', 1)[1] \
+    local message = held and redis.call('XCLAIM', KEYS[1], 'all', 'one', ARGV[1], held[1])[1] \
+    if not message then local new = \
+    redis.call('XREADGROUP', 'GROUP', 'all', 'one', 'COUNT', 1, 'STREAMS', KEYS[1], '>') \
+    if not new then return false end message = new[1][2][1] end return {message[1], message[2][2]}";
+/// How long a consumer has a message before others get it, in milliseconds.
+const HOLD_MS: u32 = 1000;
+/// Carries out the steps of a transaction: for each key a word and a value. Returns what was read.
+const TRANSACTION: &str = "local seen = {} for i, key in ipairs(KEYS) do \
+    local f, value = ARGV[2 * i - 1], ARGV[2 * i] seen[i] = false \
+    if f == 'append' then redis.call('RPUSH', key, value) \
+    elseif f == 'w' then redis.call('SET', key, value) \
+    elseif redis.call('TYPE', key).ok == 'list' then seen[i] = redis.call('LRANGE', key, 0, -1) \
+    else seen[i] = redis.call('GET', key) end end return seen";
+
+/// The most entries of a stream that a poll returns.
+const POLL_MAX: u32 = 100;
+
+/// A connection to Redis.
+pub(super) struct RedisSession {
+    wire: Wire,
+    wait: u32,
+}
+
+#[async_trait]
+impl Session for RedisSession {
+    type Spec = RedisSpec;
+
+    async fn open(spec: &RedisSpec, scope: &Scope) -> Result<Self, String> {
+        let (address, wait) = spec.settings(scope)?;
+        Ok(Self { wire: Wire::connect(&address).await?, wait })
+    }
+
+    fn is_usable(&self) -> bool {
+        self.wire.is_usable()
+    }
+
+    fn may_take_effect(&self) -> bool {
+        true
+    }
+
+    async fn perform(
+        &mut self,
+        operation: &Operation,
+        deadline: Instant,
+    ) -> Result<Outcome, String> {
+        let outcome = classify(operation, self.call(&command(operation)).await?);
+        if self.wait == 0 || outcome.event_type != EventType::Ok || !is_change(operation) {
+            return Ok(outcome);
+        }
+        // Redis gives up before the client does, and 0 would be forever.
+        let limit = (deadline - Instant::now()).as_millis() as u64 * 3 / 4;
+        let reply = self.call(cmd("WAIT").arg(self.wait).arg(limit.max(1))).await?;
+        Ok(match reply {
+            Reply::Int(replicas) if replicas >= i64::from(self.wait) => outcome,
+            // It is done on this node, and may be lost with it.
+            Reply::Int(replicas) => {
+                let error = format!("{replicas} of {} replicas have it", self.wait);
+                Outcome::unanswered(EventType::Info, operation, error)
+            }
+            other => Outcome::unanswered(EventType::Info, operation, format!("WAIT: {other:?}")),
+        })
+    }
+}
+
+impl RedisSession {
+    async fn call(&mut self, command: &Cmd) -> Result<Reply, String> {
+        self.wire.send(&command.get_packed_command()).await?;
+        let mut end = ReplyEnd { at: 0, missing: 1 };
+        self.wire
+            .receive(|received| {
+                if !end.is_reached(received) {
+                    return Ok(None);
+                }
+                let reply = parse_redis_value(received);
+                received.clear();
+                reply.map(Some).map_err(|error| format!("not an answer of Redis: {error}"))
+            })
+            .await
+    }
+}
+
+/// Looks for the end of a reply while it arrives. So a long one is parsed once.
+struct ReplyEnd {
+    /// Where the next value begins.
+    at: usize,
+    /// How many values are still to come.
+    missing: usize,
+}
+
+impl ReplyEnd {
+    fn is_reached(&mut self, received: &[u8]) -> bool {
+        while self.missing > 0 {
+            let value = received.get(self.at..).unwrap_or_default();
+            let Some(line) = value.iter().position(|byte| *byte == b'\n') else { return false };
+            let count = std::str::from_utf8(&value[1.min(line)..line]).unwrap_or_default();
+            let count = count.trim_end().parse::<usize>().unwrap_or(0);
+            let mut length = line + 1;
+            match value[0] {
+                b'*' => self.missing = self.missing.saturating_add(count),
+                // The line of a null has the length -1.
+                b'$' if !value.starts_with(b"$-") => {
+                    length = length.saturating_add(count).saturating_add(2)
+                }
+                _ => {}
+            }
+            if value.len() < length {
+                return false;
+            }
+            self.at += length;
+            self.missing -= 1;
+        }
+        true
+    }
+}
+
+fn is_change(operation: &Operation) -> bool {
+    match &operation.action {
+        Action::Read { .. } | Action::Contains(_) | Action::ReadAccounts(_) => false,
+        Action::Poll { .. } => false,
+        Action::Transaction(steps) => !steps.iter().all(|step| matches!(step, Micro::Read { .. })),
+        _ => true,
+    }
+}
+
+/// Returns a command as people write it.
+pub(super) fn shown(operation: &Operation) -> String {
+    let command = command(operation);
+    let words = command.args_iter().map(|word| match word {
+        Arg::Simple(bytes) => String::from_utf8_lossy(bytes).into_owned(),
+        _ => "0".into(), // a cursor
+    });
+    words.collect::<Vec<_>>().join(" ")
+}
+
+fn command(operation: &Operation) -> Cmd {
+    let key = operation.key.clone().unwrap_or_default();
+    let on = |name: &str| cmd(name).arg(&key).take();
+    match &operation.action {
+        Action::Read { missing: Value::Array(_) } => on("SMEMBERS"),
+        Action::Read { .. } => on("GET"),
+        Action::Write(value) => on("SET").arg(value).take(),
+        Action::Cas { old, new } => {
+            let old = old.map_or_else(String::new, |old| old.to_string());
+            script(CAS, &[key], &[old, new.to_string()])
+        }
+        Action::Add(amount) => on("INCRBY").arg(amount).take(),
+        Action::Insert { element, .. } => on("SADD").arg(element).take(),
+        Action::Remove(element) => on("SREM").arg(element).take(),
+        Action::Contains(element) => on("SISMEMBER").arg(element).take(),
+        Action::Enqueue(element) => on("RPUSH").arg(element).take(),
+        Action::Dequeue => on("LPOP"),
+        Action::Acquire(owner) => {
+            let tokens = format!("{key}:tokens");
+            script(ACQUIRE, &[key, tokens], std::slice::from_ref(owner))
+        }
+        Action::Release(owner) => script(RELEASE, &[key], std::slice::from_ref(owner)),
+        Action::Lease(lease) => self::lease(&key, lease),
+        Action::Generate => on("INCR"),
+        Action::Commit(_) | Action::Committed => unreachable!("consumers of Redis commit nothing"),
+        Action::Echo(text) => cmd("ECHO").arg(text).take(),
+        Action::Send(value) => on("XADD").arg("*").arg("value").arg(value).take(),
+        Action::Poll { from } => {
+            let from = from.as_str().map_or_else(|| from.to_string(), str::to_string);
+            on("XRANGE").arg(from).arg("+").arg("COUNT").arg(POLL_MAX).take()
+        }
+        Action::Transaction(steps) => transaction(steps),
+        Action::Transfer { from, to, amount } => {
+            script(TRANSFER, &[account(&key, *from), account(&key, *to)], &[amount.to_string()])
+        }
+        Action::ReadAccounts(accounts) => {
+            let keys: Vec<_> = (0..*accounts).map(|number| account(&key, number)).collect();
+            cmd("MGET").arg(keys).take()
+        }
+        Action::FillAccounts { accounts, balance } => {
+            let fill = |number| (account(&key, number), *balance);
+            cmd("MSET").arg((0..*accounts).map(fill).collect::<Vec<_>>()).take()
+        }
+        Action::Publish(message) => on("XADD").arg("*").arg("message").arg(message).take(),
+        Action::Receive(_) => script(RECEIVE, &[key], &[HOLD_MS.to_string()]),
+        Action::Ack(delivery) => {
+            on("XACK").arg("all").arg(delivery.as_str().unwrap_or_default()).take()
+        }
+        Action::Call { .. } => unreachable!("described objects have requests or a bridge"),
+    }
+}
+
+fn account(bank: &str, number: u32) -> String {
+    format!("{bank}/{number}")
+}
+
+fn script(source: &str, keys: &[String], values: &[String]) -> Cmd {
+    cmd("EVAL").arg(source).arg(keys.len()).arg(keys).arg(values).take()
+}
+
+fn lease(key: &str, Lease { step, owner, ttl }: &Lease) -> Cmd {
+    let ttl = ttl.as_millis().to_string();
+    match step {
+        LeaseStep::Acquire => cmd("SET").arg(key).arg(owner).arg("NX").arg("PX").arg(ttl).take(),
+        LeaseStep::Renew => script(RENEW, &[key.into()], &[owner.clone(), ttl]),
+        LeaseStep::Release => script(RELEASE, &[key.into()], std::slice::from_ref(owner)),
+    }
+}
+
+fn transaction(steps: &[Micro]) -> Cmd {
+    let (mut keys, mut values) = (Vec::new(), Vec::new());
+    for step in steps {
+        let (f, key, value) = match step {
+            Micro::Read { key } => ("r", key, None),
+            Micro::Write { key, value } => ("w", key, Some(value)),
+            Micro::Append { key, element } => ("append", key, Some(element)),
+        };
+        keys.push(key.clone());
+        values.extend([f.to_string(), value.map_or_else(String::new, i64::to_string)]);
+    }
+    script(TRANSACTION, &keys, &values)
+}
+
+fn classify(operation: &Operation, reply: Reply) -> Outcome {
+    if let Reply::ServerError(error) = &reply {
+        let is_refused = REFUSALS.contains(&error.code());
+        let event_type = if is_refused { EventType::Fail } else { EventType::Info };
+        let error = format!("{} {}", error.code(), error.details().unwrap_or_default());
+        return Outcome::unanswered(event_type, operation, error);
+    }
+    if !is_expected(&operation.action, &reply) {
+        let error = format!("an unexpected reply: {reply:?}");
+        return Outcome::unanswered(EventType::Info, operation, error);
+    }
+    let reply = json_of(reply);
+    match (&operation.action, reply.as_i64()) {
+        (
+            Action::Cas { .. }
+            | Action::Release(_)
+            | Action::Lease(_)
+            | Action::Transfer { .. }
+            | Action::Ack(_),
+            Some(0),
+        ) => forbidden(operation, "its condition does not hold"),
+        (Action::Acquire(_) | Action::Lease(_), None) if reply.is_null() => {
+            forbidden(operation, "held")
+        }
+        // Redis has no fencing tokens.
+        (Action::Lease(_), _) => succeeded(operation, Value::Null),
+        (Action::Insert { .. } | Action::Remove(_) | Action::Contains(_), Some(flag @ (0 | 1))) => {
+            succeeded(operation, json!(flag == 1))
+        }
+        (Action::ReadAccounts(_), _) => {
+            let balances = reply.as_array().into_iter().flatten().enumerate();
+            let named = balances.map(|(number, balance)| (number.to_string(), balance.clone()));
+            succeeded(operation, Value::Object(named.collect()))
+        }
+        // Each entry is its ID and its fields with their values.
+        (Action::Poll { .. }, _) => {
+            let entries = reply.as_array().into_iter().flatten();
+            succeeded(operation, entries.map(|entry| json!([entry[0], entry[1][1]])).collect())
+        }
+        (Action::Transaction(steps), _) => {
+            let seen = reply.as_array().cloned().unwrap_or_default();
+            let with_result = |(step, seen): (&Micro, Value)| {
+                let mut value = step.value();
+                if matches!(step, Micro::Read { .. }) {
+                    value[2] = seen;
+                }
+                value
+            };
+            succeeded(operation, steps.iter().zip(seen).map(with_result).collect())
+        }
+        _ => succeeded(operation, reply),
+    }
+}
+
+/// Whether a reply has the type that Redis documents for the command. Other servers and proxies
+/// speak its protocol too, and the absence of an error is no success.
+fn is_expected(action: &Action, reply: &Reply) -> bool {
+    match action {
+        Action::Write(_) | Action::FillAccounts { .. } => matches!(reply, Reply::Okay),
+        Action::Lease(Lease { step: LeaseStep::Acquire, .. }) => {
+            matches!(reply, Reply::Okay | Reply::Nil)
+        }
+        Action::Cas { .. }
+        | Action::Release(_)
+        | Action::Lease(_)
+        | Action::Transfer { .. }
+        | Action::Ack(_)
+        | Action::Insert { .. }
+        | Action::Remove(_) => matches!(reply, Reply::Int(0 | 1)),
+        Action::Add(_) | Action::Enqueue(_) | Action::Generate => matches!(reply, Reply::Int(_)),
+        Action::Publish(_) => matches!(reply, Reply::BulkString(_)),
+        Action::ReadAccounts(_) => matches!(reply, Reply::Array(_)),
+        Action::Poll { .. } => matches!(reply, Reply::Array(_) | Reply::Nil),
+        // `succeeded` checks what the others return.
+        _ => true,
+    }
+}
+
+/// Converts a reply. Redis returns numbers that it stored as texts.
+fn json_of(reply: Reply) -> Value {
+    match reply {
+        Reply::Nil => Value::Null,
+        Reply::Int(number) => json!(number),
+        Reply::BulkString(text) => {
+            let text = String::from_utf8_lossy(&text);
+            text.parse::<i64>().map_or_else(|_| json!(text), |number| json!(number))
+        }
+        Reply::Array(items) => items.into_iter().map(json_of).collect(),
+        other => json!(format!("{other:?}")),
+    }
+}

@@ -1,0 +1,229 @@
+//! A client that performs each operation by one request, and a `cas` by revision by two.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use checker::history::EventType;
+use faultline_spec::plan::{Action, Operation};
+use faultline_spec::template::{Expression, Scope};
+use faultline_spec::workload::ObjectKind;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::time::Instant;
+
+use super::super::request::Asked;
+use super::super::requester::{Requester, Unanswered, try_request};
+use super::answer::{forbidden, returns_value, succeeded, with_operation};
+use super::{ClientContext, Operations, asked};
+use crate::{Client, Outcome};
+
+/// What an answer means. The first rule that holds decides. If none does, the outcome is *info*.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Rules {
+    /// The operation took effect.
+    ok: Expression,
+    /// What it returned.
+    value: Option<Expression>,
+    /// For the `read` of a register: the revision of the value, which a `cas` then knows.
+    revision: Option<Expression>,
+    /// The state of the object forbids it: a cas found another value, a lock is held.
+    mismatch: Option<Expression>,
+    /// The node did not do it, and never will.
+    fail: Option<Expression>,
+    /// The text to record if it did not succeed.
+    error: Option<Expression>,
+}
+
+impl Rules {
+    /// Whether the rules say what the operation returned.
+    pub(super) fn tells_value(&self) -> bool {
+        self.value.is_some()
+    }
+
+    pub(super) fn check(&self, kind: ObjectKind, operation: &str) -> Result<(), String> {
+        if self.revision.is_some() && (kind, operation) != (ObjectKind::Register, "read") {
+            return Err(format!(
+                "`{operation}` cannot tell a `revision`: only the `read` of a `register` does"
+            ));
+        }
+        // The file of a described object says which of its operations have results.
+        let is_built_in = !matches!(kind, ObjectKind::Described(_));
+        match is_built_in && returns_value(kind, operation) && !self.tells_value() {
+            true => Err(format!("`{operation}` needs `value`, its result")),
+            false => Ok(()),
+        }
+    }
+
+    fn classify(&self, operation: &Operation, scope: &Scope) -> Outcome {
+        let holds = |rule: &Option<Expression>| rule.as_ref().is_some_and(|rule| rule.holds(scope));
+        if self.ok.holds(scope) {
+            let returned =
+                self.value.as_ref().map_or(Ok(Value::Null), |value| value.evaluate(scope));
+            return match returned {
+                Ok(returned) => succeeded(operation, returned),
+                Err(error) => Outcome::unanswered(EventType::Info, operation, error),
+            };
+        }
+        let error = self.error(scope);
+        if holds(&self.mismatch) {
+            return forbidden(operation, error);
+        }
+        // Another node may do what this one did not, so a failure is no final answer.
+        let event_type = if holds(&self.fail) { EventType::Fail } else { EventType::Info };
+        Outcome::unanswered(event_type, operation, error)
+    }
+
+    fn error(&self, scope: &Scope) -> String {
+        let told = self.error.as_ref().and_then(|error| error.evaluate(scope).ok());
+        let told = told.map(|error| error.as_str().map_or_else(|| error.to_string(), Into::into));
+        told.unwrap_or_else(|| scope.answer())
+    }
+}
+
+/// Returns the names for the request of an example, with a made-up revision where it has one.
+pub(super) fn example_scope(operations: &Operations, scope: &Scope, example: &Operation) -> Scope {
+    let scope = with_operation(scope, example);
+    match RevisionRead::before(example, operations) {
+        Some(_) => scope.with("revision", 1),
+        None => scope,
+    }
+}
+
+/// Fills in the request of an example, to find mistakes. None if it has no request.
+pub(super) fn try_example(
+    operations: &Operations,
+    scope: &Scope,
+    example: &Operation,
+) -> Option<Result<(), String>> {
+    let request = &operations.get(example.f())?.request;
+    // Such a cas would always succeed, and convict a sound system.
+    if RevisionRead::before(example, operations).is_some_and(|read| read.expected.is_some())
+        && try_request(request, &with_operation(scope, example)).is_ok()
+    {
+        return Some(Err("`read` has a `revision`, and `cas` never uses `{{ revision }}`".into()));
+    }
+    Some(try_request(request, &example_scope(operations, scope, example)))
+}
+
+/// The read that begins a `cas` in a system that compares revisions, not values.
+struct RevisionRead<'a> {
+    cas: &'a Operation,
+    expected: Option<i64>,
+    read: &'a Asked<Rules>,
+    revision: &'a Expression,
+}
+
+impl<'a> RevisionRead<'a> {
+    /// Returns none if the operation needs no revision.
+    fn before(cas: &'a Operation, operations: &'a Operations) -> Option<Self> {
+        let Action::Cas { old: expected, .. } = cas.action else { return None };
+        let read = operations.get("read")?;
+        Some(Self { cas, expected, read, revision: read.rules.revision.as_ref()? })
+    }
+
+    /// Returns the revision of the expected value. Otherwise the `cas` has failed, as it is not
+    /// sent.
+    async fn perform(
+        &self,
+        requester: &mut Requester,
+        scope: &Scope,
+        limit: Duration,
+    ) -> Result<Value, Outcome> {
+        let not_sent = |why: String| {
+            Outcome::unanswered(EventType::Fail, self.cas, format!("no revision: {why}"))
+        };
+        let answer = requester.ask(&self.read.request, scope, limit).await;
+        let answer = answer.map_err(|error| not_sent(error.to_string()))?;
+        let action = Action::Read { missing: Value::Null };
+        let read = Operation { key: self.cas.key.clone(), action };
+        let outcome = self.read.rules.classify(&read, &answer);
+        match outcome.register_value(&read) {
+            None => Err(not_sent(outcome.error.unwrap_or_default())),
+            // No mismatch: the system may promise less of reads than of a cas.
+            Some(found) if found != self.expected => {
+                Err(Outcome::refused(self.cas, "not sent: a read found another value"))
+            }
+            Some(_) => self.revision.evaluate(&answer).map_err(not_sent),
+        }
+    }
+}
+
+/// A client process of a system that is asked by requests.
+pub(super) struct RequestClient {
+    operations: Arc<Operations>,
+    scopes: BTreeMap<String, Scope>,
+    requester: Requester,
+    /// By key: the value and the revision that its last `cas` by revision has replaced.
+    replaced: BTreeMap<Option<String>, (Option<i64>, Value)>,
+}
+
+impl RequestClient {
+    pub(super) fn new(operations: Arc<Operations>, number: usize, context: &ClientContext) -> Self {
+        let own = |(node, scope): (&String, &Scope)| {
+            (node.clone(), scope.clone().with("process", number))
+        };
+        let scopes = context.scopes.iter().map(own).collect();
+        let requester = Requester::new(context.launcher.clone());
+        Self { operations, scopes, requester, replaced: BTreeMap::new() }
+    }
+
+    /// Sends the request of an operation, and classifies the response.
+    async fn send(
+        &mut self,
+        asked: &Asked<Rules>,
+        operation: &Operation,
+        scope: &Scope,
+        deadline: Instant,
+    ) -> Outcome {
+        let limit = deadline.saturating_duration_since(Instant::now());
+        let (event_type, error) = match self.requester.ask(&asked.request, scope, limit).await {
+            Ok(scope) => return asked.rules.classify(operation, &scope),
+            Err(error @ Unanswered::NotSent(_)) => (EventType::Fail, error),
+            Err(error @ Unanswered::NoAnswer(_)) => (EventType::Info, error),
+        };
+        Outcome::unanswered(event_type, operation, error.to_string())
+    }
+}
+
+#[async_trait]
+impl Client for RequestClient {
+    fn disconnect(&mut self) {
+        self.requester.disconnect();
+    }
+
+    async fn attempt(
+        &mut self,
+        node: &str,
+        operation: &Operation,
+        _once: Option<u64>,
+        limit: Duration,
+    ) -> Outcome {
+        let operations = self.operations.clone();
+        let Some(asked) = asked(&operations, operation.f()) else {
+            return Outcome::refused(operation, "the system file does not say how");
+        };
+        let deadline = Instant::now() + limit;
+        let scope = with_operation(&self.scopes[node], operation);
+        let Some(read) = RevisionRead::before(operation, &operations) else {
+            return self.send(asked, operation, &scope, deadline).await;
+        };
+        // Only an old revision shows whether the system compares revisions at all.
+        let revision = match self.replaced.remove(&operation.key) {
+            Some((value, old)) if value == read.expected => old,
+            _ => match read.perform(&mut self.requester, &scope, limit).await {
+                Ok(revision) => revision,
+                Err(outcome) => return outcome,
+            },
+        };
+        let outcome =
+            self.send(asked, operation, &scope.with("revision", &revision), deadline).await;
+        if outcome.event_type == EventType::Ok {
+            self.replaced.insert(operation.key.clone(), (read.expected, revision));
+        }
+        outcome
+    }
+}

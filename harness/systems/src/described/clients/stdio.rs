@@ -1,0 +1,259 @@
+//! A client that speaks through a bridge: a program that reads requests and writes answers, both
+//! one JSON message a line, with Maelstrom's message bodies and error codes.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use checker::history::EventType;
+use faultline_base::sanitize::shortened;
+use faultline_spec::plan::Operation;
+use faultline_spec::template::{Scope, Template, arguments};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{ChildStderr, ChildStdin, ChildStdout};
+use tokio::time::{Instant, timeout, timeout_at};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::super::program::{Launcher, Running};
+use super::super::requester::{ANSWER_BYTES_MAX, NODE_ADDRESS};
+use super::ClientContext;
+use super::bodies::{classify, request};
+use crate::{Client, Outcome};
+
+/// The most bytes of a line that a bridge prints to its standard error.
+const LINE_BYTES_MAX: u64 = 1024 * 1024;
+/// The most bytes of a log with what the bridges of one client to one node print to their standard
+/// error.
+const LOG_BYTES_MAX: u64 = 1024 * 1024;
+/// How long a bridge may take to answer `init`. Virtual machines start slowly.
+const START_LIMIT: Duration = Duration::from_secs(30);
+/// The pause after a bridge that could not start. While a node is down, all clients start bridges
+/// to it, and without a pause those leave it no processor time to come back.
+const START_PAUSE: Duration = Duration::from_millis(500);
+
+/// The program of a bridge.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BridgeSpec {
+    pub(super) program: Template,
+    #[serde(default)]
+    arguments: Vec<Template>,
+}
+
+impl BridgeSpec {
+    /// Returns the program and its arguments.
+    pub(super) fn command(&self, scope: &Scope) -> Result<Vec<String>, String> {
+        let mut command = vec![self.program.render(scope)?];
+        command.extend(arguments(&self.arguments, scope)?);
+        Ok(command)
+    }
+}
+
+/// A client process with one bridge for each node, started at first use.
+pub(super) struct BridgeClient {
+    spec: Arc<BridgeSpec>,
+    /// The name of the client in messages, such as c3.
+    name: String,
+    context: ClientContext,
+    open: BTreeMap<String, Bridge>,
+    /// Bridges that have not answered `init` yet. One that starts slowly outlasts an attempt.
+    starting: BTreeMap<String, AbortOnDropHandle<Result<Bridge, String>>>,
+}
+
+impl BridgeClient {
+    pub(super) fn new(spec: Arc<BridgeSpec>, number: usize, context: &ClientContext) -> Self {
+        let (open, starting) = (BTreeMap::new(), BTreeMap::new());
+        Self { spec, name: format!("c{number}"), context: context.clone(), open, starting }
+    }
+
+    /// Takes the bridge to a node, and starts one if there is none.
+    async fn bridge(&mut self, node: &str) -> Result<Bridge, String> {
+        if let Some(bridge) = self.open.remove(node).filter(|bridge| !bridge.program.has_ended()) {
+            return Ok(bridge);
+        }
+        let starting = self.starting.entry(node.to_string()).or_insert_with(|| {
+            let (spec, context) = (self.spec.clone(), self.context.clone());
+            let ends = (self.name.clone(), node.to_string());
+            AbortOnDropHandle::new(tokio::spawn(async move {
+                let started = timeout(START_LIMIT, Bridge::start(&spec, &context, ends)).await;
+                if let Ok(Err(_)) = &started {
+                    tokio::time::sleep(START_PAUSE).await;
+                }
+                started.unwrap_or_else(|_| Err("the bridge did not answer `init`".into()))
+            }))
+        });
+        let started = starting.await;
+        self.starting.remove(node);
+        started.map_err(|error| error.to_string())?
+    }
+}
+
+#[async_trait]
+impl Client for BridgeClient {
+    fn disconnect(&mut self) {
+        self.open.clear();
+        self.starting.clear();
+    }
+
+    async fn connect(&mut self, node: &str) {
+        // The first operation meets the error again.
+        if let Ok(bridge) = self.bridge(node).await {
+            self.open.insert(node.to_string(), bridge);
+        }
+    }
+
+    async fn attempt(
+        &mut self,
+        node: &str,
+        operation: &Operation,
+        _once: Option<u64>,
+        limit: Duration,
+    ) -> Outcome {
+        let deadline = Instant::now() + limit;
+        let unanswered = |event_type, error| Outcome::unanswered(event_type, operation, error);
+        let not_sent = |error| unanswered(EventType::Fail, format!("not sent: {error}"));
+        let mut bridge = match timeout_at(deadline, self.bridge(node)).await {
+            Ok(Ok(bridge)) => bridge,
+            Ok(Err(error)) => return not_sent(error),
+            Err(_) => return not_sent("the bridge is still starting".into()),
+        };
+        // Without an answer the bridge is dropped, which kills it: a late answer meets nobody.
+        match timeout_at(deadline, bridge.call(request(operation))).await {
+            Ok(Ok(answer)) => {
+                self.open.insert(node.to_string(), bridge);
+                classify(operation, &answer)
+            }
+            Ok(Err(error)) => unanswered(EventType::Info, error),
+            Err(_) => unanswered(EventType::Info, "timed out".into()),
+        }
+    }
+}
+
+/// A running bridge.
+#[derive(Debug)]
+struct Bridge {
+    program: Running,
+    input: ChildStdin,
+    output: BufReader<ChildStdout>,
+    /// The client and the node, as source and destination of messages.
+    ends: (String, String),
+    last_id: u64,
+    log: AbortOnDropHandle<()>,
+    /// The last line that it printed to its standard error.
+    last_words: Arc<Mutex<String>>,
+}
+
+impl Bridge {
+    /// Starts a bridge and waits for its answer to `init`.
+    async fn start(
+        spec: &BridgeSpec,
+        context: &ClientContext,
+        ends: (String, String),
+    ) -> Result<Self, String> {
+        let scope = &context.scopes[&ends.1];
+        let mut bridge = Self::spawn(spec, scope, &context.launcher, &context.logs, ends)?;
+        let nodes: Vec<_> = context.scopes.keys().collect();
+        let (node_id, target) = (&bridge.ends.0, NODE_ADDRESS.render(scope)?);
+        let init =
+            json!({ "type": "init", "node_id": node_id, "node_ids": nodes, "target": target });
+        let answer = bridge.call(init).await?;
+        match &answer["type"] {
+            Value::String(kind) if kind == "init_ok" => Ok(bridge),
+            _ => Err(format!("the bridge answered `init` by {}", quoted(&answer.to_string()))),
+        }
+    }
+
+    fn spawn(
+        spec: &BridgeSpec,
+        scope: &Scope,
+        launcher: &Launcher,
+        logs: &std::path::Path,
+        ends: (String, String),
+    ) -> Result<Self, String> {
+        let mut program = launcher.start(&spec.command(scope)?, scope.text("here"))?;
+        let pipes = (program.stdin.take(), program.stdout.take(), program.stderr.take());
+        let (Some(input), Some(output), Some(errors)) = pipes else {
+            return Err("the bridge has no pipes".into());
+        };
+        let last_words = Arc::new(Mutex::new(String::new()));
+        let log = logs.join(format!("bridge-{}-{}.log", ends.0, ends.1));
+        let log = AbortOnDropHandle::new(tokio::spawn(follow(errors, log, last_words.clone())));
+        let output = BufReader::new(output);
+        Ok(Self { program, input, output, ends, last_id: 0, log, last_words })
+    }
+
+    /// Sends a message body and returns the body of the answer. After an error the bridge must not
+    /// be used again.
+    async fn call(&mut self, mut body: Value) -> Result<Value, String> {
+        self.last_id += 1;
+        body["msg_id"] = json!(self.last_id);
+        let message = json!({ "src": self.ends.0, "dest": self.ends.1, "body": body });
+        if self.input.write_all(format!("{message}\n").as_bytes()).await.is_err() {
+            return Err(self.epitaph().await);
+        }
+        let mut line = Vec::new();
+        let mut limited = (&mut self.output).take(ANSWER_BYTES_MAX as u64);
+        let read = limited.read_until(b'\n', &mut line).await.map_err(|error| error.to_string())?;
+        let line = String::from_utf8_lossy(&line);
+        match serde_json::from_str::<Value>(&line) {
+            Ok(mut answer) if answer["body"]["in_reply_to"] == self.last_id => {
+                Ok(answer["body"].take())
+            }
+            Ok(_) => Err(format!(
+                "the bridge printed {}, which is no answer: its body must have \"in_reply_to\": {}",
+                quoted(&line),
+                self.last_id
+            )),
+            Err(_) if read == 0 => Err(self.epitaph().await),
+            Err(error) => Err(format!(
+                "the bridge printed {}, which is no JSON message ({error}); print other things to \
+                 standard error",
+                quoted(&line)
+            )),
+        }
+    }
+
+    /// Says how the bridge ended.
+    async fn epitaph(&mut self) -> String {
+        let status = self.program.ended().await;
+        let _ = (&mut self.log).await;
+        let status = status.map_or_else(String::new, |status| format!(" ({status})"));
+        let last_words = self.last_words.lock().expect("no thread panics with it");
+        match last_words.is_empty() {
+            true => format!("the bridge ended{status}"),
+            false => format!("the bridge ended{status}: {}", quoted(&last_words)),
+        }
+    }
+}
+
+fn quoted(text: &str) -> String {
+    format!("`{}`", shortened(text.trim(), 200))
+}
+
+/// Copies what a bridge prints to its standard error into a log, and keeps the last line.
+async fn follow(errors: ChildStderr, log: PathBuf, last_words: Arc<Mutex<String>>) {
+    let (mut errors, mut file) = (BufReader::new(errors), None);
+    // Earlier bridges wrote to the same log.
+    let mut written = std::fs::metadata(&log).map_or(0, |log| log.len());
+    let mut line = Vec::new();
+    while let Ok(1..) = (&mut errors).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await {
+        let text = String::from_utf8_lossy(&line);
+        if !text.trim().is_empty() {
+            *last_words.lock().expect("no thread panics with it") = shortened(text.trim(), 200);
+        }
+        written += line.len() as u64;
+        if written <= LOG_BYTES_MAX {
+            let open = || std::fs::File::options().append(true).create(true).open(&log).ok();
+            file = file.or_else(open);
+            // A log that cannot be written is no reason to end an experiment.
+            let _ = file.as_mut().map(|file| file.write_all(&line));
+        }
+        line.clear();
+    }
+}

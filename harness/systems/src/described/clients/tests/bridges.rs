@@ -1,0 +1,77 @@
+//! Lets the bridge of NATS speak to a server that answers as real ones do in rare moments.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpListener;
+use std::path::Path;
+
+use base64::Engine;
+use base64::prelude::BASE64_STANDARD;
+
+use super::ready_made::own_address;
+use super::*;
+use crate::installed::installed;
+
+/// Starts a server, and returns a client of it. `answers` returns what the nodes of the cluster
+/// answer when they are asked for a message.
+fn nats(mut answers: impl FnMut() -> Vec<String> + Send + 'static) -> Bed {
+    let address = own_address();
+    let listener = TcpListener::bind((address, 4222)).unwrap();
+    std::thread::spawn(move || {
+        while let Ok((mut stream, _)) = listener.accept() {
+            let mut lines = BufReader::new(stream.try_clone().unwrap());
+            let mut line = String::new();
+            while let Ok(1..) = lines.read_line(&mut line) {
+                if let ["PUB", subject, reply, length] =
+                    *line.split_whitespace().collect::<Vec<_>>()
+                {
+                    lines.read_exact(&mut vec![0; length.parse::<usize>().unwrap() + 2]).unwrap();
+                    let answers = match subject.contains("MSG.GET") {
+                        true => answers(),
+                        false => vec![r#"{"config":{}}"#.to_string()],
+                    };
+                    for answer in answers {
+                        write!(stream, "MSG {reply} 1 {}\r\n{answer}\r\n", answer.len()).unwrap();
+                    }
+                }
+                line.clear();
+            }
+        }
+    });
+    let bridge =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads/systems/nats/bridge.py");
+    let spec = json!({ "stdio": { "program": "python3", "arguments": [bridge] } });
+    let scope = Scope::default().with("node", json!({ "name": "n1", "address": address }));
+    Bed::open(ObjectKind::Register, &serde_json::from_value(spec).unwrap(), scope)
+}
+
+fn message(value: i64) -> String {
+    json!({ "message": { "data": BASE64_STANDARD.encode(value.to_string()) } }).to_string()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn second_answer_of_nats_is_not_taken_for_that_to_the_next_request() {
+    if !installed("python3") {
+        return;
+    }
+    let mut current = 0;
+    let mut bed = nats(move || {
+        current += 1;
+        // A deposed leader answers, too, and later.
+        vec![message(current), message(0)]
+    });
+    for value in 1..4 {
+        assert_eq!(bed.perform(read(), LONG).await.value, json!(value));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn missing_stream_of_nats_is_no_missing_key() {
+    if !installed("python3") {
+        return;
+    }
+    for (code, expected) in [(10037, Success), (10059, Info)] {
+        let error = json!({ "error": { "code": 404, "err_code": code } }).to_string();
+        let outcome = nats(move || vec![error.clone()]).perform(read(), LONG).await;
+        assert_eq!((outcome.event_type, outcome.value), (expected, Value::Null), "{code}");
+    }
+}

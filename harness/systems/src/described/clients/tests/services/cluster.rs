@@ -1,0 +1,149 @@
+//! The processes of a built-in system on loopback addresses, which a test starts and kills singly.
+
+use std::net::Ipv4Addr;
+use std::path::Path;
+use std::process::Command;
+
+use faultline_base::recorder::Recorder;
+use faultline_spec::shipped::ReadyMade;
+use faultline_spec::template::{Template, arguments};
+
+use super::super::ready_made::own_address;
+use super::super::real_server::RealServer;
+use super::*;
+use crate::described::file::SystemFile;
+use crate::described::monitor::DescribedMonitor;
+use crate::described::output::Output;
+use crate::described::request::Request;
+use crate::described::requester::Requester;
+use crate::installed::installed;
+use crate::{MemberChange, Monitor};
+
+pub(super) struct Cluster {
+    /// By node and the port that they listen on. Dropped before their directory.
+    servers: BTreeMap<(usize, u16), RealServer>,
+    file: Arc<SystemFile>,
+    port: u16,
+    addresses: Vec<Ipv4Addr>,
+    scopes: Vec<Scope>,
+    launcher: Launcher,
+    pub(super) directory: tempfile::TempDir,
+}
+
+impl Cluster {
+    /// Prepares nodes that clients reach at `port`, with replacements in the text of their system
+    /// file. Returns None if the system is not installed.
+    pub(super) fn new(name: &str, nodes: usize, port: u16, edits: &[(&str, &str)]) -> Option<Self> {
+        let text = edits.iter().fold(ReadyMade::find(name).unwrap().text.into(), edited);
+        let file: Arc<SystemFile> = Arc::new(serde_yaml::from_str(&text).unwrap());
+        if !(installed(file.with["program"].as_str().unwrap()) && installed("python3")) {
+            return None;
+        }
+        let (launcher, directory) = Launcher::without_guard();
+        let addresses: Vec<_> = (0..nodes).map(|_| own_address()).collect();
+        let common = Scope::default()
+            .with("with", &file.with)
+            .with(
+                "here",
+                Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads/systems").join(name),
+            )
+            .with("run", directory.path().file_name().unwrap().to_str());
+        let scopes = scopes(&common, &addresses, directory.path());
+        Some(Self { servers: BTreeMap::new(), file, port, addresses, scopes, launcher, directory })
+    }
+
+    /// Starts the main program of a node, and waits until it listens.
+    pub(super) fn start(&mut self, node: usize) {
+        let (file, scope) = (self.file.clone(), &self.scopes[node]);
+        let spec = file.node.as_ref().unwrap();
+        for (name, text) in &spec.files {
+            let path = self.directory.path().join(format!("n{}", node + 1)).join(name);
+            std::fs::write(path, text.render(scope).unwrap()).unwrap();
+        }
+        self.run(node, &spec.program, &spec.arguments, self.port);
+    }
+
+    pub(super) fn start_sidecar(&mut self, node: usize, name: &str, port: u16) {
+        let sidecar = self.file.node.as_ref().unwrap().sidecars[name].clone();
+        self.run(node, &sidecar.program, &sidecar.arguments, port);
+    }
+
+    /// Kills all programs of a node.
+    pub(super) fn kill(&mut self, node: usize) {
+        self.servers.retain(|(own, _), _| *own != node);
+    }
+
+    /// Kills all nodes that run, and starts the main program of each node.
+    pub(super) fn restart_all(&mut self) {
+        self.servers.clear();
+        (0..self.scopes.len()).for_each(|node| self.start(node));
+    }
+
+    pub(super) fn client(&self, kind: ObjectKind, node: usize) -> Bed {
+        Bed::open(kind, &self.file.clients[&kind], self.scopes[node].clone())
+    }
+
+    pub(super) fn monitor(&self, node: usize) -> Box<dyn Monitor> {
+        let history = tempfile::tempdir().unwrap();
+        let recorder = Recorder::create(&history.path().join("history.jsonl")).unwrap();
+        Box::new(DescribedMonitor {
+            file: self.file.clone(),
+            node: format!("n{}", node + 1),
+            scope: self.scopes[node].clone(),
+            requester: self.requester(),
+            output: Output::new(&self.file, Arc::new(recorder)),
+        })
+    }
+
+    /// Asks the first node to add or remove a member.
+    pub(super) async fn change(&self, change: MemberChange, node: usize) -> Result<String, String> {
+        let scope = self.scopes[0].clone().with("member", self.scopes[node].value("node"));
+        self.file.members.as_ref().unwrap().change(change, &mut self.requester(), scope).await
+    }
+
+    /// Sends JSON to the first node as an operator, and expects a success.
+    pub(super) async fn send(&self, method: &str, path: &str, body: Value) {
+        let url = format!("http://{}:{}{path}", self.addresses[0], self.port);
+        let request = json!({ "http": { "method": method, "url": url, "json": body } });
+        let request: Request = serde_json::from_value(request).unwrap();
+        let response = self.requester().ask(&request, &self.scopes[0], LONG).await.unwrap();
+        assert_eq!(response.value("status"), Some(json!(200)), "{}", response.answer());
+    }
+
+    fn requester(&self) -> Requester {
+        Requester::new(self.launcher.clone())
+    }
+
+    fn run(&mut self, node: usize, program: &Template, own: &[Template], port: u16) {
+        let scope = &self.scopes[node];
+        let mut command = Command::new(program.render(scope).unwrap());
+        command.args(arguments(own, scope).unwrap());
+        command.current_dir(self.directory.path()).env("HOME", self.directory.path());
+        let unused = tempfile::tempdir().unwrap();
+        let server = RealServer::start(command, self.addresses[node], port, unused);
+        self.servers.insert((node, port), server);
+    }
+}
+
+fn edited(text: String, (old, new): &(&str, &str)) -> String {
+    assert!(text.contains(old), "the system file has no `{old}`");
+    text.replace(old, new)
+}
+
+/// Creates the directories of the nodes, and returns the names for their templates.
+fn scopes(common: &Scope, addresses: &[Ipv4Addr], directory: &Path) -> Vec<Scope> {
+    let node = |(address, number): (&Ipv4Addr, usize)| {
+        let files = directory.join(format!("n{number}"));
+        std::fs::create_dir_all(files.join("data")).unwrap();
+        json!({
+            "name": format!("n{number}"), "number": number, "address": address,
+            "data": files.join("data"), "files": files, "incarnation": 1, "joins": false,
+        })
+    };
+    let nodes: Vec<_> = addresses.iter().zip(1..).map(node).collect();
+    let scope = |node: &Value| {
+        let peers: Vec<_> = nodes.iter().filter(|peer| *peer != node).collect();
+        common.clone().with("node", node).with("nodes", &nodes).with("peers", peers)
+    };
+    nodes.iter().map(scope).collect()
+}

@@ -1,0 +1,106 @@
+//! The files beside a system file that it needs: bridges, scripts, servers.
+//!
+//! Runs and bundles have copies of them, so that they can be repeated anywhere.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io;
+use std::path::{Component, Path, PathBuf};
+
+use faultline_base::script_files::with_imports;
+use serde_yaml::Value;
+
+use super::file::SystemFile;
+
+/// Larger files are programs that belong on the PATH.
+const BYTES_MAX: u64 = 1024 * 1024;
+/// The most files that are copied.
+const FILES_MAX: usize = 100;
+
+impl SystemFile {
+    /// Copies the files that this one or its workload names from the folder `from` to `to`. A
+    /// system that is part of the program has them with it.
+    pub fn copy_companions(&self, workload: &str, from: &Path, to: &Path) -> io::Result<()> {
+        for (name, text) in self.assets {
+            std::fs::create_dir_all(to)?;
+            std::fs::write(to.join(name), text)?;
+        }
+        if from.as_os_str().is_empty() {
+            return Ok(()); // It has no folder, because it is part of the program.
+        }
+        let files = self.companions(workload, from).into_iter();
+        for name in files.filter(|name| is_small_file(&from.join(name))).take(FILES_MAX) {
+            let copy = to.join(&name);
+            std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
+            std::fs::copy(from.join(name), copy)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the files below a folder that this one or its workload names, and what they import.
+    pub fn companions(&self, workload: &str, folder: &Path) -> BTreeSet<PathBuf> {
+        let names = [self.text.as_str(), workload].into_iter().flat_map(named);
+        let files = names.map(|name| folder.join(name)).filter(|file| file.is_file());
+        let files = files.flat_map(|file| with_imports(&file));
+        files.filter_map(|file| Some(file.strip_prefix(folder).ok()?.into())).collect()
+    }
+}
+
+/// Returns everything in a YAML text that could be the path of a file below its folder:
+/// `my bridge.py` in `"{{ here }}/my bridge.py"`, and `a.py` in `python3 a.py`.
+fn named(text: &str) -> BTreeSet<String> {
+    let document = serde_yaml::from_str(text).unwrap_or_default();
+    let is_part = |c: char| c.is_alphanumeric() || "_-./".contains(c);
+    let mut names = Vec::new();
+    for string in strings(&document) {
+        names.extend(string.split(['{', '}']));
+        names.extend(string.split(['{', '}', '\'', '"', '=']));
+        names.extend(string.split(|c| !is_part(c)));
+    }
+    let names = names.into_iter().filter(|name| name.contains(['.', '/']));
+    let names = names.map(|name| name.trim().trim_start_matches("./").trim_start_matches('/'));
+    names.filter(|name| !name.is_empty() && is_below(Path::new(name))).map(String::from).collect()
+}
+
+fn strings(value: &Value) -> Vec<&str> {
+    match value {
+        Value::String(string) => vec![string],
+        Value::Sequence(items) => items.iter().flat_map(strings).collect(),
+        Value::Mapping(fields) => fields.values().flat_map(strings).collect(),
+        Value::Tagged(tagged) => strings(&tagged.value),
+        Value::Null | Value::Bool(_) | Value::Number(_) => Vec::new(),
+    }
+}
+
+fn is_below(path: &Path) -> bool {
+    path.components().all(|part| matches!(part, Component::Normal(_)))
+}
+
+/// Whether this is a regular file that can be read, and no large program.
+fn is_small_file(path: &Path) -> bool {
+    path.metadata().is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX)
+        && File::open(path).is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_named_in_templates_values_and_lists_but_not_in_comments() {
+        let text = "\
+# README.md says more
+with: { server: server.py }   # mended.py loses nothing
+node: { program: ./bin/server, arguments: [\"{{ here }}/tools/a-b.sh\", ../secret.txt, plain] }
+ready: { command: [sh, -c, \"python3 'is ready.py' && cat a.txt\"] }
+client: \"{{ here }}/my bridge (2).py\"
+";
+        let found = named(text);
+        for name in
+            ["server.py", "bin/server", "tools/a-b.sh", "is ready.py", "a.txt", "my bridge (2).py"]
+        {
+            assert!(found.contains(name), "{name}: {found:?}");
+        }
+        assert!(!found.iter().any(|name| name.contains("secret") || name.contains("mended")));
+    }
+}

@@ -1,0 +1,472 @@
+//! The system file: how to run a system, and how to speak to it (`docs/system-files.md`).
+
+mod dry_run;
+mod running;
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use faultline_spec::shipped::ReadyMade;
+use faultline_spec::template::{Expression, Template};
+use faultline_spec::workload::{Check, ObjectKind, Protocol, SystemFacts, SystemSection, units};
+use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Segment, schema};
+use rustix::process::Signal;
+use schemars::{JsonSchema, json_schema};
+use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+
+pub(crate) use self::running::RunningNode;
+use super::clients::{self, ClientSpec};
+use super::hooks::Hook;
+use super::members::MemberRules;
+use super::request::{Asked, Request};
+
+/// The folder in the directory of a run that has copies of the files beside the system file.
+pub const COPIES: &str = "system";
+/// How long a command before the first start may take.
+pub(super) const INITIALIZE_LIMIT: Duration = Duration::from_secs(60);
+
+/// A system file.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SystemFile {
+    /// The name of the system; defaults to that of its folder.
+    #[serde(default)]
+    pub name: String,
+    /// What to install if a program is missing.
+    pub install: Option<String>,
+    /// The values that a workload can change, with their defaults.
+    #[serde(default)]
+    pub with: BTreeMap<String, Value>,
+    /// Other values, by the name of a version.
+    #[serde(default)]
+    pub versions: BTreeMap<String, BTreeMap<String, Value>>,
+    /// What the system promises, and where: by the check that would find it broken. Bug reports
+    /// quote it.
+    #[serde(default)]
+    pub(super) promises: BTreeMap<Check, Template>,
+    /// How to start a node.
+    pub(super) node: Option<NodeSpec>,
+    /// The nodes, if they run already.
+    #[serde(default)]
+    pub nodes: Vec<RunningNode>,
+    pub(super) ready: Asked<ReadyRules>,
+    /// Where to learn who leads.
+    #[serde(default)]
+    pub(super) leader: Leadership,
+    pub(super) digest: Option<Asked<DigestRules>>,
+    /// Actions on a node, by name.
+    #[serde(default)]
+    pub hooks: BTreeMap<String, Hook>,
+    pub(super) members: Option<MemberRules>,
+    #[serde(default)]
+    pub links: LinkRules,
+    #[serde(default)]
+    pub(super) logs: LogRules,
+    /// How clients perform operations, by kind of object, or by the name of one that a file
+    /// describes.
+    #[serde(deserialize_with = "clients::by_kind")]
+    #[schemars(with = "BTreeMap<String, ClientSpec>")]
+    pub clients: BTreeMap<ObjectKind, ClientSpec>,
+    /// The folder of the file. Templates know it as `here`.
+    #[serde(skip)]
+    pub folder: PathBuf,
+    /// The text of the file.
+    #[serde(skip)]
+    pub text: String,
+    /// Files that a ready-made system needs beside its system file, which has no folder.
+    #[serde(skip)]
+    pub(super) assets: &'static [(&'static str, &'static str)],
+}
+
+/// What can be learned from the links between nodes.
+#[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct LinkRules {
+    /// The protocol of the nodes, if its messages can be read.
+    pub read: Option<Protocol>,
+    /// The TCP port at which nodes listen for each other, if it is not the default of the protocol.
+    pub port: Option<u16>,
+}
+
+/// The processes of a node.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NodeSpec {
+    pub(super) program: Template,
+    /// The arguments with which the program prints its version, for bug reports.
+    pub(super) version: Option<Vec<Template>>,
+    #[serde(default)]
+    pub(super) arguments: Vec<Template>,
+    #[serde(default)]
+    pub(super) environment: BTreeMap<String, Template>,
+    /// Where the program runs, and its crash dumps land. By default where `faultline` does.
+    pub(super) working_directory: Option<Template>,
+    /// Files that are written before every start.
+    #[serde(default)]
+    pub(super) files: BTreeMap<String, Template>,
+    /// Files that are written before the first start only, because the system changes them.
+    #[serde(default)]
+    pub(super) initial_files: BTreeMap<String, Template>,
+    /// Commands that run before the first start.
+    #[serde(default)]
+    pub(super) initialize: Vec<Vec<Template>>,
+    /// Programs that run beside the node and share its fate.
+    #[serde(default)]
+    pub(super) sidecars: BTreeMap<String, SidecarSpec>,
+    /// The user to run as, where the harness is root.
+    pub(super) user: Option<String>,
+    /// The TCP ports at which nodes listen. Only `links: proxy` needs to know them.
+    #[serde(default)]
+    pub(super) ports: Vec<u16>,
+    #[serde(default)]
+    pub(super) stop: StopSpec,
+    #[serde(default)]
+    pub(super) start: StartOrder,
+}
+
+/// A program beside a node.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct SidecarSpec {
+    pub(super) program: Template,
+    #[serde(default)]
+    pub(super) arguments: Vec<Template>,
+    #[serde(default)]
+    pub(super) environment: BTreeMap<String, Template>,
+}
+
+/// How a node is asked to end.
+#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+pub(super) struct StopSpec {
+    #[serde(deserialize_with = "signal")]
+    #[schemars(with = "String")]
+    pub(super) signal: Signal,
+    #[serde(with = "units::DurationText")]
+    pub(super) grace: Duration,
+}
+
+impl Default for StopSpec {
+    fn default() -> Self {
+        Self { signal: Signal::TERM, grace: Duration::from_secs(5) }
+    }
+}
+
+fn signal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Signal, D::Error> {
+    const NAMES: [&str; 6] = ["TERM", "INT", "QUIT", "HUP", "USR1", "KILL"];
+    let name = String::deserialize(deserializer)?;
+    Ok(match name.trim_start_matches("SIG") {
+        "TERM" => Signal::TERM,
+        "INT" => Signal::INT,
+        "QUIT" => Signal::QUIT,
+        "HUP" => Signal::HUP,
+        "USR1" => Signal::USR1,
+        "KILL" => Signal::KILL,
+        other => return Err(serde::de::Error::unknown_variant(other, &NAMES)),
+    })
+}
+
+/// The order in which nodes start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub(super) enum StartOrder {
+    /// All at once.
+    #[default]
+    Together,
+    /// Each when the one before it is ready.
+    InOrder,
+}
+
+/// When a node is ready.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct ReadyRules {
+    /// Without it, any response is enough but a failed command.
+    pub(super) when: Option<Expression>,
+    /// Something on which all nodes must agree.
+    pub(super) agree: Option<Expression>,
+    #[serde(default = "ready_limit", with = "units::DurationText")]
+    pub(super) within: Duration,
+}
+
+fn ready_limit() -> Duration {
+    Duration::from_secs(30)
+}
+
+/// Where to learn who leads.
+#[derive(Clone, Debug, Default)]
+pub(super) enum Leadership {
+    /// The file does not say.
+    #[default]
+    Untold,
+    /// The system has no leaders.
+    None,
+    /// A node leads if any of these says so.
+    Sources(Vec<Asked<LeaderRules>>),
+}
+
+schema!(Leadership, |generator| {
+    let source = generator.subschema_for::<Asked<LeaderRules>>();
+    json_schema!({ "anyOf": [{ "const": "none" }, source, { "type": "array", "items": source }] })
+});
+
+impl<'de> Deserialize<'de> for Leadership {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct Visitor;
+        impl<'de> serde::de::Visitor<'de> for Visitor {
+            type Value = Leadership;
+            fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                f.write_str("a source, a list of them, or `none`")
+            }
+            fn visit_str<E: serde::de::Error>(self, word: &str) -> Result<Leadership, E> {
+                match word {
+                    "none" => Ok(Leadership::None),
+                    _ => Err(E::invalid_type(serde::de::Unexpected::Str(word), &self)),
+                }
+            }
+            fn visit_seq<A: serde::de::SeqAccess<'de>>(
+                self,
+                mut list: A,
+            ) -> Result<Leadership, A::Error> {
+                let mut sources = Vec::new();
+                while let Some(source) = list.next_element()? {
+                    sources.push(source);
+                }
+                Ok(Leadership::Sources(sources))
+            }
+            fn visit_map<A: serde::de::MapAccess<'de>>(
+                self,
+                map: A,
+            ) -> Result<Leadership, A::Error> {
+                let map = serde::de::value::MapAccessDeserializer::new(map);
+                Ok(Leadership::Sources(vec![Asked::deserialize(map)?]))
+            }
+        }
+        deserializer.deserialize_any(Visitor)
+    }
+}
+
+/// What an answer says of the leader.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct LeaderRules {
+    /// Whether the node that answered leads. A matching line in the log says so by itself.
+    pub(super) leads: Option<Expression>,
+    /// Its term. In the log, the first group of the pattern.
+    pub(super) term: Option<Expression>,
+}
+
+/// What an answer says of the state of a node.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct DigestRules {
+    pub(super) value: Expression,
+    /// The last log entry that the state includes. Digests of equal indexes must be equal.
+    pub(super) index: Option<Expression>,
+}
+
+/// What the output of a node means.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct LogRules {
+    /// A line that matches one of these convicts the system.
+    #[serde(default)]
+    pub(super) convict: Vec<super::request::Pattern>,
+}
+
+impl SystemFacts for SystemFile {
+    fn existing_nodes(&self) -> Option<Vec<String>> {
+        self.runs_already().then(|| self.nodes.iter().map(|node| node.name.clone()).collect())
+    }
+
+    fn protocol(&self) -> Option<Protocol> {
+        self.links.read
+    }
+
+    fn protocol_port(&self) -> Option<u16> {
+        self.links.port
+    }
+
+    fn node_checks(&self) -> Vec<Check> {
+        Check::of_described(self.tells_terms(), self.tells_digests())
+    }
+}
+
+impl SystemFile {
+    /// Returns the system file that a workload names, if it names one.
+    pub fn of(system: &SystemSection) -> Option<&Self> {
+        let file: &dyn Any = system.described.as_deref()?;
+        Some(file.downcast_ref().expect("only system files describe systems"))
+    }
+
+    /// Returns the TCP ports at which nodes listen, as far as the file tells.
+    pub fn ports(&self) -> &[u16] {
+        self.node.as_ref().map_or(&[], |node| &node.ports)
+    }
+
+    /// Loads a system file, or a copy of it. Its folder is that of `path`.
+    pub fn load(path: &Path, copy: Option<&Path>) -> Result<Self, Diagnostics> {
+        if let Some(system) = ReadyMade::of_shipped_file(path) {
+            return Self::ready_made(system);
+        }
+        let text = yaml::read(copy.unwrap_or(path), "system file")?;
+        let copies = copy.map(|copy| copy.with_file_name(COPIES));
+        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
+        let folder = match copies {
+            // The run was somewhere else, or its files have moved.
+            Some(copies) if !path.exists() => copies,
+            _ => folder.unwrap_or_else(|| Path::new(".")).into(),
+        };
+        let folder = std::fs::canonicalize(&folder).unwrap_or(folder);
+        Self::parse(path, &text, folder)
+    }
+
+    /// Reads a system file that is part of the program.
+    pub(crate) fn ready_made(system: &ReadyMade) -> Result<Self, Diagnostics> {
+        let path = Path::new("ready-made").join(system.name).join("system.yaml");
+        let file = Self::parse(&path, system.text, PathBuf::new())?;
+        Ok(Self { assets: system.assets, ..file })
+    }
+
+    /// Parses the text of a system file. `path` is used in messages.
+    fn parse(path: &Path, text: &str, folder: PathBuf) -> Result<Self, Diagnostics> {
+        let (mut file, map): (Self, _) = yaml::parse(path, text)?;
+        if file.name.is_empty() {
+            file.name = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
+        }
+        file.folder = folder;
+        file.text = text.to_string();
+        let problems = file.problems(&map);
+        match problems.is_empty() {
+            true => Ok(file),
+            false => Err(Diagnostics::new(path, text, problems)),
+        }
+    }
+
+    fn problems(&self, map: &yaml::Node) -> Vec<Diagnostic> {
+        let at = |path: &[&str]| {
+            let path: Vec<_> = path.iter().map(|key| Segment::Key((*key).to_string())).collect();
+            Some(map.at(&path).place)
+        };
+        let mut problems = Vec::new();
+        for (path, message) in self.objections_to_running() {
+            problems.push(Diagnostic { place: at(&path), message });
+        }
+        for (kind, spec) in &self.clients {
+            if let Err(message) = spec.offers(*kind) {
+                problems.push(Diagnostic { place: at(&["clients", kind.name()]), message });
+            }
+        }
+        for (version, values) in &self.versions {
+            for name in values.keys().filter(|name| !self.with.contains_key(*name)) {
+                let message = format!("`{name}` has no default in `with`");
+                problems.push(Diagnostic { place: at(&["versions", version, name]), message });
+            }
+        }
+        for (path, message) in dry_run::mistakes(self) {
+            let place = at(&path).map(|place| place.of_quoted(&self.text, &message));
+            problems.push(Diagnostic { place, message });
+        }
+        if problems.is_empty() {
+            let chosen = BTreeMap::new();
+            let wrong = |version: &String| {
+                let message = self.objection(None, &chosen, Some(version))?;
+                Some(Diagnostic { place: at(&["versions", version]), message })
+            };
+            problems.extend(self.versions.keys().filter_map(wrong));
+        }
+        if self.ports().contains(&0) {
+            let message = "0 is no port at which a node can listen".into();
+            problems.push(Diagnostic { place: at(&["node", "ports"]), message });
+        }
+        if self.links.port == Some(0) {
+            let message = "0 is no port at which a node can listen".into();
+            problems.push(Diagnostic { place: at(&["links", "port"]), message });
+        }
+        let plain = |name: &&String| {
+            !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
+        };
+        let sidecars = self.node.iter().flat_map(|node| node.sidecars.keys());
+        for name in sidecars.filter(|name| !plain(name)) {
+            let message = format!("`{name}` names a log file: use letters, digits, `-` and `_`");
+            problems.push(Diagnostic { place: at(&["node", "sidecars", name]), message });
+        }
+        if let Leadership::Sources(sources) = &self.leader {
+            let silent = |source: &&Asked<LeaderRules>| {
+                !matches!(source.request, Request::Log(_)) && source.rules.leads.is_none()
+            };
+            if sources.iter().any(|source| silent(&source)) {
+                let message = "say by `leads` when the answer means that the node leads".into();
+                problems.push(Diagnostic { place: at(&["leader"]), message });
+            }
+        }
+        problems
+    }
+
+    /// Returns the values of `with` for a version. They override those of the workload, and both
+    /// override the defaults.
+    pub(super) fn values(
+        &self,
+        chosen: &BTreeMap<String, Value>,
+        version: Option<&str>,
+    ) -> BTreeMap<String, Value> {
+        let of_version = version.and_then(|version| self.versions.get(version));
+        let all = self.with.iter().chain(chosen).chain(of_version.into_iter().flatten());
+        all.map(|(name, value)| (name.clone(), value.clone())).collect()
+    }
+
+    /// Returns why a workload on objects of this kind cannot choose these values.
+    pub fn objection(
+        &self,
+        kind: Option<ObjectKind>,
+        chosen: &BTreeMap<String, Value>,
+        version: Option<&str>,
+    ) -> Option<String> {
+        let file = Self { with: self.values(chosen, version), ..self.clone() };
+        dry_run::first_mistake(&file, kind)
+    }
+
+    /// Returns how long all nodes may take until they are ready and agree.
+    pub fn start_limit(&self, nodes: u32) -> Duration {
+        let in_turn = if self.starts_in_order() { nodes } else { 1 };
+        let commands = self.node.as_ref().map_or(0, |node| nodes * node.initialize.len() as u32);
+        (in_turn + 1) * self.ready.rules.within + commands * INITIALIZE_LIMIT
+    }
+
+    /// Whether each node starts when the one before it is ready.
+    pub(super) fn starts_in_order(&self) -> bool {
+        self.node.as_ref().is_some_and(|node| node.start == StartOrder::InOrder)
+    }
+
+    /// Whether the file says who leads.
+    pub(crate) fn tells_leader(&self) -> bool {
+        matches!(self.leader, Leadership::Sources(_))
+    }
+
+    /// Whether it says who leads in which term.
+    pub(crate) fn tells_terms(&self) -> bool {
+        let Leadership::Sources(sources) = &self.leader else { return false };
+        sources.iter().any(|source| match &source.request {
+            Request::Log(pattern) => pattern.has_group(),
+            _ => source.rules.term.is_some(),
+        })
+    }
+
+    /// Whether the system has no leaders at all.
+    pub fn has_no_leaders(&self) -> bool {
+        matches!(self.leader, Leadership::None)
+    }
+
+    /// Whether the file says how to add and remove members.
+    pub(crate) fn changes_members(&self) -> bool {
+        self.members.is_some()
+    }
+
+    /// Whether nodes tell digests of their states.
+    pub fn tells_digests(&self) -> bool {
+        self.digest.is_some()
+    }
+}

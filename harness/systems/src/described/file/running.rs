@@ -1,0 +1,226 @@
+//! Nodes that somebody else started: where they are, and what cannot be had of them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use faultline_spec::workload::{NODES_MAX, Target};
+use faultline_spec::yaml::{nearest, schema};
+use schemars::json_schema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::super::hooks::{CommandHook, Hook};
+use super::super::request::Request;
+use super::{Leadership, SystemFile};
+
+/// A node that runs already. Templates see all of its values.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(try_from = "BTreeMap<String, Value>")]
+pub struct RunningNode {
+    pub name: String,
+    pub address: String,
+    values: BTreeMap<String, Value>,
+}
+
+schema!(RunningNode, |_| json_schema!({
+    "type": "object",
+    "properties": { "name": { "type": "string" }, "address": { "type": "string" } },
+    "required": ["name", "address"]
+}));
+
+impl TryFrom<BTreeMap<String, Value>> for RunningNode {
+    type Error = String;
+
+    fn try_from(values: BTreeMap<String, Value>) -> Result<Self, String> {
+        let text = |key: &str| match values.get(key) {
+            Some(Value::String(text)) => Ok(text.clone()),
+            Some(_) => Err(format!("the {key} of a node is a text (write it in quotes)")),
+            None => match nearest(key, values.keys().map(String::as_str)) {
+                Some(misspelt) => Err(format!("unknown field `{misspelt}`, expected `{key}`")),
+                None => Err(format!("missing field `{key}`")),
+            },
+        };
+        Ok(Self { name: text("name")?, address: text("address")?, values })
+    }
+}
+
+impl RunningNode {
+    /// Returns what templates see of the node, which is `number` in the list, from 1.
+    pub(in super::super) fn described(&self, number: usize) -> Value {
+        let mut described = json!(self.values);
+        described["number"] = number.into();
+        described
+    }
+
+    fn objection(&self) -> Option<String> {
+        // Names and addresses become arguments of commands, and must not look like options.
+        let is_plain = |text: &str, signs: &str| {
+            text.starts_with(|c: char| c.is_ascii_alphanumeric() || c == ':')
+                && text.chars().all(|c| c.is_ascii_alphanumeric() || signs.contains(c))
+        };
+        let Self { name, address, .. } = self;
+        if !is_plain(name, "-_.") || name.len() > 63 {
+            return Some(format!("`{name}` names no node: use letters, digits, `-`, `_` and `.`"));
+        }
+        if Target::is_role(name) {
+            return Some(format!(
+                "`{name}` is what faults call a role: give the node another name"
+            ));
+        }
+        let message = format!("`{address}` is no address: a name or an IP address is needed");
+        (!is_plain(address, "-_.:%")).then_some(message)
+    }
+}
+
+impl SystemFile {
+    /// Whether somebody else started the nodes.
+    pub fn runs_already(&self) -> bool {
+        !self.nodes.is_empty()
+    }
+
+    /// Returns how long the commands of one fault may take on all nodes.
+    pub fn hooks_limit(&self) -> Duration {
+        let longest = self.hooks.values().filter_map(Hook::commands).map(CommandHook::limit).max();
+        self.nodes.len() as u32 * longest.unwrap_or_default()
+    }
+
+    /// Returns what is wrong with `nodes`, and what cannot be had of nodes that the harness did not
+    /// start, each with the path of the key that it stands under.
+    pub(super) fn objections_to_running(&self) -> Vec<(Vec<&str>, String)> {
+        if !self.runs_already() {
+            return self.objections_to_started();
+        }
+        let mut found = Vec::new();
+        let mut object = |key, message: &str| found.push((vec![key], message.to_string()));
+        if self.node.is_some() {
+            object(
+                "node",
+                "`nodes` run already, so there is no `node` to start: remove one of them",
+            );
+        }
+        if self.nodes.len() > NODES_MAX as usize {
+            object("nodes", &format!("a cluster has 1 to {NODES_MAX} nodes"));
+        }
+        let names: BTreeSet<_> = self.nodes.iter().map(|node| &node.name).collect();
+        if names.len() < self.nodes.len() {
+            object("nodes", "two nodes have the same name");
+        }
+        self.nodes.iter().filter_map(RunningNode::objection).for_each(|why| object("nodes", &why));
+        let unread = "nobody reads the logs of nodes that run already: ask by http, tcp or command";
+        if matches!(self.ready.request, Request::Log(_)) {
+            object("ready", unread);
+        }
+        if let Leadership::Sources(sources) = &self.leader
+            && sources.iter().any(|source| matches!(source.request, Request::Log(_)))
+        {
+            object("leader", unread);
+        }
+        if !self.logs.convict.is_empty() {
+            object("logs", "nobody reads the logs of nodes that run already");
+        }
+        if self.members.is_some() {
+            let message = "`members` are for `replace`, which starts nodes: write hooks with `begin` \
+                           and `end` instead";
+            object("members", message);
+        }
+        found
+    }
+
+    /// The same for nodes that the harness starts.
+    fn objections_to_started(&self) -> Vec<(Vec<&str>, String)> {
+        let with_commands = self.hooks.iter().filter(|(_, hook)| hook.commands().is_some());
+        let message = "`begin` and `end` are for nodes that run already (`nodes`): here a hook is a \
+                       request";
+        let hooks = with_commands.map(|(name, _)| (vec!["hooks", name], message.to_string()));
+        let message = "say by `node` how to start a node, or by `nodes` which run already";
+        let node = self.node.is_none().then(|| (vec![], message.to_string()));
+        hooks.chain(node).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::{Path, PathBuf};
+
+    use super::*;
+
+    fn objections(yaml: &str) -> Vec<String> {
+        let rest = "ready: { tcp: { port: 1 } }\nclients: {}\n";
+        let file: SystemFile = serde_yaml::from_str(&format!("{yaml}\n{rest}")).unwrap();
+        file.objections_to_running().into_iter().map(|(_, message)| message).collect()
+    }
+
+    #[test]
+    fn running_nodes_have_plain_names_and_exclude_what_needs_a_start() {
+        let node = "{ name: db-0, address: db-0.db, port: 7 }";
+        assert!(objections(&format!("nodes: [{node}]")).is_empty());
+        for (yaml, wanted) in [
+            ("name: x".to_string(), "say by `node`"),
+            (format!("node: {{ program: x }}\nnodes: [{node}]"), "remove one of them"),
+            (format!("nodes: [{node}, {node}]"), "the same name"),
+            ("nodes: [{ name: --help, address: a }]".into(), "names no node"),
+            ("nodes: [{ name: leader, address: a }]".into(), "a role"),
+            ("nodes: [{ name: a, address: -oProxyCommand=x }]".into(), "no address"),
+            (format!("nodes: [{node}]\nleader: {{ log: x }}"), "nobody reads the logs"),
+        ] {
+            let found = objections(&yaml);
+            assert!(found.len() == 1 && found[0].contains(wanted), "{yaml}: {found:?}");
+        }
+        let wrong: Result<RunningNode, _> = serde_yaml::from_str("{ name: a }");
+        assert!(wrong.unwrap_err().to_string().contains("missing field `address`"));
+        let wrong: Result<RunningNode, _> = serde_yaml::from_str("{ name: a, adress: b }");
+        assert!(wrong.unwrap_err().to_string().contains("unknown field `adress`"));
+    }
+
+    #[test]
+    fn templates_see_every_value_of_a_node() {
+        let node: RunningNode =
+            serde_yaml::from_str("{ name: a, address: b, container: c-1 }").unwrap();
+        let wanted = json!({ "name": "a", "address": "b", "container": "c-1", "number": 2 });
+        assert_eq!(node.described(2), wanted);
+    }
+
+    #[test]
+    fn misspelt_names_are_told_where_they_stand() {
+        let text = "with: { fault: x }
+nodes: [{ name: a, address: b }]
+ready: { tcp: { port: 1 } }
+hooks:
+  pause:
+    begin: [stop, \"{{ node.address }}\", \"{{ with.fault }}\"]
+    end: [go]
+clients:
+  register:
+    read: { http: { url: \"http://x\" }, ok: status == 200, value: body }
+";
+        let read = |text: &str| SystemFile::parse(Path::new("s.yaml"), text, PathBuf::new());
+        assert!(read(text).is_ok());
+        for (right, misspelt, expected) in [
+            (
+                "address: b",
+                "adress: b",
+                "s.yaml:2:20: unknown key `adress` in `nodes`; did you mean `address`?",
+            ),
+            (
+                "node.address",
+                "node.adress",
+                "s.yaml:6:20: the template `{{ node.adress }}`: `node` has no field `adress`; did you \
+                 mean `address`?",
+            ),
+            (
+                "with.fault",
+                "with.falt",
+                "s.yaml:6:42: the template `{{ with.falt }}`: `with` has no field `falt`; did you mean \
+                 `fault`?",
+            ),
+            (
+                "register:",
+                "regster:",
+                "s.yaml:9:3: unknown key `regster` in `clients`; did you mean `register`?",
+            ),
+        ] {
+            let error = read(&text.replace(right, misspelt)).unwrap_err().to_string();
+            assert_eq!(error.lines().next(), Some(expected));
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Adds members to a described system, and removes them.
+
+use std::time::Duration;
+
+use faultline_spec::template::{Expression, Scope};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::request::{Asked, HookRules, Request};
+use super::requester::Requester;
+use super::response;
+use crate::MemberChange;
+
+/// How long to wait for the answer to a change. Short, because a request that reached a node
+/// without a leader may be lost, and the next one is not.
+const CHANGE_LIMIT: Duration = Duration::from_secs(2);
+
+/// How to change the members. Requests go to another node; `member` is the one that they are about.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct MemberRules {
+    /// How the system names the member.
+    id: Option<Asked<IdRules>>,
+    add: Asked<HookRules>,
+    remove: Asked<HookRules>,
+}
+
+/// Where an answer names the member.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct IdRules {
+    /// None if the node is no member.
+    value: Expression,
+}
+
+impl MemberRules {
+    /// Returns all requests.
+    pub(super) fn requests(&self) -> impl Iterator<Item = &Request> {
+        let id = self.id.iter().map(|id| &id.request);
+        id.chain([&self.add.request, &self.remove.request])
+    }
+
+    /// Asks a node for a change, unless it has been made already. Returns the answer as evidence,
+    /// or why the change was not made.
+    pub(super) async fn change(
+        &self,
+        change: MemberChange,
+        requester: &mut Requester,
+        scope: Scope,
+    ) -> Result<String, String> {
+        let (asked, is_member) = match change {
+            MemberChange::Add => (&self.add, true),
+            MemberChange::Remove => (&self.remove, false),
+        };
+        let mut member = scope.value("member").unwrap_or_default();
+        member["joins"] = is_member.into();
+        let mut scope = scope.with("member", member);
+        if let Some(id) = &self.id {
+            let answer = requester.ask(&id.request, &scope, CHANGE_LIMIT).await;
+            let answer = answer.map_err(|error| error.to_string())?;
+            let id = response::evaluate(&id.rules.value, &answer)?;
+            // A request without an answer may have been carried out.
+            if (id != Value::Null) == is_member {
+                return Ok(if is_member {
+                    format!("is member {id}")
+                } else {
+                    "is no member".into()
+                });
+            }
+            scope = scope.with("id", id);
+        }
+        let answer = requester.ask(&asked.request, &scope, CHANGE_LIMIT).await;
+        asked.rules.judge(&answer.map_err(|error| error.to_string())?)
+    }
+}

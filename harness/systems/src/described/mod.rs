@@ -1,0 +1,306 @@
+//! Systems that a system file describes.
+
+pub mod clients;
+mod companions;
+pub mod fault_commands;
+pub mod file;
+mod hooks;
+mod members;
+mod monitor;
+mod nodes;
+mod output;
+mod own_keys;
+mod program;
+mod programs;
+mod request;
+mod requester;
+mod response;
+
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use anyhow::Context;
+use async_trait::async_trait;
+use faultline_net::{Links, MessageLinks};
+use faultline_spec::template::Scope;
+use serde_json::Value;
+
+pub use self::clients::{ClientContext, ClientSpec};
+pub use self::fault_commands::{Begun, FaultCommands, HookRun};
+use self::file::{Leadership, SystemFile};
+pub use self::hooks::CommandHook;
+use self::hooks::Hook;
+use self::monitor::DescribedMonitor;
+pub use self::nodes::program_of;
+use self::nodes::{Nodes, data_folder};
+use self::output::Output;
+use self::own_keys::OwnKeys;
+pub use self::program::Launcher;
+pub(crate) use self::program::find_program;
+use self::request::Request;
+use self::requester::{Requester, Unanswered};
+use super::{Client, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System};
+
+/// How long a node may take to answer a request of the harness.
+const ANSWER_LIMIT: Duration = Duration::from_secs(1);
+/// How long a command may take to tell whether a node is ready. On a busy host, programs need
+/// seconds to start.
+const READY_COMMAND_LIMIT: Duration = Duration::from_secs(10);
+/// How long to wait for a restarted node. Other faults wait meanwhile.
+const RESTART_LIMIT: Duration = Duration::from_secs(1);
+/// Pause between two questions whether a node is ready.
+const READY_PAUSE: Duration = Duration::from_millis(50);
+
+/// The system that a system file describes.
+#[derive(Debug)]
+pub struct SystemFromFile {
+    file: Arc<SystemFile>,
+    nodes: Nodes,
+    client: ClientSpec,
+    context: ClientContext,
+    output: Output,
+    /// Faults on nodes that run already. None if the harness starts them.
+    commands: Option<FaultCommands>,
+    /// What the names of objects end in, where earlier runs have left theirs.
+    own_keys: Option<String>,
+    /// The single messages between nodes, if the links read them.
+    messages: Option<Arc<MessageLinks>>,
+    /// The latest answer to the question whether a node is ready.
+    last_answer: Mutex<String>,
+}
+
+impl SystemFromFile {
+    /// Makes sure that all programs are there, and prepares the names for templates.
+    pub fn open(setup: &Setup<'_>, file: &SystemFile, links: &dyn Links) -> anyhow::Result<Self> {
+        let file = &Arc::new(file.clone());
+        let kind = setup.workload.workload.kind;
+        let client = file.clients.get(&kind).context("validation found the kind of object")?;
+        let launcher = Launcher::new(setup.spawner.clone());
+        let nodes = Nodes::new(setup, file, links, &launcher)?;
+        let logs = setup.directory.path().join("logs");
+        let context = ClientContext { kind, scopes: nodes.scopes(), launcher, logs };
+        for scope in context.scopes.values() {
+            client.check(scope).map_err(anyhow::Error::msg).context("in the system file")?;
+        }
+        let output = Output::new(file, setup.recorder.clone());
+        let commands = file
+            .runs_already()
+            .then(|| FaultCommands::new(file.clone(), nodes.scopes(), context.launcher.clone()));
+        // Names of runs are unique in their folder only.
+        let run = || format!("{} {}", setup.directory.path().display(), setup.recorder.epoch());
+        let own_keys = file.runs_already().then(|| own_keys::ending(&run()));
+        let (file, client, last_answer) = (file.clone(), client.clone(), Mutex::default());
+        let messages = links.messages().cloned();
+        Ok(Self { file, nodes, client, context, output, commands, own_keys, messages, last_answer })
+    }
+
+    fn requester(&self) -> Requester {
+        Requester::new(self.context.launcher.clone())
+    }
+
+    fn is_ready(&self, answer: &Scope) -> bool {
+        response::is_ready(self.file.ready.rules.when.as_ref(), answer)
+    }
+
+    /// Waits until all nodes give the same answer to the question whether they are ready.
+    async fn agreed(&self) {
+        let Some(agree) = &self.file.ready.rules.agree else { return };
+        let mut requester = self.requester();
+        loop {
+            let mut answers: Vec<Option<Value>> = Vec::new();
+            for node in self.context.scopes.keys() {
+                let scope = self.nodes.ready_scope(node, 1);
+                let answer = probe(&mut requester, &self.file.ready.request, &scope).await;
+                let answer = answer.ok().filter(|answer| self.is_ready(answer));
+                answers.push(answer.and_then(|answer| agree.evaluate(&answer).ok()));
+            }
+            if answers[0].is_some() && answers.iter().all(|answer| *answer == answers[0]) {
+                return;
+            }
+            tokio::time::sleep(READY_PAUSE).await;
+        }
+    }
+}
+
+#[async_trait]
+impl System for SystemFromFile {
+    async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch> {
+        self.nodes.launch(start).await
+    }
+
+    fn data(&self, own: PathBuf) -> PathBuf {
+        data_folder(&own)
+    }
+
+    fn starts_in_order(&self) -> bool {
+        self.file.starts_in_order()
+    }
+
+    fn printed(&self, node: &str, incarnation: u64, line: &[u8]) -> bool {
+        self.output.printed(node, incarnation, line);
+        false
+    }
+
+    async fn ready(&self, node: &str, incarnation: u64) -> Result<(), String> {
+        let ready = &self.file.ready;
+        if let Request::Log(_) = ready.request {
+            self.output.ready(node, incarnation).await;
+            return Ok(());
+        }
+        let scope = &self.nodes.ready_scope(node, incarnation);
+        let asked = requester::asked(&ready.request, scope);
+        let mut requester = self.requester();
+        loop {
+            let answer = probe(&mut requester, &ready.request, scope).await;
+            let told = match answer {
+                Ok(answer) if self.is_ready(&answer) => return Ok(()),
+                Ok(answer) => answer.answer(),
+                Err(error) => error.to_string(),
+            };
+            let told = format!("{node}, {asked}: {told}");
+            *self.last_answer.lock().expect("no thread panics while it holds the answer") = told;
+            tokio::time::sleep(READY_PAUSE).await;
+        }
+    }
+
+    async fn all_ready(&self) -> Result<(), String> {
+        let limit = self.file.ready.rules.within;
+        let agreed = tokio::time::timeout(limit, self.agreed()).await;
+        agreed.map_err(|_| {
+            let limit = limit.as_secs();
+            format!("the nodes did not agree within {limit} s (`agree` in the system file)")
+        })
+    }
+
+    fn ready_limit(&self) -> Duration {
+        self.file.ready.rules.within
+    }
+
+    fn restart_limit(&self) -> Option<Duration> {
+        Some(RESTART_LIMIT)
+    }
+
+    fn follows_node_contract(&self) -> bool {
+        false
+    }
+
+    fn unready_answer(&self) -> Option<String> {
+        let answer = self.last_answer.lock().expect("no thread panics while it holds the answer");
+        Some(answer.clone()).filter(|answer| !answer.is_empty())
+    }
+
+    fn ready_hint(&self) -> String {
+        let told = self.unready_answer().unwrap_or_else(|| "none".into());
+        let advice = match told.contains("Connection refused") && !self.file.runs_already() {
+            true => ". Does the node listen at this port, and not at 127.0.0.1 only?",
+            false => "",
+        };
+        format!(
+            "The system file says by `ready` when a node is ready (docs/system-files.md). The last \
+             answer to that was: {told}{advice}"
+        )
+    }
+
+    fn stopped(&self, node: &str) {
+        self.output.stopped(node);
+    }
+
+    fn client(&self, number: usize) -> Box<dyn Client> {
+        let client = self.client.client(number, &self.context);
+        match &self.own_keys {
+            Some(ending) => Box::new(OwnKeys::new(client, ending)),
+            None => client,
+        }
+    }
+
+    fn monitor(&self, node: &str) -> Box<dyn Monitor> {
+        Box::new(DescribedMonitor {
+            file: self.file.clone(),
+            node: node.to_string(),
+            scope: self.context.scopes[node].clone(),
+            requester: self.requester(),
+            output: self.output.clone(),
+        })
+    }
+
+    fn has_leaders(&self) -> bool {
+        self.file.tells_leader()
+    }
+
+    async fn why_no_leader(&self) -> Option<String> {
+        let Leadership::Sources(sources) = &self.file.leader else { return None };
+        let mut words = Vec::new();
+        for source in sources {
+            if let Request::Log(pattern) = &source.request {
+                words.push(format!("no line matched `{}`", pattern.source()));
+                continue;
+            }
+            for (node, scope) in self.context.scopes.iter() {
+                let answer = self.requester().ask(&source.request, scope, ANSWER_LIMIT).await;
+                let answer = answer.map_or_else(|error| error.to_string(), |told| told.answer());
+                words.push(format!("{node} answered: {answer}"));
+            }
+        }
+        Some(format!("by `leader` in the system file, no node leads: {}", words.join("; ")))
+    }
+
+    fn operator(&self) -> Option<Box<dyn Operator>> {
+        None
+    }
+
+    async fn hook(&self, name: &str, node: &str) -> Result<String, String> {
+        let Some(Hook::Request(hook)) = self.file.hooks.get(name) else {
+            return Err("the system file has no such hook".into());
+        };
+        let scope = &self.context.scopes[node];
+        let answer = self.requester().ask(&hook.request, scope, HOOK_LIMIT).await;
+        hook.rules.judge(&answer.map_err(|error| error.to_string())?)
+    }
+
+    async fn change_member(
+        &self,
+        change: MemberChange,
+        member: &str,
+        through: &str,
+    ) -> Result<String, String> {
+        let rules = self.file.members.as_ref().ok_or("the system file has no `members`")?;
+        let member = self.context.scopes[member].value("node");
+        let scope = self.context.scopes[through].clone().with("member", member);
+        rules.change(change, &mut self.requester(), scope).await
+    }
+
+    fn fault_commands(&self) -> Option<&FaultCommands> {
+        self.commands.as_ref()
+    }
+
+    fn messages(&self) -> Option<&Arc<MessageLinks>> {
+        self.messages.as_ref()
+    }
+}
+
+/// How long a hook may take.
+const HOOK_LIMIT: Duration = Duration::from_secs(10);
+
+/// Asks a node whether it is ready.
+async fn probe(
+    requester: &mut Requester,
+    request: &Request,
+    scope: &Scope,
+) -> Result<Scope, Unanswered> {
+    let is_command = matches!(request, Request::Command(_));
+    requester.ask(request, scope, if is_command { READY_COMMAND_LIMIT } else { ANSWER_LIMIT }).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn command_that_starts_slowly_can_tell_that_a_node_is_ready() {
+        let (launcher, _directory) = Launcher::without_guard();
+        let request = serde_yaml::from_str("command: [sleep, '1.2']").unwrap();
+        let answer = probe(&mut Requester::new(launcher), &request, &Scope::default()).await;
+        assert!(response::is_ready(None, &answer.unwrap()));
+    }
+}

@@ -1,0 +1,108 @@
+//! Asks a node of a described system who leads, and for a digest of its state.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use faultline_spec::template::{Expression, Scope};
+use serde_json::Value;
+
+use super::file::{Leadership, SystemFile};
+use super::output::Output;
+use super::request::Request;
+use super::requester::Requester;
+use super::response;
+use crate::{KnownLeader, Monitor, StateDigest, Status};
+
+/// Asks one node.
+pub(super) struct DescribedMonitor {
+    pub(super) file: Arc<SystemFile>,
+    pub(super) node: String,
+    pub(super) scope: Scope,
+    pub(super) requester: Requester,
+    pub(super) output: Output,
+}
+
+#[async_trait]
+impl Monitor for DescribedMonitor {
+    async fn status(&mut self, limit: Duration) -> Option<Status> {
+        let mut status = Status { leader: KnownLeader::Untold, ..Status::default() };
+        let Leadership::Sources(sources) = &self.file.leader else { return Some(status) };
+        let mut has_answered = false;
+        for source in sources {
+            let mut since = None;
+            let (leads, term, name) = if let Request::Log(_) = source.request {
+                let led = self.output.led(&self.node);
+                since = led.map(|led| led.at);
+                (led.is_some(), led.and_then(|led| led.term), "log")
+            } else {
+                let answer = self.requester.ask(&source.request, &self.scope, limit).await;
+                let Ok(answer) = answer else { continue };
+                let leads = source.rules.leads.as_ref();
+                let leads = leads
+                    .is_some_and(|leads| response::applies(leads, &answer) && leads.holds(&answer));
+                let term = source.rules.term.as_ref().and_then(|term| number(term, &answer));
+                (leads, term, source.request.kind())
+            };
+            has_answered = true;
+            if leads && (!status.leads || term > status.term) {
+                (status.leads, status.term, status.source) = (true, term, Some(name));
+                status.leads_since = since;
+            }
+        }
+        has_answered.then_some(status)
+    }
+
+    async fn digest(&mut self, limit: Duration) -> Option<StateDigest> {
+        let digest = self.file.digest.as_ref()?;
+        let answer = self.requester.ask(&digest.request, &self.scope, limit).await.ok()?;
+        let value = match response::evaluate(&digest.rules.value, &answer).ok()? {
+            Value::Null => return None,
+            Value::String(text) => text,
+            other => other.to_string(),
+        };
+        let index = match &digest.rules.index {
+            Some(index) => Some(number(index, &answer)?),
+            None => None,
+        };
+        Some(StateDigest { value, index })
+    }
+}
+
+fn number(expression: &Expression, scope: &Scope) -> Option<u64> {
+    match expression.evaluate(scope).ok()? {
+        Value::String(text) => text.parse().ok(),
+        value => value.as_u64(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_base::recorder::Recorder;
+
+    use super::super::program::Launcher;
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn output_of_a_failed_probe_is_no_digest_and_no_leadership() {
+        for (exit, counts) in [(0, true), (1, false)] {
+            let probe = format!("command: [sh, -c, 'echo leader; exit {exit}']");
+            let yaml = format!(
+                "{{ node: {{ program: x }}, ready: {{ {probe} }}, clients: {{}},
+                    leader: {{ {probe}, leads: '\"leader\" in output', term: 1 }},
+                    digest: {{ {probe}, value: output }} }}"
+            );
+            let file: Arc<SystemFile> = Arc::new(serde_yaml::from_str(&yaml).unwrap());
+            let (launcher, directory) = Launcher::without_guard();
+            let recorder = Recorder::create(&directory.path().join("history.jsonl")).unwrap();
+            let output = Output::new(&file, Arc::new(recorder));
+            let (node, scope, requester) =
+                ("n1".into(), Scope::default(), Requester::new(launcher));
+            let mut monitor = DescribedMonitor { file, node, scope, requester, output };
+            let limit = Duration::from_secs(20);
+            assert_eq!(monitor.digest(limit).await.is_some(), counts);
+            let status = monitor.status(limit).await.unwrap();
+            assert_eq!((status.leads, status.term.is_some()), (counts, counts));
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! What nodes print: lines that say who leads, that a node is ready, or that convict it.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
+
+use faultline_base::recorder::{Line, Recorder};
+use faultline_base::sanitize;
+use serde_json::json;
+use tokio::sync::watch;
+
+use super::file::{Leadership, SystemFile};
+use super::request::{Pattern, Request};
+
+/// The most characters of a line that are kept as evidence.
+const LINE_CHARS_MAX: usize = 400;
+/// How many lines of a node about its leadership are considered. A sound one prints few.
+const LEADERS_MAX: u64 = 1_000;
+/// How many lines of a node may convict it. More of them say nothing new.
+const CONVICTIONS_MAX: u64 = 10;
+
+/// Reads the output of all nodes.
+#[derive(Clone, Debug)]
+pub(super) struct Output {
+    file: Arc<SystemFile>,
+    recorder: Arc<Recorder>,
+    nodes: watch::Sender<BTreeMap<String, NodeOutput>>,
+    /// The leadership that was told last, by term. It outlives its node.
+    newest: Arc<Mutex<Option<Led>>>,
+}
+
+/// What a node has printed since its last start.
+#[derive(Clone, Debug, Default)]
+struct NodeOutput {
+    incarnation: u64,
+    is_ready: bool,
+    led: Option<Led>,
+    /// How often it has said so.
+    leads: u64,
+    convictions: u64,
+}
+
+/// A line by which a node said that it leads.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Led {
+    pub(super) term: Option<u64>,
+    pub(super) at: Duration,
+}
+
+impl Output {
+    pub(super) fn new(file: &Arc<SystemFile>, recorder: Arc<Recorder>) -> Self {
+        let (nodes, newest) = (watch::Sender::default(), Arc::default());
+        Self { file: file.clone(), recorder, nodes, newest }
+    }
+
+    /// Takes note of a line.
+    pub(super) fn printed(&self, node: &str, incarnation: u64, line: &[u8]) {
+        let line = String::from_utf8_lossy(line);
+        let line = line.trim_end();
+        if let Some(pattern) = self.file.logs.convict.iter().find(|pattern| pattern.matches(line)) {
+            self.convict(node, incarnation, pattern, line);
+        }
+        if let Request::Log(pattern) = &self.file.ready.request
+            && pattern.matches(line)
+        {
+            self.update(node, incarnation, |output| output.is_ready = true);
+        }
+        let Leadership::Sources(sources) = &self.file.leader else { return };
+        for source in sources {
+            if let Request::Log(pattern) = &source.request
+                && pattern.matches(line)
+            {
+                let led = Led { term: pattern.number(line), at: self.recorder.now() };
+                let mut newest = self.newest();
+                *newest = newest.max(Some(led));
+                drop(newest);
+                let mut is_news = false;
+                self.update(node, incarnation, |output| {
+                    is_news = output.led.is_none_or(|before| before.term != led.term);
+                    output.led = Some(led);
+                    output.leads += 1;
+                    is_news &= output.leads <= LEADERS_MAX;
+                });
+                if is_news {
+                    self.record_leader(node, led);
+                }
+            }
+        }
+    }
+
+    /// Waits until a node has printed the line that says that it is ready.
+    pub(super) async fn ready(&self, node: &str, incarnation: u64) {
+        let is_ready = |nodes: &BTreeMap<String, NodeOutput>| {
+            nodes
+                .get(node)
+                .is_some_and(|output| output.incarnation == incarnation && output.is_ready)
+        };
+        let _ = self.nodes.subscribe().wait_for(is_ready).await;
+    }
+
+    /// Returns when a node last said that it leads, unless it has ended since, or another node has
+    /// said so of a later time. Logs seldom tell that a leader was deposed.
+    pub(super) fn led(&self, node: &str) -> Option<Led> {
+        let newest = *self.newest();
+        self.nodes.borrow().get(node)?.led.filter(|led| Some(*led) >= newest)
+    }
+
+    fn newest(&self) -> MutexGuard<'_, Option<Led>> {
+        self.newest.lock().expect("no thread panics while it holds the leadership")
+    }
+
+    /// Takes note that a node has ended.
+    pub(super) fn stopped(&self, node: &str) {
+        self.nodes.send_modify(|nodes| {
+            nodes.remove(node);
+        });
+    }
+
+    fn update(&self, node: &str, incarnation: u64, change: impl FnOnce(&mut NodeOutput)) {
+        self.nodes.send_modify(|nodes| {
+            let output = nodes.entry(node.to_string()).or_default();
+            if output.incarnation != incarnation {
+                *output = NodeOutput { incarnation, ..NodeOutput::default() };
+            }
+            change(output);
+        });
+    }
+
+    /// Records every leader, because polls miss those that lead for a moment.
+    fn record_leader(&self, node: &str, led: Led) {
+        let mut value = json!({ "source": "log" });
+        if let Some(term) = led.term {
+            value["term"] = term.into();
+        }
+        let line = Line::nemesis("leader", value);
+        self.recorder.record(Line { node: Some(node.to_string()), ..line });
+    }
+
+    fn convict(&self, node: &str, incarnation: u64, pattern: &Pattern, line: &str) {
+        let mut convictions = 0;
+        self.update(node, incarnation, |output| {
+            output.convictions += 1;
+            convictions = output.convictions;
+        });
+        if convictions <= CONVICTIONS_MAX {
+            let line = sanitize::shortened(line, LINE_CHARS_MAX);
+            let value = json!({
+                "incarnation": incarnation, "pattern": pattern.source(), "line": line,
+            });
+            let record = Line::nemesis("log-match", value);
+            self.recorder.record(Line { node: Some(node.to_string()), ..record });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn deposed_leader_leads_no_more_even_when_its_successor_is_down() {
+        let yaml = r"{ node: { program: x }, ready: { tcp: { port: 1 } }, clients: {},
+                       leader: { log: 'leader of term (\d+)' } }";
+        let file: Arc<SystemFile> = Arc::new(serde_yaml::from_str(yaml).unwrap());
+        let directory = tempfile::tempdir().unwrap();
+        let recorder = Recorder::create(&directory.path().join("history.jsonl")).unwrap();
+        let output = Output::new(&file, Arc::new(recorder));
+        let leaders = || ["n1", "n2"].map(|node| output.led(node).and_then(|led| led.term));
+        output.printed("n1", 1, b"leader of term 2");
+        assert_eq!(leaders(), [Some(2), None]);
+        output.printed("n2", 1, b"leader of term 3");
+        assert_eq!(leaders(), [None, Some(3)]);
+        output.stopped("n2");
+        assert_eq!(leaders(), [None, None], "n1 was deposed, and says nothing of it");
+        output.printed("n1", 1, b"leader of term 4");
+        assert_eq!(leaders(), [Some(4), None]);
+    }
+}

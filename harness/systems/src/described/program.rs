@@ -1,0 +1,205 @@
+//! Programs that the harness starts to ask a system something: commands and bridges.
+
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::sync::Arc;
+use std::time::Duration;
+
+use faultline_base::sanitize;
+use faultline_os::ledger::Ledger;
+use faultline_os::processes::kernel::{signal_group, wait_until_ended};
+use faultline_os::processes::{User, guarded_as};
+use faultline_os::spawner::Spawner;
+use rustix::process::Signal;
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::process::{ChildStderr, ChildStdin, ChildStdout};
+use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
+
+/// Starts programs that end with the harness.
+#[derive(Clone, Debug)]
+pub struct Launcher {
+    spawner: Spawner,
+    /// Returns the command that starts a program bound to the life of the harness.
+    bind: fn(Option<User>, &Path, Vec<String>) -> Command,
+}
+
+impl Launcher {
+    pub fn new(spawner: Spawner) -> Self {
+        Self { spawner, bind: guarded_as }
+    }
+
+    /// Returns the ledger of the run.
+    pub(super) fn ledger(&self) -> &Arc<Ledger> {
+        self.spawner.ledger()
+    }
+
+    /// Starts a program in a process group of its own. `here` is the directory of the system file.
+    pub(super) fn start(&self, command: &[String], here: Option<&str>) -> Result<Running, String> {
+        self.start_as(None, command, here)
+    }
+
+    /// Runs a command to its end. Fails with the end of its output if it does not succeed.
+    pub(super) async fn run(
+        &self,
+        user: Option<User>,
+        command: &[String],
+        here: Option<&str>,
+        limit: Duration,
+    ) -> Result<(), String> {
+        let mut running = self.start_as(user, command, here)?;
+        running.stdin = None;
+        let (mut output, mut errors) = (Vec::new(), Vec::new());
+        let (stdout, stderr) = (running.stdout.take(), running.stderr.take());
+        let ended = async {
+            let read = tokio::join!(drain(stdout, &mut output), drain(stderr, &mut errors));
+            let _: ((), ()) = read;
+            running.ended().await
+        };
+        let status = tokio::time::timeout(limit, ended).await;
+        match status {
+            Ok(Some(status)) if status.success() => Ok(()),
+            Ok(status) => {
+                let status = status.map_or_else(|| "no status".into(), |status| status.to_string());
+                let said = if errors.is_empty() { output } else { errors };
+                let said = String::from_utf8_lossy(&said);
+                Err(format!("{status}: {}", sanitize::shortened_within(said.trim(), 400)))
+            }
+            Err(_) => Err(format!("it took longer than {} s", limit.as_secs())),
+        }
+    }
+
+    fn start_as(
+        &self,
+        user: Option<User>,
+        command: &[String],
+        here: Option<&str>,
+    ) -> Result<Running, String> {
+        let [name, arguments @ ..] = command else { return Err("the command is empty".into()) };
+        let program = find_program(name, here.map(Path::new))
+            .ok_or_else(|| format!("there is no program `{name}`"))?;
+        let mut command = (self.bind)(user, &program, arguments.to_vec());
+        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        command.process_group(0);
+        let child = self.spawner.spawn(command);
+        let child = child.map_err(|error| format!("cannot start `{name}`: {error}"))?;
+        Running::new(child, self.spawner.ledger().clone())
+            .map_err(|error| format!("cannot follow `{name}`: {error}"))
+    }
+}
+
+/// Reads an output to its end, and keeps the beginning.
+async fn drain(source: Option<impl AsyncRead + Unpin>, kept: &mut Vec<u8>) {
+    const KEPT_MAX: u64 = 64 * 1024;
+    let Some(mut source) = source else { return };
+    let _ = (&mut source).take(KEPT_MAX).read_to_end(kept).await;
+    let _ = tokio::io::copy(&mut source, &mut tokio::io::sink()).await;
+}
+
+/// Finds a program: by its path if the name has a slash, relative to `here`, else on the PATH. It
+/// may start in any folder, so its path is absolute.
+pub(crate) fn find_program(name: &str, here: Option<&Path>) -> Option<PathBuf> {
+    let is_program = |path: &PathBuf| {
+        path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
+    };
+    let found = match name.contains('/') {
+        true => Some(here.unwrap_or_else(|| Path::new("")).join(name)).filter(is_program),
+        false => std::env::split_paths(&std::env::var_os("PATH")?)
+            .map(|directory| directory.join(name))
+            .find(is_program),
+    };
+    std::path::absolute(found?).ok()
+}
+
+/// A running program. Its whole process group is killed when it is dropped.
+#[derive(Debug)]
+pub(super) struct Running {
+    pub(super) stdin: Option<ChildStdin>,
+    pub(super) stdout: Option<ChildStdout>,
+    pub(super) stderr: Option<ChildStderr>,
+    /// None once it is reaped. Its pid can then be another's.
+    child: Option<Child>,
+    /// Ends with the program.
+    end: JoinHandle<()>,
+    ledger: Arc<Ledger>,
+}
+
+impl Running {
+    fn new(mut child: Child, ledger: Arc<Ledger>) -> std::io::Result<Self> {
+        let pid = child.id();
+        let (stdin, stdout, stderr) =
+            (child.stdin.take(), child.stdout.take(), child.stderr.take());
+        let end = spawn_blocking(move || wait_until_ended(pid));
+        // From here on, an error ends the program.
+        let mut running =
+            Self { stdin: None, stdout: None, stderr: None, child: Some(child), end, ledger };
+        running.stdin = stdin.map(ChildStdin::from_std).transpose()?;
+        running.stdout = stdout.map(ChildStdout::from_std).transpose()?;
+        running.stderr = stderr.map(ChildStderr::from_std).transpose()?;
+        Ok(running)
+    }
+
+    /// Whether the program has ended.
+    pub(super) fn has_ended(&self) -> bool {
+        self.end.is_finished()
+    }
+
+    /// Waits until the program ends by itself. Ends what it left behind.
+    pub(super) async fn ended(&mut self) -> Option<ExitStatus> {
+        if !self.end.is_finished() {
+            let _ = (&mut self.end).await;
+        }
+        self.kill()
+    }
+
+    /// Kills the process group. A program that has already ended keeps its exit status.
+    fn kill(&mut self) -> Option<ExitStatus> {
+        let mut child = self.child.take()?;
+        signal_group(child.id(), Signal::KILL);
+        // A killed process ends at once, unless a disk holds it up.
+        let status = block_in_place(|| child.wait()).ok();
+        self.ledger.ended(child.id());
+        status
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+
+    impl Launcher {
+        /// Creates a launcher for unit tests. Their program has no subcommand `guard`.
+        pub(in crate::described) fn without_guard() -> (Self, tempfile::TempDir) {
+            let directory = tempfile::tempdir().unwrap();
+            let ledger = Arc::new(Ledger::create(directory.path()).unwrap());
+            let bind = |_: Option<User>, program: &Path, arguments: Vec<String>| {
+                let mut command = Command::new(program);
+                command.args(arguments);
+                command
+            };
+            (Self { spawner: Spawner::start(ledger, false, None).unwrap(), bind }, directory)
+        }
+    }
+
+    #[test]
+    fn programs_are_found_on_the_path_or_beside_the_system_file() {
+        assert!(find_program("sh", None).is_some());
+        assert!(find_program("no-such-program", None).is_none());
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("tool");
+        std::fs::write(&path, "").unwrap();
+        assert!(find_program("./tool", Some(directory.path())).is_none(), "not executable");
+        std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o755)).unwrap();
+        assert!(find_program("./tool", Some(directory.path())).is_some());
+        let root = "../".repeat(std::env::current_dir().unwrap().components().count() - 1);
+        let here = root + directory.path().to_str().unwrap().trim_start_matches('/');
+        assert!(find_program("./tool", Some(Path::new(&here))).unwrap().is_absolute());
+    }
+}

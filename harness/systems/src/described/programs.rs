@@ -1,0 +1,102 @@
+//! What a system file tells people of the system: its programs, their versions, its promises, and
+//! the requests of its clients.
+
+use std::collections::BTreeSet;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use faultline_spec::template::{Scope, arguments};
+use faultline_spec::workload::{ObjectKind, SystemSection};
+use serde_json::json;
+
+use super::file::SystemFile;
+use super::request::Request;
+use super::{ClientSpec, program_of};
+
+/// How long a program may take to print its version.
+const VERSION_LIMIT: Duration = Duration::from_secs(20);
+/// How much of that is kept, in characters.
+const VERSION_CHARS_MAX: usize = 500;
+
+impl SystemFile {
+    /// Returns the names of the programs that must be on the PATH.
+    pub fn programs(&self, system: &SystemSection) -> BTreeSet<String> {
+        let asked = [&self.ready.request].into_iter();
+        let asked = asked.filter_map(|request| match request {
+            Request::Command(command) => command.first(),
+            _ => None,
+        });
+        let own = self.node.iter().map(|node| &node.program);
+        let beside = self.node.iter().flat_map(|node| node.sidecars.values());
+        let beside = beside.map(|sidecar| &sidecar.program);
+        let clients = self.clients.values().filter_map(ClientSpec::program);
+        let all = own.chain(beside).chain(asked).chain(clients);
+        let scopes: Vec<_> =
+            system.node_names().iter().map(|name| self.scope(system, name)).collect();
+        let names = all.flat_map(|program| scopes.iter().map(|scope| program.render(scope)));
+        names.flatten().filter(|name| !name.contains('/')).collect()
+    }
+
+    /// Asks the program of a node for its version, if the file says how. Starts it.
+    pub fn ask_version(&self, system: &SystemSection, node: &str) -> Option<String> {
+        let asked = self.node.as_ref()?.version.as_ref()?;
+        let program = program_of(self, system, node, false)?;
+        let asked = arguments(asked, &self.scope(system, node)).ok()?;
+        let place = tempfile::tempdir().ok()?;
+        let said = place.path().join("version");
+        let output = std::fs::File::create(&said).ok()?;
+        let mut command = Command::new(program);
+        command.args(asked).current_dir(place.path()).stdin(Stdio::null());
+        command.stderr(output.try_clone().ok()?).stdout(output);
+        let mut child = command.spawn().ok()?;
+        let clock = Instant::now();
+        while child.try_wait().ok()?.is_none() {
+            if clock.elapsed() > VERSION_LIMIT {
+                let _ = child.kill();
+                let _ = child.wait();
+                return None;
+            }
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        let said = std::fs::read(said).ok()?;
+        let said: String = String::from_utf8_lossy(&said).chars().take(VERSION_CHARS_MAX).collect();
+        let said: Vec<_> = said.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+        Some(said.join("; ")).filter(|said| !said.is_empty())
+    }
+
+    /// Returns what the system promises of a check, with the place in its documentation.
+    pub fn promise(&self, system: &SystemSection, check: &str) -> Option<String> {
+        let (_, promise) = self.promises.iter().find(|(known, _)| known.name() == check)?;
+        let promise = promise.render(&self.scope(system, "n1")).ok()?;
+        Some(promise.trim().to_string()).filter(|promise| !promise.is_empty())
+    }
+
+    /// Returns the values of `with` that the run had, one on each line.
+    pub fn settings(&self, system: &SystemSection) -> String {
+        let values = self.values(&system.with, system.version_of("n1"));
+        values.iter().map(|(name, value)| format!("{name}: {value}\n")).collect()
+    }
+
+    /// Returns each request of a client as the system gets it: `GET k0`. A bridge does not tell.
+    pub fn requests(
+        &self,
+        system: &SystemSection,
+        kind: ObjectKind,
+    ) -> Vec<(&'static str, String)> {
+        let address = |name: &String| json!({ "name": name, "number": 1, "address": name });
+        let nodes: Vec<_> = system.node_names().iter().map(address).collect();
+        let scope = self.scope(system, "n1").with("node", &nodes[0]).with("nodes", &nodes);
+        self.clients.get(&kind).map_or_else(Vec::new, |clients| clients.requests(kind, &scope))
+    }
+
+    /// Whether a program speaks for the clients.
+    pub fn has_bridge(&self, kind: ObjectKind) -> bool {
+        matches!(self.clients.get(&kind), Some(ClientSpec::Bridge(_)))
+    }
+
+    /// Returns the names that do not depend on a run.
+    fn scope(&self, system: &SystemSection, node: &str) -> Scope {
+        let values = self.values(&system.with, system.version_of(node));
+        Scope::default().with("with", values).with("here", &self.folder)
+    }
+}

@@ -1,0 +1,385 @@
+//! Requests as system files write them: by HTTP, by a command, or over bare TCP.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::marker::PhantomData;
+
+use faultline_spec::template::{Expression, JsonTemplate, Scope, Template};
+use faultline_spec::yaml::schema;
+use hyper::Method;
+use regex::{Regex, RegexBuilder};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::value::StringDeserializer;
+use serde::de::{DeserializeSeed, Error, IntoDeserializer, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer, forward_to_deserialize_any};
+use serde_json::json;
+
+use super::response;
+
+/// A request to a system. A mapping with one of the keys `http`, `command` and `tcp`.
+#[derive(Clone, Debug)]
+pub enum Request {
+    Http(HttpRequest),
+    /// A program and its arguments. No shell is involved.
+    Command(Vec<Template>),
+    Tcp(TcpRequest),
+    /// No request: a line that the node prints.
+    Log(Pattern),
+}
+
+impl Request {
+    /// Returns its key in the system file.
+    pub(super) fn kind(&self) -> &'static str {
+        match self {
+            Self::Http(_) => "http",
+            Self::Command(_) => "command",
+            Self::Tcp(_) => "tcp",
+            Self::Log(_) => "log",
+        }
+    }
+}
+
+/// A regular expression for lines that nodes print.
+#[derive(Clone, Debug)]
+pub struct Pattern(Regex);
+
+impl Pattern {
+    pub(super) fn matches(&self, line: &str) -> bool {
+        self.0.is_match(line)
+    }
+
+    /// Whether the pattern has a group in parentheses.
+    pub(super) fn has_group(&self) -> bool {
+        self.0.captures_len() > 1
+    }
+
+    /// Returns the number that the first group found. Its digits are hexadecimal if `0x` stands
+    /// before the group.
+    pub(super) fn number(&self, line: &str) -> Option<u64> {
+        let radix = if self.source().contains("0x(") { 16 } else { 10 };
+        u64::from_str_radix(self.0.captures(line)?.get(1)?.as_str(), radix).ok()
+    }
+
+    /// Returns the text of the pattern.
+    pub(super) fn source(&self) -> &str {
+        self.0.as_str()
+    }
+}
+
+schema!(Pattern, |_| json_schema!({ "type": "string", "format": "regex" }));
+
+impl<'de> Deserialize<'de> for Pattern {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let text = String::deserialize(deserializer)?;
+        let built = RegexBuilder::new(&text).size_limit(PATTERN_BYTES_MAX).build();
+        // Its message shows the pattern over several lines.
+        let reason = |error: regex::Error| error.to_string().replace('\n', " ");
+        built.map(Self).map_err(|error| D::Error::custom(reason(error)))
+    }
+}
+
+/// The most memory that a compiled pattern may take.
+const PATTERN_BYTES_MAX: usize = 1024 * 1024;
+
+/// A request by HTTP/1.1, with at most one of the three kinds of body.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HttpRequest {
+    #[serde(default, deserialize_with = "method")]
+    #[schemars(with = "String")]
+    pub(super) method: Method,
+    pub(super) url: Template,
+    #[serde(default)]
+    pub(super) headers: BTreeMap<String, Template>,
+    pub(super) json: Option<JsonTemplate>,
+    pub(super) form: Option<BTreeMap<String, Template>>,
+    pub(super) text: Option<Template>,
+}
+
+/// A connection to a port of the node.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TcpRequest {
+    pub(super) port: Template,
+    /// What to send. The answer is then read to its end. Without it, connecting is enough.
+    pub(super) send: Option<Template>,
+}
+
+/// Fills in a port, and makes sure that it is one.
+pub(super) fn port(template: &Template, scope: &Scope) -> Result<u16, String> {
+    let port = template.render(scope)?;
+    let number = port.trim().parse().ok().filter(|number| *number > 0);
+    number.ok_or_else(|| format!("`port: {port}` is not a port, which is a number up to 65535"))
+}
+
+/// A request, and what its place in the file says about the answer. Both stand in one mapping.
+#[derive(Clone, Debug)]
+pub struct Asked<R> {
+    pub request: Request,
+    pub rules: R,
+}
+
+// The requests and the rules stand in one mapping.
+impl<R: JsonSchema> JsonSchema for Asked<R> {
+    fn schema_name() -> Cow<'static, str> {
+        format!("Asked{}", R::schema_name()).into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let mut schema = R::json_schema(generator);
+        let requests = [
+            ("http", generator.subschema_for::<HttpRequest>()),
+            ("command", generator.subschema_for::<Vec<Template>>()),
+            ("tcp", generator.subschema_for::<TcpRequest>()),
+            ("log", generator.subschema_for::<Pattern>()),
+        ];
+        let properties = schema.ensure_object().entry("properties").or_insert_with(|| json!({}));
+        for (key, request) in requests {
+            properties[key] = request.into();
+        }
+        schema
+    }
+}
+
+/// Whether an answer means that an action was done.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HookRules {
+    pub(super) when: Option<Expression>,
+}
+
+impl HookRules {
+    /// Whether an answer means that it was done. Without `when`, any does that is no error.
+    pub(super) fn hold(&self, answer: &Scope) -> bool {
+        self.when.as_ref().map_or_else(|| !response::is_error(answer), |when| when.holds(answer))
+    }
+
+    /// Returns the answer as evidence, or says that it means something else.
+    pub(super) fn judge(&self, answer: &Scope) -> Result<String, String> {
+        match self.hold(answer) {
+            true => Ok(answer.answer()),
+            false if self.when.is_none() => {
+                Err(format!("the response is an error: {}", answer.answer()))
+            }
+            false => Err(format!("`when` does not hold for the answer {}", answer.answer())),
+        }
+    }
+}
+
+/// The keys of the requests.
+const REQUESTS: [&str; 4] = ["http", "command", "tcp", "log"];
+
+/// A part of a request that can be well-formed and still make no sense.
+trait Check: Sized {
+    fn check(self) -> Result<Self, &'static str>;
+}
+
+/// Checks a part where it is read, so that the error has its position.
+struct Checked<T>(T);
+
+impl<'de, T: Check + Deserialize<'de>> Deserialize<'de> for Checked<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        T::deserialize(deserializer)?.check().map(Self).map_err(D::Error::custom)
+    }
+}
+
+impl Check for HttpRequest {
+    fn check(self) -> Result<Self, &'static str> {
+        let bodies = [self.json.is_some(), self.form.is_some(), self.text.is_some()];
+        if bodies.into_iter().filter(|is_there| *is_there).count() > 1 {
+            return Err("a request has one body: json, form or text");
+        }
+        if self.url.source().starts_with("https:") {
+            return Err("https is not supported: let the system listen on http for the test");
+        }
+        Ok(self)
+    }
+}
+
+impl Check for Vec<Template> {
+    fn check(self) -> Result<Self, &'static str> {
+        if self.is_empty() { Err("a command has at least a program") } else { Ok(self) }
+    }
+}
+
+fn method<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Method, D::Error> {
+    let name = String::deserialize(deserializer)?;
+    Method::from_bytes(name.as_bytes()).map_err(|_| D::Error::custom("not a method of HTTP"))
+}
+
+impl<'de> Deserialize<'de> for Request {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
+        struct Nothing {}
+        Asked::<Nothing>::deserialize(deserializer).map(|asked| asked.request)
+    }
+}
+
+impl<'de, R: Deserialize<'de>> Deserialize<'de> for Asked<R> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let MayAsk { request, rules } = MayAsk::deserialize(deserializer)?;
+        let request = request
+            .ok_or_else(|| D::Error::custom("expected a request: http, command, tcp or log"))?;
+        Ok(Self { request, rules })
+    }
+}
+
+/// Like [`Asked`], where the request may be missing.
+pub(super) struct MayAsk<R> {
+    pub(super) request: Option<Request>,
+    pub(super) rules: R,
+}
+
+impl<'de, R: Deserialize<'de>> Deserialize<'de> for MayAsk<R> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(MayAskVisitor(PhantomData))
+    }
+}
+
+struct MayAskVisitor<R>(PhantomData<R>);
+
+impl<'de, R: Deserialize<'de>> Visitor<'de> for MayAskVisitor<R> {
+    type Value = MayAsk<R>;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a map")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<MayAsk<R>, A::Error> {
+        let mut request = None;
+        let rules = R::deserialize(Rest { map, request: &mut request, fields: &[] })?;
+        Ok(MayAsk { request, rules })
+    }
+}
+
+/// Takes the request out of a mapping, and passes the rest on. (Serde's own `flatten` would lose
+/// the position of errors, and accept unknown keys.)
+struct Rest<'a, A> {
+    map: A,
+    request: &'a mut Option<Request>,
+    /// The keys that the rest may have.
+    fields: &'static [&'static str],
+}
+
+impl<'de, A: MapAccess<'de>> Deserializer<'de> for Rest<'_, A> {
+    type Error = A::Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, A::Error> {
+        visitor.visit_map(self)
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &'static str,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, A::Error> {
+        visitor.visit_map(Self { fields, ..self })
+    }
+
+    forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf option
+        unit unit_struct newtype_struct seq tuple tuple_struct map enum identifier ignored_any
+    }
+}
+
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for Rest<'_, A> {
+    type Error = A::Error;
+
+    fn next_key_seed<K: DeserializeSeed<'de>>(
+        &mut self,
+        seed: K,
+    ) -> Result<Option<K::Value>, A::Error> {
+        while let Some(key) = self.map.next_key::<String>()? {
+            let request = match key.as_str() {
+                "http" => Request::Http(self.map.next_value::<Checked<_>>()?.0),
+                "command" => Request::Command(self.map.next_value::<Checked<_>>()?.0),
+                "tcp" => Request::Tcp(self.map.next_value()?),
+                "log" => Request::Log(self.map.next_value()?),
+                other if !self.fields.contains(&other) => return Err(unknown(other, self.fields)),
+                _ => {
+                    let key: StringDeserializer<A::Error> = key.into_deserializer();
+                    return seed.deserialize(key).map(Some);
+                }
+            };
+            if self.request.replace(request).is_some() {
+                return Err(A::Error::custom("one of http, command, tcp and log, not several"));
+            }
+        }
+        Ok(None)
+    }
+
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, A::Error> {
+        self.map.next_value_seed(seed)
+    }
+}
+
+/// Reports an unknown key in serde's words, which the reader of the file turns into its own.
+fn unknown<E: Error>(key: &str, fields: &[&str]) -> E {
+    let known: Vec<_> = REQUESTS.iter().chain(fields).map(|known| format!("`{known}`")).collect();
+    E::custom(format!("unknown field `{key}`, expected one of {}", known.join(", ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_spec::template::Expression;
+
+    use super::*;
+
+    #[derive(Debug, Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Rules {
+        when: Expression,
+    }
+
+    #[test]
+    fn first_group_of_a_pattern_is_a_number() {
+        let number = |pattern: &str, line: &str| {
+            serde_json::from_value::<Pattern>(pattern.into()).unwrap().number(line)
+        };
+        assert_eq!(number(r"leader at term (\d+)", "became leader at term 12"), Some(12));
+        assert_eq!(number("zxid: 0x([0-9a-f]+)0000$", "zxid: 0x1a0000"), Some(26));
+        assert_eq!(number("leader", "leader"), None);
+    }
+
+    #[test]
+    fn request_and_rules_stand_in_one_mapping() {
+        let yaml = "{ http: { url: 'http://{{ node.address }}:80/' }, when: 'status == 200' }";
+        let asked: Asked<Rules> = serde_yaml::from_str(yaml).unwrap();
+        assert!(matches!(asked.request, Request::Http(_)));
+        assert!(format!("{:?}", asked.rules.when).contains("status == 200"));
+        assert!(serde_yaml::from_str::<Request>("{ tcp: { port: 2181, send: srvr } }").is_ok());
+    }
+
+    #[test]
+    fn malformed_requests_are_refused_with_what_is_wrong() {
+        let check = |yaml: &str, expected: &str| {
+            let value: serde_yaml::Value = serde_yaml::from_str(yaml).unwrap();
+            let error = serde_path_to_error::deserialize::<_, Asked<Rules>>(value).unwrap_err();
+            assert_eq!(error.to_string(), expected, "{yaml}");
+        };
+        let keys = "expected one of `http`, `command`, `tcp`, `log`, `when`";
+        check("{ htpp: {} }", &format!("unknown field `htpp`, {keys}"));
+        check("{ when: 'true' }", "expected a request: http, command, tcp or log");
+        check("{ command: [] }", "command: a command has at least a program");
+        check(
+            "{ command: [a], tcp: { port: 1 } }",
+            "one of http, command, tcp and log, not several",
+        );
+        check(
+            "{ http: { url: 'https://x' } }",
+            "http: https is not supported: let the system listen on http for the test",
+        );
+        check(
+            "{ http: { url: x, text: a, json: {} } }",
+            "http: a request has one body: json, form or text",
+        );
+        check("{ http: { url: x, method: 'G T' } }", "http.method: not a method of HTTP");
+        check(
+            "{ command: ['{{ nod }}'] }",
+            "command[0]: there is no name `nod` for `{{ nod }}`; did you mean `node`?",
+        );
+    }
+}

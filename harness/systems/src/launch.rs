@@ -1,0 +1,93 @@
+//! How a node is started and stopped.
+
+use std::fmt::Debug;
+use std::io;
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+use std::time::Duration;
+
+use faultline_os::disk::FileCalls;
+use faultline_os::processes::{OURSELVES, User, guarded_as};
+use rustix::process::Signal;
+
+/// A start of a node.
+#[derive(Clone, Copy, Debug)]
+pub struct NodeStart<'a> {
+    pub node: &'a str,
+    /// The number of the start, from 1.
+    pub incarnation: u64,
+    /// Whether the node runs the next version.
+    pub upgraded: bool,
+    /// Whether it has joined a system that runs already.
+    pub joins: bool,
+}
+
+/// The processes of a node, and how they end.
+#[derive(Clone, Debug)]
+pub struct Launch {
+    pub main: Program,
+    /// Programs beside it, by name. They are paused, killed and started with it.
+    pub sidecars: Vec<(String, Program)>,
+    pub stop: Stop,
+}
+
+/// A program to start.
+#[derive(Clone, Debug, Default)]
+pub struct Program {
+    pub path: PathBuf,
+    pub arguments: Vec<String>,
+    pub environment: Vec<(String, String)>,
+    /// Where it runs, if not where the harness does. Crash dumps land there.
+    pub directory: Option<PathBuf>,
+    /// The user to run it as, if not ours.
+    pub user: Option<User>,
+    /// Its file operations, if the harness may disturb them.
+    pub calls: Option<Arc<FileCalls>>,
+    /// What it reads from its standard input, if anything.
+    pub input: Option<Arc<OwnedFd>>,
+}
+
+impl Program {
+    /// Returns the command that starts it bound to the life of the harness.
+    pub fn command(&self) -> Command {
+        let mut command = match &self.calls {
+            None => guarded_as(self.user, &self.path, self.arguments.clone()),
+            Some(calls) => {
+                let arguments = calls.arguments(&self.path, &self.arguments, self.input.is_some());
+                guarded_as(self.user, Path::new(OURSELVES), arguments)
+            }
+        };
+        command.envs(self.environment.iter().cloned());
+        if let Some(directory) = &self.directory {
+            command.current_dir(directory);
+        }
+        command
+    }
+
+    /// Returns the standard input with which it must start: its own or none, or the way by which
+    /// the harness gets hold of its file operations.
+    pub fn stdin(&self) -> io::Result<Stdio> {
+        match (&self.calls, &self.input) {
+            (Some(calls), input) => calls.supervise(input.clone()),
+            (None, Some(input)) => Ok(input.try_clone()?.into()),
+            (None, None) => Ok(Stdio::null()),
+        }
+    }
+}
+
+/// How a node is asked to end.
+#[derive(Clone, Copy, Debug)]
+pub struct Stop {
+    pub signal: Signal,
+    /// How long it may take to end, before it is killed.
+    pub grace: Duration,
+}
+
+impl Default for Stop {
+    /// SIGTERM, and some time to transfer the leadership.
+    fn default() -> Self {
+        Self { signal: Signal::TERM, grace: Duration::from_secs(5) }
+    }
+}

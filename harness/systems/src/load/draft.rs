@@ -1,0 +1,134 @@
+//! The text of a new workload, with comments for whoever edits it.
+
+use std::time::Duration;
+
+use faultline_spec::workload::duration_words;
+
+/// What a new workload says.
+#[derive(Clone, Debug)]
+pub struct Draft {
+    /// The kind of system, or the path of a system file.
+    pub system: String,
+    pub nodes: u32,
+    /// The kind of object, or the path of a file that describes it.
+    pub kind: String,
+    /// The rate of operations, such as `200/s`.
+    pub rate: String,
+    pub duration: Duration,
+    /// The faults, each as `kill: { node: leader }`.
+    pub faults: Vec<String>,
+}
+
+impl Draft {
+    /// Returns the text of the file.
+    pub fn text(&self) -> String {
+        let Self { system, nodes, kind, rate, duration, .. } = self;
+        let duration = duration_words(*duration);
+        let faults = self.faults();
+        let reads = self.reads();
+        let redelivers = match kind.as_str() {
+            "broker" => "  redelivers_within: 35s # as the broker is set, and a little more\n",
+            _ => "",
+        };
+        let key = if is_file(system) { "file" } else { "kind" };
+        let object = match is_file(kind) {
+            true => format!("object: {kind}     # docs/objects.md"),
+            false => format!("kind: {kind}     # `faultline list objects`"),
+        };
+        format!(
+            "\
+# Say here what this workload stresses. Expected verdict: valid.
+#
+# `faultline explain NAME` explains its faults and checks, `faultline plan FILE` shows when its faults
+# happen, and `faultline run FILE` runs it. Completion in an editor needs the schema:
+# `faultline schema workload`.
+system:
+  {key}: {system}
+  nodes: {nodes}
+clients:
+  count: 10          # each has one operation in flight at a time
+  rate: {rate}        # of all clients together
+{reads}workload:
+  {object}
+  keys: 8            # independent objects
+duration: {duration}
+{faults}expect:
+  recovers_within: 10s   # from the end of the last fault to the next success
+{redelivers}"
+        )
+    }
+
+    /// Lets clients see mistakes of objects that are read.
+    fn reads(&self) -> String {
+        let is_read = ["register", "counter", "set", "set-full"].contains(&self.kind.as_str());
+        let near = match self.system.as_str() {
+            "raft" => {
+                "  routing: near      # reads from the own node, writes to the leader\n  \
+                       follower_reads: true\n"
+            }
+            _ => "",
+        };
+        let recent = "  read_after_write: 90%   # most reads go where somebody has just written\n";
+        if is_read { format!("{near}{recent}") } else { String::new() }
+    }
+
+    fn faults(&self) -> String {
+        if self.faults.is_empty() {
+            return "faults: none\n".into();
+        }
+        // Four occurrences, each with as much time to recover in.
+        let period = Duration::from_secs((self.duration.as_secs() / 4).max(1));
+        let (every, lasts) = (duration_words(period), duration_words(period / 2));
+        let faults: String = self.faults.iter().map(|fault| format!("      - {fault}\n")).collect();
+        format!(
+            "\
+faults:
+  - every: {every}        # once in each period, at a time that the seed decides
+    for: {lasts}
+    one_of:          # `all_of` injects them together
+{faults}"
+        )
+    }
+}
+
+/// Whether a name is that of a file that describes a system or an object.
+fn is_file(name: &str) -> bool {
+    [".yaml", ".yml"].iter().any(|end| name.ends_with(end))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::super::check_text;
+    use super::*;
+
+    #[test]
+    fn draft_is_a_valid_workload() {
+        let draft = |faults: &[&str], seconds| Draft {
+            system: "raft".into(),
+            nodes: 3,
+            kind: "register".into(),
+            rate: "200/s".into(),
+            duration: Duration::from_secs(seconds),
+            faults: faults.iter().map(|fault| (*fault).to_string()).collect(),
+        };
+        let parse = |text: &str| check_text(Path::new("w.yaml"), text);
+        let faults = ["kill: { node: leader }", "partition: { shape: halves }"];
+        for seconds in [4, 30, 600] {
+            let text = draft(&faults, seconds).text();
+            let workload = parse(&text).unwrap_or_else(|error| panic!("{error}"));
+            assert_eq!(workload.faults[0].faults().count(), 2, "{text}");
+        }
+        assert!(parse(&draft(&[], 5).text()).unwrap().faults.is_empty());
+        let broker = Draft { system: "nats".into(), kind: "broker".into(), ..draft(&[], 5) };
+        assert!(parse(&broker.text()).unwrap().expect.redelivers_within.is_some());
+        let described = Draft {
+            system: "../workloads/systems/toy-objects/system.yaml".into(),
+            kind: "../workloads/objects/account.yaml".into(),
+            ..draft(&[], 5)
+        };
+        let workload = parse(&described.text()).unwrap_or_else(|error| panic!("{error}"));
+        assert_eq!(workload.workload.kind.name(), "account");
+    }
+}

@@ -1,0 +1,184 @@
+//! Loads a workload with the system that it names, or reports all errors in them. Every error has
+//! its line and column and, where possible, the nearest valid word.
+
+mod draft;
+mod find;
+mod maelstrom_draft;
+mod objection;
+#[cfg(test)]
+mod tests;
+mod validate;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use faultline_spec::objects::{self, ObjectFile};
+use faultline_spec::shipped;
+use faultline_spec::workload::{
+    ObjectKind, Source, SystemFacts, SystemKind, SystemSection, Workload, latest_generator,
+};
+use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Parsed, Setting, words};
+
+pub use self::draft::Draft;
+pub use self::find::find;
+pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
+pub use self::objection::object;
+use self::validate::{is_plain, validate};
+pub use self::validate::{objection_to, objection_to_name};
+use crate::described::file::SystemFile;
+
+/// Loads a workload from a file.
+pub fn load(path: &Path) -> Result<Workload, Diagnostics> {
+    load_with(path, &[], None)
+}
+
+/// Loads a workload from a file in which the command line sets some values. If it runs with one
+/// seed only, no other one is checked.
+pub fn load_with(
+    path: &Path,
+    settings: &[Setting],
+    only_seed: Option<u64>,
+) -> Result<Workload, Diagnostics> {
+    let folder = path.parent().unwrap_or_else(|| Path::new(""));
+    if !path.exists() && shipped::text(path).is_none() {
+        return Err(Diagnostics::new(path, "", vec![missing(path)]));
+    }
+    let text = yaml::read(path, "workload")?;
+    let source = Source { settings: settings.to_vec(), ..Source::new(path, &text, folder) };
+    parse_all(source, only_seed)
+}
+
+/// Says what to do about a workload that is neither on disk nor part of the program.
+fn missing(path: &Path) -> Diagnostic {
+    let word = path.file_stem().unwrap_or_default().to_string_lossy();
+    let near = yaml::nearest(&word, shipped::names());
+    let near = near.map_or_else(String::new, |name| format!(" Did you mean `{name}`?"));
+    let message = format!(
+        "cannot read the workload: there is no such file.{near} `faultline list workloads` lists what \
+         there is, and `faultline new {}` writes one",
+        path.display()
+    );
+    Diagnostic { place: None, message }
+}
+
+/// Loads the workload of a run. Relative paths begin in `folder`, where the workload was. `system`
+/// is the copy of the system file that the run made, and `generator` the version that gave it its
+/// operations.
+pub fn load_recorded(
+    path: &Path,
+    folder: &Path,
+    system: Option<&Path>,
+    generator: u32,
+) -> Result<Workload, Diagnostics> {
+    let text = yaml::read(path, "workload")?;
+    let system = system.map(Into::into);
+    // It becomes a part of the text, from which `shrink` and `bundle` write their workloads.
+    let setting =
+        Setting::parse(&format!("clients.generator={generator}")).expect("it is a number");
+    let settings = Vec::from_iter((generator != latest_generator()).then_some(setting));
+    let source = Source { system, settings, is_recorded: true, ..Source::new(path, &text, folder) };
+    parse_all(source, None)
+}
+
+/// Parses the text of a workload that has no file yet.
+pub fn check_text(path: &Path, text: &str) -> Result<Workload, Diagnostics> {
+    parse_all(Source::new(path, text, path.parent().unwrap_or_else(|| Path::new(""))), None)
+}
+
+/// Returns the workload with the values that a seed draws.
+pub fn for_seed(workload: &Workload, seed: u64) -> Result<Workload, Diagnostics> {
+    match &workload.source {
+        None => Ok(workload.clone()),
+        Some(source) => parse(source, seed),
+    }
+}
+
+/// How many seeds are checked when a workload is loaded. A run with another seed may still draw
+/// values that do not fit together.
+const SEEDS_CHECKED: u64 = 40;
+/// Keys that must be known before a run has a seed.
+const NEVER_DRAWN: [&str; 8] =
+    ["name", "seed", "runs", "checks", "system", "system.kind", "system.file", "system.links"];
+
+/// Parses a workload. If it draws values, checks what the first seeds draw, or what the only one
+/// does.
+fn parse_all(source: Source, only_seed: Option<u64>) -> Result<Workload, Diagnostics> {
+    let mut workload = parse(&source, only_seed.unwrap_or(1))?;
+    if !workload.drawn.is_empty() {
+        if only_seed.is_none() {
+            let seeds: Vec<_> =
+                (0..SEEDS_CHECKED).map(|seed| parse(&source, seed)).collect::<Result<_, _>>()?;
+            let can_show = |name: &str| seeds.iter().any(|seed| seed.mistakes().contains(&name));
+            if let Some(name) = workload.expect.notices.keys().find(|name| !can_show(name)) {
+                let message = format!("no objects that are drawn can show the mistake `{name}`");
+                let problem = Diagnostic { place: None, message };
+                return Err(Diagnostics::new(&source.path, &source.text, vec![problem]));
+            }
+        }
+        workload.source = Some(Arc::new(source));
+    }
+    Ok(workload)
+}
+
+/// Parses a workload with the values that a seed draws.
+fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
+    let Source { path, text, settings, folder, system, is_recorded } = source;
+    let parsed: Parsed<Workload> = yaml::parse_with(path, text, settings, seed)?;
+    let mut workload = parsed.value;
+    workload.text = parsed.text;
+    if workload.name.is_empty() {
+        workload.name = name_of(path);
+    }
+    workload.system.described = describe(&workload.system, folder, system.as_deref())?;
+    workload.system.maelstrom = workload.system.maelstrom_program(folder).map(Arc::new);
+    if let Some(file) = &workload.workload.object {
+        // The file in a recording is the one that the run had.
+        let copy = path.with_file_name(objects::COPY);
+        let file = if *is_recorded { copy } else { folder.join(file) };
+        let object = ObjectFile::load_for_clients(&file)?;
+        workload.workload.kind = ObjectKind::Described(object.name);
+        workload.workload.described = Some(Arc::new(object));
+    }
+    if workload.system.nodes == 0 && workload.system.runs_already() {
+        workload.system.nodes = workload.system.node_names().len() as u32;
+    }
+    workload.drawn = parsed.drawn;
+    let mut problems = validate(&workload, &parsed.map);
+    if let (Some(first), false) = (problems.first_mut(), workload.drawn.is_empty()) {
+        first.message += &format!(" (seed {seed} draws this)");
+    }
+    problems.extend(workload.drawn.iter().filter_map(|drawn| {
+        let key = words(&drawn.path);
+        let message = format!("`{key}` cannot be drawn: it must be known before the run");
+        let place = Some(parsed.map.at(&drawn.path).place);
+        NEVER_DRAWN.contains(&key.as_str()).then_some(Diagnostic { place, message })
+    }));
+    match problems.is_empty() {
+        true => Ok(workload),
+        false => Err(Diagnostics {
+            settings: settings.clone(),
+            ..Diagnostics::new(path, text, problems)
+        }),
+    }
+}
+
+/// Returns the name that a file gives its workload. A blank or a sign becomes a `-`.
+fn name_of(path: &Path) -> String {
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let plain = |c| if is_plain(c) { c } else { '-' };
+    stem.trim_start_matches('.').chars().map(plain).collect()
+}
+
+/// Reads the system file. None for our own node.
+fn describe(
+    system: &SystemSection,
+    folder: &Path,
+    copy: Option<&Path>,
+) -> Result<Option<Arc<dyn SystemFacts>>, Diagnostics> {
+    let file = match (&system.kind, &system.file) {
+        (Some(SystemKind::ReadyMade(system)), _) => SystemFile::ready_made(system)?,
+        (None, Some(file)) => SystemFile::load(&folder.join(file), copy)?,
+        (Some(SystemKind::Raft | SystemKind::Maelstrom), _) | (None, None) => return Ok(None),
+    };
+    Ok(Some(Arc::new(file)))
+}

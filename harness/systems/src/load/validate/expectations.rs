@@ -1,0 +1,153 @@
+//! Validates what a workload expects of a run.
+
+use std::time::Duration;
+
+use checker::power::Mutation;
+use faultline_spec::workload::{Check, Floors, GapMax, ObjectKind, Progress, Routing, Staleness};
+use faultline_spec::yaml::{Diagnostic, Segment, suggest};
+
+use super::Validation;
+
+impl Validation<'_> {
+    pub(super) fn expectations(&mut self) {
+        self.gap_max();
+        self.staleness();
+        self.stable_latency();
+        self.notices();
+        let functions = self.workload.workload.functions();
+        for (operation, least) in &self.workload.expect.ok {
+            let place = self.map.at(&path!["expect", "ok"]).key(operation);
+            let message = match functions.iter().find(|(name, _)| name == operation) {
+                Some((_, 0)) => format!("the mix has no {operation}, so none can succeed"),
+                Some(_) if *least == 0 => "an expectation of 0 expects nothing".to_string(),
+                Some(_) => continue,
+                None => {
+                    let known: Vec<_> = functions.iter().map(|(name, _)| *name).collect();
+                    format!("unknown operation `{operation}`{}", suggest(operation, &known))
+                }
+            };
+            self.problems.push(Diagnostic { place, message });
+        }
+        let idle = self.workload.faults.is_empty() && self.workload.expect.faults.is_some();
+        self.require(!idle, &path!["expect", "faults"], "there are no faults to strike");
+        if let Some(Floors::Each(floors)) = &self.workload.expect.faults {
+            let rules = self.workload.faults.len();
+            let message = format!("one number for each of the {rules} rules, in their order");
+            self.require(floors.len() == rules, &path!["expect", "faults"], message);
+        }
+        self.copies();
+        let split_votes = self.workload.expect.split_votes;
+        let nothing = "an expectation of 0 expects nothing";
+        self.require(split_votes != Some(0), &path!["expect", "split_votes"], nothing);
+        let follower_reads = self.workload.expect.follower_reads;
+        let path = path!["expect", "follower_reads"];
+        self.require(follower_reads != Some(0), &path, nothing);
+        let asked = self.workload.clients.follower_reads || follower_reads.is_none();
+        self.require(asked, &path, "no follower answers without `follower_reads` in `clients`");
+        let clients = &self.workload.clients;
+        let is_refused = self.workload.system.is_reference()
+            && self.workload.routing() == Routing::Near
+            && !clients.follower_reads;
+        let message = "followers refuse the reads of near clients without `follower_reads: true`";
+        self.require(!is_refused, &path!["clients", "routing"], message);
+        let is_refused = self.workload.system.is_reference()
+            && self.workload.workload.is_eventual()
+            && !clients.follower_reads;
+        let message = "every node is read in the end, and followers refuse that without \
+                       `follower_reads: true` in `clients`";
+        self.require(!is_refused, &path!["workload", "kind"], message);
+        let within = self.workload.expect.recovers_within;
+        let never = "a recovery within no time never happens";
+        self.require(
+            within.is_none_or(|within| !within.is_zero()),
+            &path!["expect", "recovers_within"],
+            never,
+        );
+        self.drains();
+        if let Progress::On { within, .. } = self.workload.expect.progress {
+            let within = within.is_none_or(|within| !within.is_zero());
+            let message = "no system makes progress within no time";
+            self.require(within, &path!["expect", "progress", "within"], message);
+        }
+    }
+
+    fn copies(&mut self) {
+        let Some(copies) = self.workload.expect.copies else { return };
+        let path = path!["expect", "copies"];
+        let (nodes, system) = (self.workload.system.node_names().len(), &self.workload.system);
+        let copies = copies.of(nodes);
+        let sees_disks = !system.runs_already();
+        self.require(copies <= nodes as u64, &path, format!("there are only {nodes} nodes"));
+        self.require(sees_disks, &path, "nobody sees the disks of nodes that run already");
+        let kind = self.workload.workload.kind;
+        let message = format!("nobody can recognise the writes of a {} in files", kind.name());
+        self.require(kind.writes_numbers(), &path, message);
+    }
+
+    /// Refuses limits for queues where there are none, unless the seed draws the objects.
+    fn drains(&mut self) {
+        let (workload, expect) = (self.workload, &self.workload.expect);
+        let has_queues = workload.workload.has_queues() || workload.draws_objects();
+        for (key, limit) in [
+            ("drains_within", expect.drains_within),
+            ("redelivers_within", expect.redelivers_within),
+        ] {
+            let message = format!("`{key}` goes with `kind: queue` and `kind: broker`");
+            self.require(limit.is_none() || has_queues, &path!["expect", key], message);
+        }
+        let message = "longer than `redelivers_within`, because queues must stay empty for that";
+        let is_possible = !has_queues || workload.drains_within() > workload.quiet_time();
+        self.require(is_possible, &path!["expect", "drains_within"], message);
+    }
+
+    /// Only unknown names are wrong. A mistake that these objects cannot show is worth a warning
+    /// ([`Workload::weakness`](faultline_spec::workload::Workload::weakness)): the seed may have drawn them.
+    fn notices(&mut self) {
+        let known: Vec<_> = Mutation::all().map(Mutation::name).collect();
+        for name in self.workload.expect.notices.keys().filter(|name| !known.contains(&&***name)) {
+            let place = self.map.at(&path!["expect", "notices"]).key(name);
+            let message = format!("unknown mistake `{name}`{}", suggest(name, &known));
+            self.problems.push(Diagnostic { place, message });
+        }
+    }
+
+    fn staleness(&mut self) {
+        let Some(Staleness { time, versions }) = self.workload.expect.staleness else { return };
+        let path = path!["expect", "staleness"];
+        let is_limited = time.is_some() || versions.is_some();
+        self.require(is_limited, &path, "no limit is set: write `staleness: { time: 2s }`");
+        let is_register = self.workload.workload.kind == ObjectKind::Register;
+        self.require(is_register, &path, "only reads of `kind: register` may be old");
+        let is_judged = self.workload.checks().contains(&Check::BoundedStaleness);
+        self.require(is_judged, &path, "`checks` lacks `bounded-staleness`, which judges it");
+    }
+
+    fn stable_latency(&mut self) {
+        let Some(limits) = &self.workload.expect.stable_latency else { return };
+        let path = path!["expect", "stable_latency"];
+        let is_limited = limits.limits().next().is_some();
+        self.require(is_limited, &path, "no limit is set: write `stable_latency: { max: 600ms }`");
+        let is_set = self.workload.workload.kind == ObjectKind::SetFull;
+        self.require(is_set, &path, "`stable_latency` goes with `kind: set-full`");
+        let is_judged = self.workload.checks().contains(&Check::SetFull);
+        self.require(is_judged, &path, "`checks` lacks `set-full`, which judges it");
+    }
+
+    fn gap_max(&mut self) {
+        let functions = self.workload.workload.functions();
+        let known: Vec<_> = functions.iter().map(|(name, _)| *name).collect();
+        let GapMax { all, by_operation } = &self.workload.expect.gap_max;
+        let zero = "a limit of no time is always exceeded";
+        self.require(*all != Some(Duration::ZERO), &path!["expect", "gap_max"], zero);
+        for (operation, limit) in by_operation {
+            let place = self.map.at(&path!["expect", "gap_max"]).key(operation);
+            let message = match functions.iter().find(|(name, _)| name == operation) {
+                Some((_, 0)) => format!("the mix has no {operation}, so none can succeed"),
+                Some(_) if limit.is_zero() => zero.to_string(),
+                Some(_) => continue,
+                None => format!("unknown operation `{operation}`{}", suggest(operation, &known)),
+            };
+            self.problems.push(Diagnostic { place, message });
+        }
+    }
+}

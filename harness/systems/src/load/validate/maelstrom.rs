@@ -1,0 +1,110 @@
+//! Validates what a workload says of a program for Maelstrom.
+
+use faultline_spec::workload::{Fault, Mode, ObjectKind, Packets, Target, Trigger};
+use faultline_spec::yaml::Segment;
+
+use super::Validation;
+use crate::maelstrom::names::{is_client, is_service};
+
+/// The longest name of a node, in bytes. It names files, too.
+const NAME_BYTES_MAX: usize = 100;
+
+impl Validation<'_> {
+    /// Requires a program, and refuses what only other systems have.
+    pub(super) fn maelstrom(&mut self) {
+        let system = &self.workload.system;
+        self.only_for_raft(system);
+        let message = "`program` is missing: what every node runs, such as `program: ./echo.py`";
+        let is_given = system.program.as_ref().is_some_and(|program| !program.is_empty());
+        self.require(is_given, &path!["system"], message);
+        self.no_system_file();
+        self.node_names();
+        let message = "messages between programs for Maelstrom need no `links`";
+        self.require(system.links.is_none(), &path!["system", "links"], message);
+        let work = &self.workload.workload;
+        let is_set = work.kind == ObjectKind::SetFull;
+        let exists_once = is_set || work.kind == ObjectKind::PnCounter;
+        let message = "Maelstrom has one such object, which its messages do not name: `keys: 1`";
+        self.require(!exists_once || work.keys == 1, &path!["workload", "keys"], message);
+        let message = "`workload` says which of Maelstrom's workloads a `set-full` is";
+        let goes_with_kind = is_set || system.workload.is_none();
+        self.require(goes_with_kind, &path!["system", "workload"], message);
+    }
+
+    /// Requires names that neither targets nor messages can take for something else.
+    fn node_names(&mut self) {
+        let system = &self.workload.system;
+        let has_all = system.names.is_empty() || system.names.len() == system.nodes as usize;
+        self.require(has_all, &path!["system", "names"], "one name for each of the `nodes`");
+        for (place, name) in system.names.iter().enumerate() {
+            let path = path!["system", "names", place];
+            let is_free = matches!(Target::parse(name), Ok(Target::Node(_)))
+                && name.len() <= NAME_BYTES_MAX
+                && !is_client(name)
+                && !is_service(name);
+            let message = format!(
+                "`{name}` cannot name a node: a name has up to {NAME_BYTES_MAX} letters, digits, \
+                 `-`, `_` and `.`, and is not that of a client, a service or a role"
+            );
+            self.require(is_free, &path, message);
+            let is_new = !system.names[..place].contains(name);
+            self.require(is_new, &path, format!("{name} is named twice"));
+        }
+    }
+
+    /// Refuses what only `kind: maelstrom` has.
+    pub(super) fn only_for_maelstrom(&mut self) {
+        let system = &self.workload.system;
+        for (key, is_given) in [
+            ("program", system.program.is_some()),
+            ("arguments", !system.arguments.is_empty()),
+            ("names", !system.names.is_empty()),
+            ("latency", system.latency.is_some()),
+            ("latency_distribution", system.latency_distribution.is_some()),
+            ("topology", system.topology.is_some()),
+            ("workload", system.workload.is_some()),
+        ] {
+            let message = format!("`{key}` is for `kind: maelstrom`");
+            self.require(!is_given, &path!["system", key], message);
+        }
+        let is_limited = self.workload.expect.messages_per_operation.is_some();
+        let message = "only the messages of `kind: maelstrom` are counted";
+        self.require(!is_limited, &path!["expect", "messages_per_operation"], message);
+    }
+}
+
+/// Returns why a fault cannot strike programs for Maelstrom, or the messages between them.
+pub(super) fn objection(fault: &Fault) -> Option<&'static str> {
+    match fault {
+        _ if fault.needs_leader() || fault.needs_candidate() => {
+            Some("programs for Maelstrom do not tell who leads: name nodes, or `any`")
+        }
+        Fault::Partition(partition) if partition.mode == Mode::Reject => {
+            Some("messages can be dropped or held, but nobody refuses them")
+        }
+        Fault::Packets(packets) => of_packets(packets),
+        Fault::Connections(_) => Some("programs for Maelstrom have no connections"),
+        Fault::Members(_) | Fault::Replace(_) | Fault::Transfer(_) => {
+            Some("programs for Maelstrom have the same nodes all the time, and no operator")
+        }
+        Fault::Upgrade(_) => Some("programs for Maelstrom have one version"),
+        Fault::Hook(_) => Some("only a system file has hooks"),
+        _ => None,
+    }
+}
+
+fn of_packets(packets: &Packets) -> Option<&'static str> {
+    let Packets { corrupt, undetected, mtu, ecn, rebind, .. } = packets;
+    let needs_packets = *corrupt > 0.0 || *undetected || *rebind;
+    (needs_packets || mtu.is_some() || ecn.is_some()).then_some(
+        "messages between programs for Maelstrom are lost, late, doubled or out of order, but never \
+         damaged: `corrupt`, `mtu`, `ecn` and `rebind` need packets",
+    )
+}
+
+/// Returns why nobody can wait for an event of programs for Maelstrom.
+pub(super) fn unobservable(trigger: &Trigger) -> Option<&'static str> {
+    let message = "programs for Maelstrom tell of no leader and no log; `operations` and \
+                   `message` can be awaited";
+    (!matches!(trigger, Trigger::Operations(_) | Trigger::Message(_))).then_some(message)
+}

@@ -1,0 +1,375 @@
+//! Validates a workload that parsed correctly, and reports all errors at once.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use faultline_spec::workload::{
+    Behind, CaughtUp, Choice, Fault, FaultRule, Lasts, NODES_MAX, ObjectKind, RuleStep, TIMES_MAX,
+    Target, Trigger, When, Workload, duration_words, latest_generator,
+};
+use faultline_spec::yaml::{Diagnostic, Node, Segment, suggest};
+
+/// The most nodes of a program for Maelstrom, which are small.
+const SMALL_NODES_MAX: u32 = 100;
+const CLIENTS_MAX: u32 = 1_000;
+/// The maximum number of runs that a workload can ask for.
+const RUNS_MAX: u32 = 10_000;
+const KEYS_MAX: u32 = 100_000;
+/// The range of the time to live of a lease. The final reads wait until the last one has expired.
+const TTL_MIN: Duration = Duration::from_millis(100);
+const TTL_MAX: Duration = Duration::from_secs(5);
+/// The longest run with faults.
+const DAY: Duration = Duration::from_secs(24 * 3_600);
+/// The maximum of `retry_for`, because an unanswered operation can delay the end of a run this
+/// long.
+const RETRY_FOR_MAX: Duration = Duration::from_secs(30);
+
+/// Returns all errors, in the order of the file.
+pub(super) fn validate(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
+    let mut check = Validation { workload, map, problems: Vec::new() };
+    check.name();
+    check.system();
+    check.sizes();
+    check.work();
+    for number in 0..workload.faults.len() {
+        check.rule(number);
+    }
+    check.checks();
+    check.expectations();
+    check.problems.sort_by_key(|problem| problem.place);
+    check.problems
+}
+
+/// Whether a character may stand in the name of a workload, which names directories, too.
+pub(super) fn is_plain(c: char) -> bool {
+    c.is_alphanumeric() || "-_.".contains(c)
+}
+
+/// Returns why the name of a workload is invalid, if it is.
+pub fn objection_to_name(workload: &Workload) -> Option<String> {
+    first_objection(workload, |check| check.name())
+}
+
+/// Returns why a fault from elsewhere, such as the schedule of a run, does not fit a workload.
+/// Returns None if it does.
+pub fn objection_to(workload: &Workload, fault: &Fault) -> Option<String> {
+    first_objection(workload, |check| check.fault(&[], fault))
+}
+
+fn first_objection(workload: &Workload, check: impl FnOnce(&mut Validation<'_>)) -> Option<String> {
+    let map = Node::nowhere();
+    let mut validation = Validation { workload, map: &map, problems: Vec::new() };
+    check(&mut validation);
+    validation.problems.into_iter().next().map(|problem| problem.message)
+}
+
+struct Validation<'a> {
+    workload: &'a Workload,
+    map: &'a Node,
+    problems: Vec<Diagnostic>,
+}
+
+/// Builds a path of keys and indices: `path!["faults", 3, "for"]`.
+macro_rules! path {
+    ($($segment:expr),*) => { [$(Segment::from($segment)),*] };
+}
+
+mod checks;
+mod expectations;
+mod initial;
+mod maelstrom;
+mod running;
+mod system;
+
+/// Returns a path with more segments appended.
+fn extended<const N: usize>(path: &[Segment], more: [Segment; N]) -> Vec<Segment> {
+    path.iter().cloned().chain(more).collect()
+}
+
+/// Returns the path of a step of a rule.
+pub(super) fn step_path(number: usize, rule: &FaultRule, place: usize) -> Vec<Segment> {
+    let path = path!["faults", number];
+    match rule.in_sequence {
+        true => extended(&path, ["sequence".into(), place.into()]),
+        false => path.to_vec(),
+    }
+}
+
+impl Validation<'_> {
+    fn require(&mut self, holds: bool, path: &[Segment], message: impl Into<String>) {
+        if !holds {
+            let place = Some(self.map.at(path).place);
+            self.problems.push(Diagnostic { place, message: message.into() });
+        }
+    }
+
+    fn name(&mut self) {
+        let name = &self.workload.name;
+        let good = !name.is_empty() && !name.starts_with('.') && name.chars().all(is_plain);
+        let message = format!(
+            "a name has letters, digits, `-`, `_` and `.`: `{name}` cannot name a run (without \
+             `name`, the file gives it)"
+        );
+        self.require(good, &path!["name"], message);
+        // The name of the run directory adds time and seed, and must still be a valid file name.
+        self.require(name.len() <= 200, &path!["name"], "a name has at most 200 characters");
+    }
+
+    fn sizes(&mut self) {
+        let Workload { system, clients, duration, .. } = self.workload;
+        let most = if system.maelstrom.is_some() { SMALL_NODES_MAX } else { NODES_MAX };
+        let nodes = format!("a cluster has 1 to {most} nodes");
+        self.require((1..=most).contains(&system.nodes), &path!["system", "nodes"], nodes);
+        for (key, timeout) in [
+            ("election_timeout", system.election_timeout),
+            ("first_election_timeout", system.first_election_timeout),
+        ] {
+            let long_enough = timeout.is_none_or(|timeout| timeout >= Duration::from_millis(100));
+            let message = "at least 100ms: heartbeats come every 50ms";
+            self.require(long_enough, &path!["system", key], message);
+        }
+        let members = system.members.is_none_or(|members| (1..=system.nodes).contains(&members));
+        let message = "the members are some of the nodes, or all";
+        self.require(members, &path!["system", "members"], message);
+        let is_some_entries = system.snapshot_entries != Some(0);
+        let message = "a snapshot covers at least one entry";
+        self.require(is_some_entries, &path!["system", "snapshot_entries"], message);
+        for (key, message) in system.limits.unwrap_or_default().objections() {
+            self.require(false, &path!["system", "limits", key], message);
+        }
+        let count = path!["clients", "count"];
+        self.require(clients.count > 0, &count, "at least one client is needed");
+        self.require(
+            clients.count <= CLIENTS_MAX,
+            &count,
+            format!("at most {CLIENTS_MAX} clients"),
+        );
+        let rate = path!["clients", "rate"];
+        // With Maelstrom, people watch an election that way.
+        let may_idle = system.maelstrom.is_some();
+        self.require(clients.rate > 0.0 || may_idle, &rate, "a rate of 0 asks for nothing");
+        self.require(clients.rate == 0.0 || clients.rate >= 0.01, &rate, "at least 0.01/s");
+        self.require(clients.rate <= 1e6, &rate, "at most 1000000/s");
+        let timeout = path!["clients", "timeout"];
+        self.require(!clients.timeout.is_zero(), &timeout, "a time-out of 0 lets nothing succeed");
+        let retry_for = clients
+            .retry_for
+            .is_none_or(|retry_for| retry_for > clients.timeout && retry_for <= RETRY_FOR_MAX);
+        let message = "longer than the time-out of one attempt, and at most 30s";
+        self.require(retry_for, &path!["clients", "retry_for"], message);
+        let is_known = (1..=latest_generator()).contains(&clients.generator);
+        let message = format!("the versions of the generator are 1 to {}", latest_generator());
+        self.require(is_known, &path!["clients", "generator"], message);
+        let runs = self.workload.runs.is_none_or(|runs| (1..=RUNS_MAX).contains(&runs));
+        self.require(runs, &path!["runs"], format!("from 1 to {RUNS_MAX}"));
+        let length = path!["duration"];
+        self.require(!duration.is_zero(), &length, "a run of no length proves nothing");
+        let is_watch = self.workload.faults.is_empty();
+        let message = "at most a day; a watch without faults may last 31 days";
+        self.require(*duration <= DAY || is_watch, &length, message);
+    }
+
+    fn work(&mut self) {
+        let work = &self.workload.workload;
+        let is_given = work.kind != ObjectKind::Described("");
+        let message = "name the objects: `kind: register` or another kind, or `object: FILE`";
+        self.require(is_given, &path!["workload"], message);
+        let keys = path!["workload", "keys"];
+        self.require(work.keys > 0, &keys, "at least one key is needed");
+        self.require(work.keys <= KEYS_MAX, &keys, format!("at most {KEYS_MAX} keys"));
+        self.mix();
+        self.initial();
+        self.generator();
+        let name = work.kind.name();
+        for (key, value, range) in [
+            ("elements", work.elements, 1..=10_000),
+            ("txn_length", work.txn_length, 1..=64),
+            ("writes_per_key", work.writes_per_key, 1..=u32::MAX),
+            ("active_keys", work.active_keys, 1..=KEYS_MAX),
+            ("accounts", work.accounts, 2..=1_000),
+            ("balance", work.balance, 1..=1_000_000),
+        ] {
+            let Some(value) = value else { continue };
+            let path = path!["workload", key];
+            let belongs = work.kind.options().contains(&key);
+            self.require(belongs, &path, format!("`{key}` does not go with `kind: {name}`"));
+            let (least, most) = (range.start(), range.end());
+            self.require(range.contains(&value), &path, format!("from {least} to {most}"));
+        }
+        let belongs = work.consistency.is_none() || work.kind.options().contains(&"consistency");
+        let message = format!("`consistency` does not go with `kind: {name}`");
+        self.require(belongs, &path!["workload", "consistency"], message);
+        let belongs = work.delivery.is_none() || work.kind == ObjectKind::Broker;
+        let message = format!("`delivery` does not go with `kind: {name}`");
+        self.require(belongs, &path!["workload", "delivery"], message);
+        for (key, is_given) in
+            [("eventual", work.eventual), ("grow_only", work.grow_only), ("commits", work.commits)]
+        {
+            let belongs = !is_given || work.kind.options().contains(&key);
+            let message = format!("`{key}` does not go with `kind: {name}`");
+            self.require(belongs, &path!["workload", key], message);
+        }
+        for (key, value) in [("ttl", work.ttl), ("drift", work.drift)] {
+            let path = path!["workload", key];
+            let belongs = value.is_none() || work.kind.options().contains(&key);
+            self.require(belongs, &path, format!("`{key}` does not go with `kind: {name}`"));
+        }
+        let is_possible = (TTL_MIN..=TTL_MAX).contains(&work.ttl());
+        self.require(is_possible, &path!["workload", "ttl"], "from 100ms to 5s");
+        let is_short = work.drift.is_none_or(|drift| drift < work.ttl());
+        self.require(is_short, &path!["workload", "drift"], "shorter than the time to live");
+        let early = self.workload.system.first_election_timeout.is_some();
+        let message = "a bank is filled before the first fault, and needs a leader for that";
+        let path = path!["system", "first_election_timeout"];
+        self.require(work.kind != ObjectKind::Bank || !early, &path, message);
+    }
+
+    /// Refuses options of the generator that would have no effect.
+    fn generator(&mut self) {
+        let work = &self.workload.workload;
+        let is_used = work.active_keys.is_none() || work.writes_per_key.is_some();
+        let message = "`active_keys` needs `writes_per_key`";
+        self.require(is_used, &path!["workload", "active_keys"], message);
+        let has_values = work.kind.writes_numbers() || work.kind == ObjectKind::PnCounter;
+        let message = format!("`zero` does not go with `kind: {}`", work.kind.name());
+        self.require(work.zero.is_none() || has_values, &path!["workload", "zero"], message);
+        let is_possible = work.zero != Some(true) || self.workload.writes_zero();
+        let message = "clients write no 0 with `initial`, `copies` or `generator: 1`";
+        self.require(is_possible, &path!["workload", "zero"], message);
+    }
+
+    fn mix(&mut self) {
+        let work = &self.workload.workload;
+        let known = &work.mixed()[..];
+        let unknown = |name: &&String| !known.contains(&name.as_str());
+        for name in work.mix.iter().flat_map(BTreeMap::keys).filter(unknown) {
+            let place = self.map.at(&path!["workload", "mix"]).key(name);
+            let message = format!("unknown key `{name}` in `mix`{}", suggest(name, known));
+            self.problems.push(Diagnostic { place, message });
+        }
+        let nothing = work.mix.is_some() && work.weights().iter().all(|(_, weight)| *weight == 0);
+        let message = match known {
+            [] => "a client of a lock acquires and releases in turn: there is no mix",
+            _ => "at least one operation must have a weight above 0",
+        };
+        self.require(!nothing, &path!["workload", "mix"], message);
+    }
+
+    fn rule(&mut self, number: usize) {
+        let rule = &self.workload.faults[number];
+        let rule_path = path!["faults", number];
+        let key = |key: &str| extended(&rule_path, [key.into()]);
+        let (duration, length) = (self.workload.duration, rule.length());
+        let long = if rule.in_sequence { key("sequence") } else { key("for") };
+        match &rule.when {
+            When::Every(period) => {
+                let period_words = duration_words(*period);
+                let short = format!("a fault must be shorter than its period of {period_words}");
+                self.require(length < *period, &long, short);
+                let never = "the period is longer than the run: the fault would never happen";
+                self.require(*period <= duration, &key("every"), never);
+            }
+            When::At(at) => {
+                let late = "the fault must end within the run";
+                self.require(*at + length <= duration, &key("at"), late);
+            }
+            When::On(trigger, times) => {
+                self.trigger(&key("on"), trigger);
+                let some = (1..=TIMES_MAX).contains(times);
+                self.require(some, &key("times"), format!("from 1 to {TIMES_MAX}"));
+                let late = "the fault must be able to end within the run";
+                self.require(length <= duration, &long, late);
+            }
+        }
+        let nothing = rule.faults().next().is_none();
+        self.require(!(rule.in_sequence && nothing), &key("sequence"), "a fault is needed");
+        for (place, step) in rule.steps.iter().enumerate() {
+            self.step(&step_path(number, rule, place), step, rule.in_sequence);
+        }
+    }
+
+    fn step(&mut self, path: &[Segment], step: &RuleStep, in_sequence: bool) {
+        let key = |key: &str| extended(path, [key.into()]);
+        if let Some(trigger) = &step.on {
+            self.trigger(&key("on"), trigger);
+        }
+        if let Some(trigger) = &step.until {
+            self.trigger(&key("until"), trigger);
+        }
+        let waits = in_sequence && step.faults.is_empty();
+        let length_key = if waits { key("wait") } else { key("for") };
+        let zero = step.lasts == Lasts::For(Duration::ZERO);
+        self.require(!zero, &length_key, "a fault of length zero does nothing");
+        let stays = step.lasts == Lasts::Ever && self.workload.workload.is_eventual();
+        let message = "eventually consistent objects are judged when all nodes are back, because \
+                       a node that stays away may be the only one to know of a change";
+        self.require(!stays, &length_key, message);
+        let choice = step.choice.key();
+        let chosen: u64 = step.faults.iter().map(|each| u64::from(each.weight)).sum();
+        self.require(chosen > 0 || waits, &key(choice), "at least one fault is needed");
+        for (index, weighted) in step.faults.iter().enumerate() {
+            let kind = weighted.fault.kind();
+            self.fault(
+                &extended(path, [choice.into(), index.into(), kind.into()]),
+                &weighted.fault,
+            );
+            let alone = step.choice == Choice::AllOf && weighted.weight != 1;
+            let weight = extended(path, [choice.into(), index.into(), "weight".into()]);
+            self.require(!alone, &weight, "weights go with `one_of`: of all, none is chosen");
+        }
+    }
+
+    fn trigger(&mut self, path: &[Segment], trigger: &Trigger) {
+        self.observable(path, trigger);
+        let path = extended(path, [trigger.key().into()]);
+        for (key, target) in trigger.targets() {
+            self.target(&extended(&path, [key.into()]), target);
+        }
+        let one = Target::is_one;
+        match trigger {
+            Trigger::Operations(count) => {
+                self.require(*count > 0, &path, "after 0 operations is at once: write `at: 0s`");
+            }
+            Trigger::Message(event) => {
+                self.message_kinds(&path, &event.kinds);
+                let path = extended(&path, ["nth".into()]);
+                self.require(event.nth != Some(0), &path, "messages are counted from 1");
+            }
+            Trigger::Behind(Behind { node, entries }) => {
+                self.require(one(node), &path, "one node is meant");
+                self.require(*entries > 0, &path, "at least one entry");
+            }
+            Trigger::CaughtUp(CaughtUp { node }) => {
+                self.require(one(node), &path, "one node is meant");
+            }
+            Trigger::Leader(_) => {}
+        }
+    }
+
+    fn fault(&mut self, path: &[Segment], fault: &Fault) {
+        for (key, target) in fault.targets() {
+            let at = extended(path, [key.into()]);
+            match fault {
+                Fault::Packets(_) | Fault::Connections(_) if *target == Target::Clients => {}
+                // `partition` validates both sides of each grudge, at their own positions.
+                Fault::Partition(_) if key == "grudge" => {}
+                _ => self.target(&at, target),
+            }
+        }
+        if let Fault::Messages(messages) = fault {
+            self.message_kinds(path, &messages.kinds);
+        }
+        self.possible(path, fault);
+        for (keys, message) in fault.objections(&self.workload.system.node_names()) {
+            let keys = keys.iter().map(|key| Segment::from(key.as_str()));
+            let at: Vec<_> = path.iter().cloned().chain(keys).collect();
+            self.require(false, &at, message);
+        }
+    }
+
+    fn target(&mut self, path: &[Segment], target: &Target) {
+        for message in target.objections(&self.workload.system.node_names()) {
+            self.require(false, path, message);
+        }
+    }
+}

@@ -1,0 +1,361 @@
+//! How the messages of Maelstrom's workloads differ from those that bridges know
+//! (`described/clients/bodies.rs`).
+//!
+//! Keys are numbers, in logs as texts, and what exists once has none.
+
+use checker::history::EventType;
+use faultline_base::sanitize::shortened;
+use faultline_spec::plan::{Action, Operation};
+use faultline_spec::workload::{ObjectKind, SetWorkload};
+use serde_json::{Map, Value, json};
+
+use super::schema::{self, Type};
+use crate::Outcome;
+use crate::described::clients::bodies;
+
+/// The messages of one workload.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Bodies {
+    pub(super) kind: ObjectKind,
+    pub(super) set_workload: SetWorkload,
+}
+
+impl Bodies {
+    /// Returns the body of the request for an operation.
+    pub(super) fn request(self, operation: &Operation) -> Value {
+        let mut body = bodies::request(operation);
+        match self.kind {
+            ObjectKind::Register => body["key"] = numbered(&body["key"]),
+            ObjectKind::ListAppend | ObjectKind::RwRegister => {
+                for step in steps(&mut body) {
+                    step[1] = numbered(&step[1]);
+                }
+            }
+            ObjectKind::Stream => {
+                let text = |key: &str| numbered(&key.into()).to_string();
+                if let Some(key) = body["key"].as_str() {
+                    body["key"] = text(key).into();
+                }
+                let keys = body.get_mut("keys").and_then(Value::as_array_mut);
+                for key in keys.into_iter().flatten() {
+                    *key = key.as_str().map(text).into();
+                }
+                rename(&mut body, "offsets", text);
+            }
+            ObjectKind::SetFull | ObjectKind::PnCounter => {
+                let fields = body.as_object_mut().expect("a body is an object");
+                fields.remove("key");
+                if self.broadcasts()
+                    && let Some(message) = fields.remove("element")
+                {
+                    return json!({ "type": "broadcast", "message": message });
+                }
+            }
+            _ => {}
+        }
+        body
+    }
+
+    /// Returns the body of one request for the same action on several logs.
+    pub(super) fn joint_request(self, operations: &[Operation]) -> Option<Value> {
+        operations.iter().map(|operation| self.request(operation)).reduce(|mut joint, mut other| {
+            for (field, value) in joint.as_object_mut().into_iter().flatten() {
+                match (value, &mut other[field]) {
+                    (Value::Object(offsets), Value::Object(more)) => offsets.append(more),
+                    (Value::Array(keys), Value::Array(more)) => keys.append(more),
+                    _ => {}
+                }
+            }
+            joint
+        })
+    }
+
+    /// Classifies the body of an answer.
+    pub(super) fn outcome(self, operation: &Operation, mut answer: Value) -> Outcome {
+        if answer["type"] == "error" {
+            return self.error(operation, &answer);
+        }
+        if let Err(why) = self.check(operation, &answer) {
+            return malformed(operation, &why);
+        }
+        match self.kind {
+            ObjectKind::ListAppend | ObjectKind::RwRegister => {
+                for step in steps(&mut answer) {
+                    if let Some(number) = step.get(1).and_then(Value::as_u64) {
+                        step[1] = format!("k{number}").into();
+                    }
+                    // No transaction writes 0. Many languages have it for a number that is missing.
+                    if self.kind == ObjectKind::RwRegister && step.get(2) == Some(&json!(0)) {
+                        step[2] = Value::Null;
+                    }
+                }
+            }
+            ObjectKind::Stream => {
+                // Go writes null for an empty map.
+                if let Some(logs @ Value::Null) = answer.get_mut("msgs") {
+                    *logs = json!({});
+                }
+                for field in ["msgs", "offsets"] {
+                    rename(&mut answer, field, |key| format!("k{key}"));
+                }
+            }
+            ObjectKind::Register | ObjectKind::SetFull => {
+                return Outcome::ok(self.completion(operation, &answer));
+            }
+            ObjectKind::UniqueIds => return Outcome::ok(scalar(&answer["id"])),
+            _ => {}
+        }
+        bodies::classify(operation, &answer)
+    }
+
+    /// Returns the value that completes an operation on a register or a set. A read keeps values of
+    /// any type, so that the checker reports them.
+    fn completion(self, operation: &Operation, answer: &Value) -> Value {
+        let Some((field, _)) = self.result(operation) else { return operation.value() };
+        match (self.kind, &answer[field]) {
+            (ObjectKind::SetFull, elements) => {
+                elements.as_array().into_iter().flatten().map(scalar).collect()
+            }
+            (_, Value::Null) => Value::Null,
+            (_, value) => scalar(value),
+        }
+    }
+
+    /// Classifies an error. Only of a register does code 20, "key does not exist", tell the state.
+    fn error(self, operation: &Operation, answer: &Value) -> Outcome {
+        if answer["code"] == 20 && self.is_of_maelstrom() && self.kind != ObjectKind::Register {
+            let text = shortened(answer["text"].as_str().unwrap_or_default(), 200);
+            return Outcome::unanswered(EventType::Fail, operation, format!("error 20: {text}"));
+        }
+        bodies::classify(operation, answer)
+    }
+
+    /// Checks the form of a response that is no error.
+    fn check(self, operation: &Operation, answer: &Value) -> Result<(), String> {
+        let result = self.result(operation);
+        if self.is_of_maelstrom() {
+            let request = self.request(operation);
+            return schema::check(request["type"].as_str().unwrap_or_default(), result, answer);
+        }
+        let missing = result.filter(|(field, _)| answer.get(field).is_none());
+        missing.map_or(Ok(()), |(field, _)| Err(format!("it has no field `{field}`")))
+    }
+
+    /// Returns the field of an answer with what the operation returns.
+    fn result(self, operation: &Operation) -> Option<(&'static str, Type)> {
+        Some(match (&operation.action, self.kind) {
+            (Action::Read { .. }, _) if self.broadcasts() => ("messages", Type::List),
+            (Action::Read { .. }, ObjectKind::SetFull) => ("value", Type::List),
+            (Action::Read { .. }, ObjectKind::PnCounter) => ("value", Type::Integer),
+            (Action::Read { .. }, _) => ("value", Type::Any),
+            (Action::Generate, _) => ("id", Type::Any),
+            (Action::Echo(_), _) => ("echo", Type::Any),
+            (Action::Send(_), _) => ("offset", Type::Integer),
+            (Action::Poll { .. }, _) => ("msgs", Type::Map),
+            (Action::Committed, _) => ("offsets", Type::Map),
+            (Action::Transaction(_), _) => ("txn", Type::List),
+            _ => return None,
+        })
+    }
+
+    /// Whether Maelstrom has a workload on such objects. Others have the messages of bridges.
+    fn is_of_maelstrom(self) -> bool {
+        use ObjectKind::{
+            Echo, ListAppend, PnCounter, Register, RwRegister, SetFull, Stream, UniqueIds,
+        };
+        [Echo, ListAppend, PnCounter, Register, RwRegister, SetFull, Stream, UniqueIds]
+            .contains(&self.kind)
+    }
+
+    /// Whether nodes are told their neighbours.
+    pub(super) fn broadcasts(self) -> bool {
+        self.kind == ObjectKind::SetFull && self.set_workload == SetWorkload::Broadcast
+    }
+}
+
+/// Creates the outcome of a malformed response: the operation may have taken effect. An echo has no
+/// effect but its response, so the checker gets what came back instead.
+fn malformed(operation: &Operation, why: &str) -> Outcome {
+    match operation.action {
+        Action::Echo(_) => Outcome::ok(json!({ "malformed": why })),
+        _ => Outcome::unanswered(EventType::Info, operation, format!("malformed response: {why}")),
+    }
+}
+
+/// Returns any JSON value as histories have it: an integer or a string.
+fn scalar(value: &Value) -> Value {
+    if value.is_i64() || value.is_string() { value.clone() } else { value.to_string().into() }
+}
+
+/// Returns the steps of a transaction that are lists.
+fn steps(body: &mut Value) -> impl Iterator<Item = &mut Value> {
+    let steps = body.get_mut("txn").and_then(Value::as_array_mut);
+    steps.into_iter().flatten().filter(|step| step.is_array())
+}
+
+/// Gives other names to what a field has, if that is an object.
+fn rename(body: &mut Value, field: &str, name: impl Fn(&str) -> String) {
+    if let Some(Value::Object(fields)) = body.get_mut(field) {
+        let renamed = std::mem::take(fields).into_iter().map(|(key, value)| (name(&key), value));
+        *fields = renamed.collect::<Map<_, _>>();
+    }
+}
+
+/// Returns the number of a key: 3 for `k3`.
+fn numbered(key: &Value) -> Value {
+    let number = key.as_str().and_then(|key| key.strip_prefix('k')?.parse::<u64>().ok());
+    number.map_or_else(|| key.clone(), Value::from)
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_spec::plan::Micro;
+
+    use super::*;
+
+    fn check(bodies: Bodies, action: Action, request: Value, answer: Value, expected: Value) {
+        let operation = Operation::on("k3", action);
+        assert_eq!(bodies.request(&operation), request);
+        let outcome = bodies.outcome(&operation, answer);
+        assert_eq!((outcome.event_type, outcome.value), (EventType::Ok, expected));
+    }
+
+    #[test]
+    fn messages_are_those_of_maelstroms_workloads() {
+        let of = |kind| Bodies { kind, set_workload: SetWorkload::Broadcast };
+        check(
+            of(ObjectKind::Register),
+            Action::Cas { old: Some(1), new: 2 },
+            json!({ "type": "cas", "key": 3, "from": 1, "to": 2 }),
+            json!({ "type": "cas_ok" }),
+            json!([1, 2]),
+        );
+        check(
+            of(ObjectKind::RwRegister),
+            Action::Transaction(vec![
+                Micro::Read { key: "k0".into() },
+                Micro::Write { key: "k1".into(), value: 5 },
+            ]),
+            json!({ "type": "txn", "txn": [["r", 0, null], ["w", 1, 5]] }),
+            json!({ "type": "txn_ok", "txn": [["r", 0, 7], ["w", 1, 5]] }),
+            json!([["r", "k0", 7], ["w", "k1", 5]]),
+        );
+        check(
+            of(ObjectKind::RwRegister),
+            Action::Transaction(vec![Micro::Read { key: "k0".into() }]),
+            json!({ "type": "txn", "txn": [["r", 0, null]] }),
+            json!({ "type": "txn_ok", "txn": [["r", 0, 0]] }),
+            json!([["r", "k0", null]]),
+        );
+        check(
+            of(ObjectKind::Stream),
+            Action::Send(7),
+            json!({ "type": "send", "key": "3", "msg": 7 }),
+            json!({ "type": "send_ok", "offset": 4 }),
+            json!([4, 7]),
+        );
+        check(
+            of(ObjectKind::Stream),
+            Action::Poll { from: json!(4) },
+            json!({ "type": "poll", "offsets": { "3": 4 } }),
+            json!({ "type": "poll_ok", "msgs": { "3": [[4, 7]] } }),
+            json!([[4, 7]]),
+        );
+        check(
+            of(ObjectKind::Stream),
+            Action::Committed,
+            json!({ "type": "list_committed_offsets", "keys": ["3"] }),
+            json!({ "type": "list_committed_offsets_ok", "offsets": { "3": 4 } }),
+            json!(4),
+        );
+        for logs in [json!({}), json!({ "3": null }), Value::Null] {
+            let poll = Operation::on("k3", Action::Poll { from: json!(4) });
+            let answer = json!({ "type": "poll_ok", "msgs": logs });
+            let outcome = of(ObjectKind::Stream).outcome(&poll, answer);
+            assert_eq!((outcome.event_type, outcome.value), (EventType::Ok, json!([])));
+        }
+        let insert = || Action::Insert { element: 9, tells: false };
+        check(
+            of(ObjectKind::SetFull),
+            insert(),
+            json!({ "type": "broadcast", "message": 9 }),
+            json!({ "type": "broadcast_ok" }),
+            json!(9),
+        );
+        check(
+            of(ObjectKind::SetFull),
+            Action::Read { missing: json!([]) },
+            json!({ "type": "read" }),
+            json!({ "type": "read_ok", "messages": [9] }),
+            json!([9]),
+        );
+        check(
+            Bodies { kind: ObjectKind::SetFull, set_workload: SetWorkload::GSet },
+            insert(),
+            json!({ "type": "add", "element": 9 }),
+            json!({ "type": "add_ok" }),
+            json!(9),
+        );
+        check(
+            of(ObjectKind::PnCounter),
+            Action::Add(-2),
+            json!({ "type": "add", "delta": -2 }),
+            json!({ "type": "add_ok" }),
+            json!(-2),
+        );
+        let silent = of(ObjectKind::Register).outcome(
+            &Operation::on("k3", Action::Read { missing: Value::Null }),
+            json!({ "type": "read_ok" }),
+        );
+        assert!(silent.error.unwrap().ends_with("has no field `value`"));
+        let generate = json!({ "type": "generate" });
+        for (id, expected) in [
+            (json!([1, "a"]), json!("[1,\"a\"]")),
+            (json!(5), json!(5)),
+            (Value::Null, json!("null")),
+        ] {
+            let answer = json!({ "type": "generate_ok", "id": id });
+            check(of(ObjectKind::UniqueIds), Action::Generate, generate.clone(), answer, expected);
+        }
+    }
+
+    #[test]
+    fn one_request_names_several_logs() {
+        let bodies = Bodies { kind: ObjectKind::Stream, set_workload: SetWorkload::GSet };
+        let joint = |actions: [Action; 2]| {
+            let [first, second] = actions;
+            bodies.joint_request(&[Operation::on("k1", first), Operation::on("k5", second)])
+        };
+        let polls = joint([3, 0].map(|from| Action::Poll { from: json!(from) }));
+        assert_eq!(polls, Some(json!({ "type": "poll", "offsets": { "1": 3, "5": 0 } })));
+        let lists = joint([Action::Committed, Action::Committed]);
+        assert_eq!(lists, Some(json!({ "type": "list_committed_offsets", "keys": ["1", "5"] })));
+    }
+
+    #[test]
+    fn only_a_register_is_empty_by_error_20() {
+        let read = Operation::on("k0", Action::Read { missing: Value::Null });
+        for (kind, expected) in [
+            (ObjectKind::Register, EventType::Ok),
+            (ObjectKind::PnCounter, EventType::Fail),
+            (ObjectKind::SetFull, EventType::Fail),
+        ] {
+            let bodies = Bodies { kind, set_workload: SetWorkload::GSet };
+            let outcome = bodies.outcome(&read, json!({ "type": "error", "code": 20 }));
+            assert_eq!(outcome.event_type, expected, "{kind:?}");
+        }
+    }
+
+    #[test]
+    fn read_of_another_type_is_recorded() {
+        for (kind, value, expected) in [
+            (ObjectKind::Register, json!("5"), json!("5")),
+            (ObjectKind::SetFull, json!([1, "2", 3.0]), json!([1, "2", "3.0"])),
+        ] {
+            let read = Operation::on("k0", Action::Read { missing: Value::Null });
+            let bodies = Bodies { kind, set_workload: SetWorkload::GSet };
+            let outcome = bodies.outcome(&read, json!({ "type": "read_ok", "value": value }));
+            assert_eq!(outcome, Outcome::ok(expected));
+        }
+    }
+}

@@ -1,0 +1,243 @@
+//! Programs that were written for Maelstrom: they read messages from standard input, and write them
+//! to standard output. The harness is their network, their clients and their services.
+
+mod bodies;
+mod calls;
+mod client;
+mod description;
+mod inboxes;
+mod input;
+mod links;
+mod message;
+pub mod names;
+mod network;
+mod output;
+mod schema;
+mod services;
+mod topology;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use async_trait::async_trait;
+use faultline_base::run_directory::RunDirectory;
+use faultline_net::MessageLinks;
+use faultline_spec::workload::MaelstromProgram;
+use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
+use tokio_util::task::AbortOnDropHandle;
+
+use self::bodies::Bodies;
+use self::client::MaelstromClient;
+pub use self::links::MaelstromLinks;
+use self::message::quoted;
+use self::output::{LINE_BYTES_MAX, Outputs, Start};
+use self::topology::neighbours;
+use super::described::find_program;
+use super::{Client, Launch, Monitor, NodeStart, Operator, Program, Setup, Status, Stop, System};
+
+/// How long a node may take to answer `init`. Virtual machines start slowly.
+const INIT_LIMIT: Duration = Duration::from_secs(30);
+/// After this time without `init_ok`, nodes that have written to their peers get their messages:
+/// each may wait for the other, with a timeout as short as a second.
+const DEADLOCK_AFTER: Duration = Duration::from_millis(250);
+/// How long a node may take to answer `topology`.
+const TOPOLOGY_LIMIT: Duration = Duration::from_secs(10);
+/// The variable with the directory that survives a restart.
+const DATA_VARIABLE: &str = "MAELSTROM_DATA_DIR";
+
+/// A system whose nodes run a program for Maelstrom.
+#[derive(Debug)]
+pub struct Maelstrom {
+    program: Arc<MaelstromProgram>,
+    path: PathBuf,
+    nodes: Vec<String>,
+    bodies: Bodies,
+    directory: RunDirectory,
+    links: MaelstromLinks,
+    outputs: Outputs,
+    _deliveries: [AbortOnDropHandle<()>; 2],
+}
+
+impl Maelstrom {
+    /// Makes sure that the program is there.
+    pub fn open(
+        setup: &Setup<'_>,
+        program: &Arc<MaelstromProgram>,
+        links: MaelstromLinks,
+    ) -> anyhow::Result<Self> {
+        let path = program_path(program).with_context(|| {
+            let MaelstromProgram { program, folder, .. } = &**program;
+            match program.contains('/') {
+                true if folder.join(program).exists() => {
+                    format!("`{program}` is no program yet: `chmod +x` makes it one")
+                }
+                true => format!("there is no file `{program}`"),
+                false => format!(
+                    "there is no program `{program}` on the PATH; a file beside the workload is \
+                     `./{program}`"
+                ),
+            }
+        })?;
+        let kind = setup.workload.workload.kind;
+        Ok(Self {
+            program: program.clone(),
+            path,
+            nodes: setup.workload.system.node_names(),
+            bodies: Bodies { kind, set_workload: program.set_workload },
+            directory: setup.directory.clone(),
+            outputs: Outputs::new(links.clone(), setup.recorder.clone()),
+            _deliveries: [
+                AbortOnDropHandle::new(tokio::spawn(links.clone().deliver())),
+                AbortOnDropHandle::new(tokio::spawn(links.clone().deliver_late())),
+            ],
+            links,
+        })
+    }
+
+    /// Tells a node its neighbours, if the workload has any.
+    async fn tell_neighbours(&self, node: &str) -> Result<(), String> {
+        if !self.bodies.broadcasts() {
+            return Ok(());
+        }
+        let topology = neighbours(self.program.topology, &self.nodes);
+        let body = json!({ "type": "topology", "topology": topology });
+        let mut sent = self.links.instruct(node, body).ok_or("the node has ended")?;
+        let Ok(Some(response)) = timeout(TOPOLOGY_LIMIT, sent.answer()).await else {
+            return Err(format!("node {node} did not answer `topology`"));
+        };
+        schema::check("topology", None, &response).map_err(|why| {
+            format!("node {node} answered `topology` by {}: {why}", quoted(&response.to_string()))
+        })
+    }
+
+    /// Waits for the response to `init`, or for a line that is no message.
+    async fn initialized(&self, node: &str) -> Result<Value, String> {
+        let Start { mut init, mut nonsense } =
+            self.outputs.start(node).ok_or("it was not started")?;
+        loop {
+            tokio::select! {
+                biased;
+                Ok(why) = &mut nonsense, if !nonsense.is_terminated() => return Err(why),
+                response = init.answer() => return response.ok_or_else(|| "it has ended".into()),
+                () = sleep(DEADLOCK_AFTER) => self.links.release_waiting(),
+            }
+        }
+    }
+}
+
+/// Finds the program that runs as a node.
+pub fn program_path(program: &MaelstromProgram) -> Option<PathBuf> {
+    find_program(&program.program, Some(&program.folder))
+}
+
+#[async_trait]
+impl System for Maelstrom {
+    async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch> {
+        let data = std::path::absolute(self.directory.data(start.node))?;
+        std::fs::create_dir_all(&data)
+            .with_context(|| format!("cannot write {}", data.display()))?;
+        // Maelstrom's programs know their neighbours before they get the first broadcast.
+        if self.bodies.broadcasts() && start.incarnation > 1 {
+            self.links.seclude(start.node);
+        }
+        let init = json!({ "type": "init", "node_id": start.node, "node_ids": self.nodes });
+        let (input, init) = self.links.connect(start.node, init).context("cannot open a pipe")?;
+        self.outputs.begin(start.node, init);
+        let directory = Some(&self.program.folder).filter(|folder| !folder.as_os_str().is_empty());
+        let main = Program {
+            path: self.path.clone(),
+            arguments: self.program.arguments.clone(),
+            environment: vec![(DATA_VARIABLE.into(), data.display().to_string())],
+            input: Some(Arc::new(input)),
+            directory: directory.cloned(),
+            ..Program::default()
+        };
+        Ok(Launch { main, sidecars: Vec::new(), stop: Stop::default() })
+    }
+
+    fn printed(&self, _node: &str, _incarnation: u64, _line: &[u8]) -> bool {
+        false
+    }
+
+    fn wrote(&self, node: &str, _incarnation: u64, line: &[u8]) -> bool {
+        self.outputs.wrote(node, line)
+    }
+
+    fn line_bytes_max(&self) -> u64 {
+        LINE_BYTES_MAX
+    }
+
+    async fn ready(&self, node: &str, incarnation: u64) -> Result<(), String> {
+        let answer = self.initialized(node).await?;
+        if answer["type"] != "init_ok" {
+            return Err(format!("it answered `init` by {}", quoted(&answer.to_string())));
+        }
+        // At the first start, all nodes must be there before.
+        if incarnation > 1 {
+            self.tell_neighbours(node).await?;
+            self.links.is_ready(node);
+        }
+        Ok(())
+    }
+
+    async fn all_ready(&self) -> Result<(), String> {
+        for node in &self.nodes {
+            self.tell_neighbours(node).await?;
+            self.links.is_ready(node);
+        }
+        Ok(())
+    }
+
+    fn ready_limit(&self) -> Duration {
+        INIT_LIMIT
+    }
+
+    fn ready_hint(&self) -> String {
+        "The first line that a node reads is a message of type `init`, and it must answer with \
+         `init_ok` (docs/maelstrom.md)"
+            .into()
+    }
+
+    fn stopped(&self, node: &str) {
+        self.links.disconnect(node);
+    }
+
+    fn client(&self, number: usize) -> Box<dyn Client> {
+        let (links, bodies) = (self.links.clone(), self.bodies);
+        // c0 starts the nodes.
+        Box::new(MaelstromClient { name: format!("c{}", number + 1), links, bodies })
+    }
+
+    fn monitor(&self, _node: &str) -> Box<dyn Monitor> {
+        Box::new(NothingToTell)
+    }
+
+    fn follows_node_contract(&self) -> bool {
+        false
+    }
+
+    fn has_leaders(&self) -> bool {
+        false
+    }
+
+    fn operator(&self) -> Option<Box<dyn Operator>> {
+        None
+    }
+
+    fn messages(&self) -> Option<&Arc<MessageLinks>> {
+        Some(self.links.messages())
+    }
+}
+
+/// The monitor of programs that tell no status.
+struct NothingToTell;
+
+#[async_trait]
+impl Monitor for NothingToTell {
+    async fn status(&mut self, _limit: Duration) -> Option<Status> {
+        Some(Status::default())
+    }
+}

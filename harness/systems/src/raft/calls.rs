@@ -1,0 +1,20 @@
+//! The interface of a client's connections.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use checker::history::EventType;
+use node::client::{Request, Response};
+
+/// One client's way to the nodes.
+#[async_trait]
+pub trait Calls: Send + Sync {
+    /// Sends a request and waits for the answer. An error says whether the request certainly had no
+    /// effect (*fail*) or may have had one (*info*).
+    async fn call(
+        &mut self,
+        node: &str,
+        request: &Request,
+        limit: Duration,
+    ) -> Result<Response, (EventType, String)>;
+}

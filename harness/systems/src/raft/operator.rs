@@ -1,0 +1,79 @@
+//! Membership changes and leadership transfers of the reference system.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use node::client::{Request, Response};
+use node::raft::{MemberChange, NodeId};
+
+use super::connections::Connections;
+use super::members;
+use crate::{Members, Operator, Refusal, Roster};
+
+pub struct RaftOperator {
+    connections: Connections,
+}
+
+impl RaftOperator {
+    pub fn new(connections: Connections) -> Self {
+        Self { connections }
+    }
+
+    async fn ask(
+        &mut self,
+        leader: &str,
+        request: &Request,
+        limit: Duration,
+    ) -> Result<Response, Refusal> {
+        match self.connections.call(leader, request, limit).await {
+            Ok(Response::Declined { reason }) => Err(Refusal::Declined(reason)),
+            Ok(Response::Refused { reason } | Response::Unknown { reason }) => {
+                Err(Refusal::NotNow(reason))
+            }
+            Ok(answer) => Ok(answer),
+            Err((_, why)) => Err(Refusal::NotNow(why)),
+        }
+    }
+}
+
+#[async_trait]
+impl Operator for RaftOperator {
+    async fn members(&mut self, node: &str, limit: Duration) -> Option<Members> {
+        self.connections.status(node, limit).await.map(|status| members(status.members))
+    }
+
+    async fn change_members(
+        &mut self,
+        leader: &str,
+        roster: &Roster,
+        limit: Duration,
+    ) -> Result<Members, Refusal> {
+        let (voters, learners) = (ids(&roster.voters)?, ids(&roster.learners)?);
+        let request = Request::ChangeMembers(MemberChange::Replace { voters, learners });
+        match self.ask(leader, &request, limit).await? {
+            Response::Changed(changed) => Ok(members(changed)),
+            other => Err(unexpected(&other)),
+        }
+    }
+
+    async fn transfer(&mut self, leader: &str, to: &str, limit: Duration) -> Result<u64, Refusal> {
+        let request = Request::TransferLeadership { to: id(to)? };
+        match self.ask(leader, &request, limit).await? {
+            Response::Transferred { term } => Ok(term),
+            other => Err(unexpected(&other)),
+        }
+    }
+}
+
+fn ids(names: &BTreeSet<String>) -> Result<BTreeSet<NodeId>, Refusal> {
+    names.iter().map(|name| id(name)).collect()
+}
+
+fn id(name: &str) -> Result<NodeId, Refusal> {
+    name.parse().map_err(Refusal::Declined)
+}
+
+fn unexpected(answer: &Response) -> Refusal {
+    Refusal::NotNow(format!("the answer is {answer:?}"))
+}

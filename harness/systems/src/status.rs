@@ -1,0 +1,82 @@
+//! What a node says of itself.
+
+use std::time::Duration;
+
+/// The status of a node, as it reports it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Status {
+    /// Its term. None if the system does not tell.
+    pub term: Option<u64>,
+    /// Whether it is the leader, as far as it knows.
+    pub leads: bool,
+    /// Whether it is a candidate.
+    pub campaigns: bool,
+    /// The leader that it follows, or itself.
+    pub leader: KnownLeader,
+    /// Since when it leads, on the clock of the run, if it tells.
+    pub leads_since: Option<Duration>,
+    /// How the node was seen to lead: `http`, `command`, `tcp` or `log`. None for our own node.
+    pub source: Option<&'static str>,
+    /// The last index of its log, and its commit index.
+    pub log: Option<LogEnds>,
+    pub members: Option<Members>,
+    /// The reads answered under a lease or as a follower since the start.
+    pub reads: ReadCounts,
+}
+
+/// The leader that a node knows.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum KnownLeader {
+    /// The system does not tell.
+    #[default]
+    Untold,
+    /// The node knows none.
+    Nobody,
+    Node(String),
+}
+
+/// How far the log of a node goes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogEnds {
+    /// The last index.
+    pub last: u64,
+    /// The commit index.
+    pub commit: u64,
+}
+
+/// The members of a system, as a node knows them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Members {
+    /// The index of the log entry with these members; 0 for the initial members.
+    pub index: u64,
+    pub voters: Vec<String>,
+    /// The previous voters during a joint change: a majority of both sets is needed.
+    pub outgoing: Vec<String>,
+    /// The learners, which receive the log without a vote.
+    pub learners: Vec<String>,
+    pub removed: Vec<String>,
+}
+
+impl Members {
+    /// Whether a node receives the log.
+    pub fn contains(&self, node: &str) -> bool {
+        [&self.voters, &self.outgoing, &self.learners].into_iter().flatten().any(|id| id == node)
+    }
+}
+
+/// Counts of reads on the optional read paths.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct ReadCounts {
+    /// Answered by the leader under its lease.
+    pub leased: u64,
+    /// Answered by a follower at the leader's read index.
+    pub followed: u64,
+}
+
+/// A digest of the state of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StateDigest {
+    pub value: String,
+    /// The last log entry that the state includes. None if the system does not tell.
+    pub index: Option<u64>,
+}

@@ -1,0 +1,185 @@
+//! The interface of systems under test.
+
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use faultline_net::MessageLinks;
+
+use super::client::Client;
+use super::described::fault_commands::FaultCommands;
+use super::launch::{Launch, NodeStart};
+use super::status::{Members, StateDigest, Status};
+
+/// A system under test.
+#[async_trait]
+pub trait System: Debug + Send + Sync {
+    /// Returns how to start a node.
+    async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch>;
+
+    /// Returns the folder in which a node keeps what must survive. `own` is the folder of the node
+    /// in the run directory.
+    fn data(&self, own: PathBuf) -> PathBuf {
+        own
+    }
+
+    /// Whether nodes start one after the other.
+    fn starts_in_order(&self) -> bool {
+        false
+    }
+
+    /// Takes note of a line that a node printed. Returns whether the line is left out of the log,
+    /// because it was meant for the harness.
+    fn printed(&self, node: &str, incarnation: u64, line: &[u8]) -> bool;
+
+    /// Takes note of a line of standard output, where that is more than a log.
+    fn wrote(&self, node: &str, incarnation: u64, line: &[u8]) -> bool {
+        self.printed(node, incarnation, line)
+    }
+
+    /// Returns the most bytes of a line of standard output. A longer one comes in pieces.
+    fn line_bytes_max(&self) -> u64 {
+        64 * 1024
+    }
+
+    /// Waits until a node that was started is ready, for at most [`Self::ready_limit`]. Fails if it
+    /// never will be.
+    async fn ready(&self, node: &str, incarnation: u64) -> Result<(), String>;
+
+    /// Waits until all nodes, each of which is ready, agree that they are one system.
+    async fn all_ready(&self) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Returns how long a node may take until it is ready.
+    fn ready_limit(&self) -> Duration;
+
+    /// Returns how long to wait for a node that was restarted. After that, it counts as up if its
+    /// program runs. None if it has to be ready.
+    fn restart_limit(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Returns what a node that is not ready answered last, if it is asked anything.
+    fn unready_answer(&self) -> Option<String> {
+        None
+    }
+
+    /// Returns what a node program must do to be ready, for the message if it does not.
+    fn ready_hint(&self) -> String;
+
+    /// Takes note that a node is down.
+    fn stopped(&self, node: &str);
+
+    /// Opens the connections of a client process. Numbers count from 0.
+    fn client(&self, number: usize) -> Box<dyn Client>;
+
+    /// Opens a connection that asks a node for its status.
+    fn monitor(&self, node: &str) -> Box<dyn Monitor>;
+
+    /// Whether nodes that run out of a resource exit as the node contract says.
+    fn follows_node_contract(&self) -> bool {
+        true
+    }
+
+    /// Whether nodes tell who leads.
+    fn has_leaders(&self) -> bool {
+        true
+    }
+
+    /// Returns what nodes say when they are asked who leads, to explain why no leader is known.
+    /// None if that explains nothing.
+    async fn why_no_leader(&self) -> Option<String> {
+        None
+    }
+
+    /// Carries out an action of the system file on a node. Returns the answer as evidence, or why
+    /// it was not done.
+    async fn hook(&self, name: &str, _node: &str) -> Result<String, String> {
+        Err(format!("there is no hook `{name}`"))
+    }
+
+    /// Asks a node to add another to the members, or to remove it. Returns the answer as evidence,
+    /// or why the change was not made.
+    async fn change_member(
+        &self,
+        _change: MemberChange,
+        _member: &str,
+        _through: &str,
+    ) -> Result<String, String> {
+        Err("the system tells no way to change single members".into())
+    }
+
+    /// Returns the commands that carry out faults on nodes that somebody else started. None if the
+    /// harness starts the nodes.
+    fn fault_commands(&self) -> Option<&FaultCommands> {
+        None
+    }
+
+    /// Returns an operator of the system, if there is anything that one can do.
+    fn operator(&self) -> Option<Box<dyn Operator>>;
+
+    /// Returns the single messages between nodes, if this run sees them.
+    fn messages(&self) -> Option<&Arc<MessageLinks>> {
+        None
+    }
+}
+
+/// A connection that asks one node for its status.
+#[async_trait]
+pub trait Monitor: Send {
+    /// Returns the status of the node, or None if it does not answer within the limit.
+    async fn status(&mut self, limit: Duration) -> Option<Status>;
+
+    /// Returns a digest of the node's state, if the harness can ask for one.
+    async fn digest(&mut self, _limit: Duration) -> Option<StateDigest> {
+        None
+    }
+}
+
+/// An operator of the system, who changes members and transfers the leadership.
+#[async_trait]
+pub trait Operator: Send + Sync {
+    /// Returns the members as a node knows them, or None if it does not answer within the limit.
+    async fn members(&mut self, node: &str, limit: Duration) -> Option<Members>;
+
+    /// Asks the leader to make these the members.
+    async fn change_members(
+        &mut self,
+        leader: &str,
+        members: &Roster,
+        limit: Duration,
+    ) -> Result<Members, Refusal>;
+
+    /// Asks the leader to transfer the leadership to another node. Returns the term in which that
+    /// node leads.
+    async fn transfer(&mut self, leader: &str, to: &str, limit: Duration) -> Result<u64, Refusal>;
+}
+
+/// The members that a system is to have.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Roster {
+    pub voters: BTreeSet<String>,
+    pub learners: BTreeSet<String>,
+}
+
+/// Why the system did not do what an operator asked for.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Refusal {
+    /// It never will.
+    #[error("{0}")]
+    Declined(String),
+    /// It may if it is asked again.
+    #[error("{0}")]
+    NotNow(String),
+}
+
+/// A change of one member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MemberChange {
+    Add,
+    Remove,
+}

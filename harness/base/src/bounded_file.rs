@@ -64,7 +64,7 @@ pub fn read_bytes(path: &Path, mib_max: u64) -> io::Result<Vec<u8>> {
     if bytes.len() as u64 > mib_max * MIB {
         return Err(io::Error::new(
             ErrorKind::FileTooLarge,
-            format!("larger than {mib_max} MiB, the most that is read of such a file"),
+            format!("larger than the limit of {mib_max} MiB for this kind of file"),
         ));
     }
     Ok(bytes)

@@ -159,7 +159,7 @@ impl RunDirectory {
                 Err(error) => return Err(error).with_context(unwritable),
             }
         }
-        bail!("{} has a thousand runs of {base} already", parent.display())
+        bail!("{} already has a thousand runs of {base}", parent.display())
     }
 
     /// Removes the run. `latest` then points to the run that was `kept`, if any.

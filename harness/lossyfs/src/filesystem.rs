@@ -103,7 +103,7 @@ fn done(result: Result<(), Errno>, reply: ReplyEmpty) {
 
 impl Filesystem for LossyFilesystem {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
-        let refused = |_| io::Error::other("the kernel refuses the size of writes");
+        let refused = |_| io::Error::other("the kernel rejected the maximum write size");
         config.set_max_write(WRITE_MAX).map(drop).map_err(refused)
     }
 

@@ -153,7 +153,7 @@ fn objects(folder: &Path) -> PathBuf {
 fn kind(found: &Metadata) -> io::Result<Kind> {
     let kind = FileType::from_std(found.file_type());
     Ok(Kind {
-        kind: kind.ok_or_else(|| io::Error::other("a file of an unknown kind"))?,
+        kind: kind.ok_or_else(|| io::Error::other("unknown file type"))?,
         permissions: (found.mode() & 0o7777) as u16,
         user: found.uid(),
         group: found.gid(),

@@ -54,14 +54,15 @@ impl Watch {
         let ended = self.thread.join().expect("the online judge does not panic");
         if let Some(index) = behind_at {
             err!(
-                "faultline: the online judge fell behind at event {index}; the rest is judged at the end only"
+                "faultline: the online checker fell behind at event {index}; the rest is checked \
+                 after the run"
             );
         }
         if let Some(reason) = ended.failed {
-            err!("faultline: the online judge gave up: {reason}");
+            err!("faultline: the online checker gave up: {reason}");
         }
         for (key, reason) in &ended.followed.left {
-            err!("faultline: {} was not followed online: {reason}", sanitize::line(key));
+            err!("faultline: {} was not checked online: {reason}", sanitize::line(key));
         }
         ended.report.is_some()
     }
@@ -76,7 +77,8 @@ fn watch(mut judge: Judge, events: &Receiver<Event>, stop: &CancellationToken) -
         let what = report.violations.first().map_or(&report.detail, |first| &first.summary);
         err!("faultline: {}: {}", report.name, sanitize::line(what));
         err!(
-            "faultline: stopping at the first violation (--fail-fast): healing, then judging what there is"
+            "faultline: stopping at the first violation (--fail-fast): healing, then checking \
+             the history so far"
         );
         stop.cancel();
     }

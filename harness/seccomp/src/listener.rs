@@ -96,7 +96,7 @@ impl Listener {
         if usize::from(sizes.seccomp_notif) > size_of::<seccomp_notif>()
             || usize::from(sizes.seccomp_notif_resp) > size_of::<seccomp_notif_resp>()
         {
-            let why = "the kernel's notifications are longer than this program knows them";
+            let why = "the kernel's seccomp notifications are larger than this build supports";
             return Err(io::Error::new(io::ErrorKind::Unsupported, why));
         }
         Ok(Self(descriptor))

@@ -77,7 +77,7 @@ impl Program {
     }
 }
 
-/// How a node is asked to end.
+/// How a node is asked to shut down.
 #[derive(Clone, Copy, Debug)]
 pub struct Stop {
     pub signal: Signal,

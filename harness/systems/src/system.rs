@@ -110,7 +110,7 @@ pub trait System: Debug + Send + Sync {
         _member: &str,
         _through: &str,
     ) -> Result<String, String> {
-        Err("the system tells no way to change single members".into())
+        Err("the system does not support changing individual members".into())
     }
 
     /// Returns the commands that carry out faults on nodes that somebody else started. None if the

@@ -48,7 +48,10 @@ pub struct StreamRelays {
 impl StreamRelays {
     /// Starts a relay for each port and each pair of observer and node. Needs a tokio runtime.
     pub fn open(nodes: &[String], ports: &[u16], seed: u64) -> anyhow::Result<Self> {
-        ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "there are addresses for 99 nodes");
+        ensure!(
+            nodes.len() < usize::from(CLIENTS_NUMBER),
+            "addresses are available for at most 99 nodes"
+        );
         let numbered = nodes.iter().cloned().zip(1..);
         let numbers: BTreeMap<_, _> = numbered.chain([(CLIENTS.into(), CLIENTS_NUMBER)]).collect();
         let epoch = Instant::now();

@@ -88,7 +88,7 @@ impl Switch {
         seed: u64,
     ) -> anyhow::Result<Self> {
         ensure!(nodes.len() < usize::from(CLIENTS_NUMBER), "the switch joins at most 99 nodes");
-        ensure!(cabling::is_private()?, "the switch must not touch the network of the machine");
+        ensure!(cabling::is_private()?, "the switch must not touch the host's network");
         let hub = Namespace::create().context("cannot create a network namespace")?;
         let clients = CLIENTS.to_string();
         let mut names: Vec<_> = nodes.iter().chain([&clients]).cloned().collect();

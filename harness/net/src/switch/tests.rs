@@ -213,7 +213,7 @@ fn next_switch_can_be_opened_as_soon_as_one_is_closed() {
 #[test]
 fn switch_refuses_the_network_of_the_machine() {
     let refused = Switch::open(&names(2), 1).unwrap_err().to_string();
-    assert_eq!(refused, "the switch must not touch the network of the machine");
+    assert_eq!(refused, "the switch must not touch the host's network");
 }
 
 #[test]

@@ -14,7 +14,7 @@ const PORT: u16 = 7_000;
 /// Joins two network namespaces, and sends a datagram from one to the other. Moves the calling
 /// thread into a namespace of its own.
 pub fn try_switch() -> anyhow::Result<()> {
-    enter_network_namespace().context("cannot make a network namespace")?;
+    enter_network_namespace().context("cannot create a network namespace")?;
     let switch = Switch::open(&["n1".into(), "n2".into()], 0)?;
     let bind = |node: &str| {
         let address = switch.address(node);
@@ -24,6 +24,6 @@ pub fn try_switch() -> anyhow::Result<()> {
     n2.set_read_timeout(Some(ARRIVAL_LIMIT))?;
     n1.send_to(&[1], n2.local_addr()?)?;
     let (length, _) = n2.recv_from(&mut [0; 2]).context("no packet passes the switch")?;
-    ensure!(length == 1, "the switch damages packets");
+    ensure!(length == 1, "the switch corrupts packets");
     Ok(())
 }

@@ -99,7 +99,8 @@ impl LossyDisks {
         for node in nodes {
             ensure!(
                 self.mounted.contains_key(node),
-                "node {node} has no disk that can lose its power, or its files were damaged before"
+                "node {node} has no disk that supports power loss, or its files were already \
+                 damaged"
             );
         }
         Ok(nodes.iter().map(|node| self.mounted[node].disk.power_off()).collect())

@@ -16,7 +16,7 @@ use crate::processes::OURSELVES;
 
 /// Mounts a disk, writes two files, syncs one of them, and cuts the power.
 pub fn try_lossy_disk() -> anyhow::Result<()> {
-    let place = tempfile::tempdir().context("cannot make a folder")?;
+    let place = tempfile::tempdir().context("cannot create a directory")?;
     let folder = place.path().join("disk");
     std::fs::create_dir(&folder)?;
     let (devices, device) = channel();
@@ -28,11 +28,11 @@ pub fn try_lossy_disk() -> anyhow::Result<()> {
         Ok(device) => Some(LossyDisk::start(device, &folder, DirectoryEntries::Ext4)?),
         Err(_) => None,
     };
-    program.join().expect("it does not panic").context("cannot use a file system of our own")?;
+    program.join().expect("it does not panic").context("cannot use the FUSE file system")?;
     disk.context("there is no disk")?.lose(None)?;
     let synced = std::fs::read(folder.join("synced")).unwrap_or_default();
-    ensure!(synced == b"synced", "without power, a disk forgot what was synced");
-    ensure!(!folder.join("other").exists(), "without power, a disk kept what was not synced");
+    ensure!(synced == b"synced", "a simulated power loss dropped synced data");
+    ensure!(!folder.join("other").exists(), "a simulated power loss kept unsynced data");
     Ok(())
 }
 
@@ -60,16 +60,16 @@ pub fn try_file_calls() -> Result<String, String> {
     calls.begin("probe", &fault, 0);
     let is_created = |name: &str| create(&calls, &data.join(name));
     if is_created("refused")? {
-        return Err("a file was created although that was to fail".into());
+        return Err("creating a file succeeded despite an injected error".into());
     }
     let counts = calls.end("probe").unwrap_or_default();
     if counts.disturbed == 0 {
-        return Err("a file could not be created, and nobody had asked the harness".into());
+        return Err("creating a file failed, but the system call was not intercepted".into());
     }
     if !is_created("allowed")? {
-        return Err("a file could not be created although nothing was to fail".into());
+        return Err("creating a file failed although no error was injected".into());
     }
-    Ok("an operation of a program was made to fail, and worked again".into())
+    Ok("a system call failed with an injected error, and succeeded once the fault ended".into())
 }
 
 /// Whether a program with intercepted calls can create a file.

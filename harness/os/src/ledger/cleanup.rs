@@ -47,7 +47,9 @@ impl OpenRepair {
             return Err(format!("{what}: {ran}"));
         }
         let done = complete(&self.run, &Line::Done { id: self.id });
-        done.map_err(|error| format!("{what}: done, but cannot write the ledger: {error}"))?;
+        done.map_err(|error| {
+            format!("{what}: done, but cannot write the cleanup ledger: {error}")
+        })?;
         Ok(format!("{what}: ended"))
     }
 }
@@ -70,7 +72,7 @@ pub fn open_repairs(run: &Path) -> anyhow::Result<Vec<OpenRepair>> {
 pub fn cleanup(runs: &Path) -> anyhow::Result<CleanupReport> {
     anyhow::ensure!(
         !runs.join(FILE).exists(),
-        "{} is the directory of one run: name the directory of all runs",
+        "{} is a single run directory: pass the directory that contains the runs",
         runs.display()
     );
     let mut report = CleanupReport::default();
@@ -227,7 +229,7 @@ impl AbandonedRun {
             all_ended &= ended.is_ok();
             match ended {
                 Ok(()) => report.undone.push(format!("{what}: ended")),
-                Err(error) => report.failed.push(format!("{what}: cannot be ended: {error}")),
+                Err(error) => report.failed.push(format!("{what}: cannot be killed: {error}")),
             }
         }
         if all_ended && let Err(error) = complete(&self.directory, &Line::Closed {}) {
@@ -245,7 +247,7 @@ impl AbandonedRun {
         } else if self.open.values().filter_map(Undo::process).any(is_it) {
             "node"
         } else {
-            "process that a node had started"
+            "process started by a node"
         }
     }
 }
@@ -362,7 +364,7 @@ mod tests {
         assert!(report.failed.is_empty(), "{report:?}");
         let undone = report.undone.join("\n");
         for (sleeper, words) in
-            sleepers.iter_mut().zip([": node", "stopped node", "that a node had started"])
+            sleepers.iter_mut().zip([": node", "stopped node", "started by a node"])
         {
             assert!(undone.contains(&format!("{words}, pid {}: ended", sleeper.pid())), "{undone}");
             assert!(sleeper.has_ended());

@@ -60,7 +60,7 @@ impl ProcessIdentity {
             }
             std::thread::sleep(END_POLL);
         }
-        Err(io::Error::new(io::ErrorKind::TimedOut, "it was killed and is still there"))
+        Err(io::Error::new(io::ErrorKind::TimedOut, "it is still running after being killed"))
     }
 }
 

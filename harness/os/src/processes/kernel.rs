@@ -115,8 +115,8 @@ pub fn open_files_limit(pid: u32) -> anyhow::Result<u64> {
     let line = limits.lines().find_map(|line| line.strip_prefix("Max open files"));
     match line.and_then(|line| line.split_whitespace().next()) {
         Some("unlimited") => Ok(u64::MAX),
-        Some(number) => number.parse().context("the limit is no number"),
-        None => bail!("the kernel says nothing of a limit"),
+        Some(number) => number.parse().context("the limit is not a number"),
+        None => bail!("the kernel does not report the limit"),
     }
 }
 

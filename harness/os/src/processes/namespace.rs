@@ -100,7 +100,7 @@ pub fn probe() -> Result<String, String> {
     if may_make_pid_namespaces(&["first-process", "--try", "--as-user"]) {
         return Ok("nodes run in a PID namespace within a user namespace".into());
     }
-    Err("the kernel allows no PID namespace: processes that nodes leave behind are found by a mark \
+    Err("PID namespaces are unavailable: processes that nodes leave behind are found by a marker \
          in their environment"
         .into())
 }

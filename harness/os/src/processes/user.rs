@@ -43,7 +43,7 @@ impl User {
             let own = (Uid::from_raw(self.id), Gid::from_raw(self.group));
             // The node writes in this folder, so a link in it must not lead anywhere else.
             chownat(CWD, &path, Some(own.0), Some(own.1), AtFlags::SYMLINK_NOFOLLOW)
-                .with_context(|| format!("cannot give {} to another user", path.display()))?;
+                .with_context(|| format!("cannot change the owner of {}", path.display()))?;
             if path.symlink_metadata()?.is_dir() {
                 for entry in std::fs::read_dir(&path)? {
                     open.push(entry?.path());

@@ -81,7 +81,7 @@ impl ClientPool {
             ended.expect("no client panics");
         }
         if shared.active_keys.ran_out().is_some_and(|at| at < start + workload.duration) {
-            let what = "every key had its `writes_per_key` before the run ended: give more `keys`";
+            let what = "every key reached `writes_per_key` before the run ended: increase `keys`";
             self.recorder.record(Line::nemesis("problem", json!({ "what": what })));
         }
     }

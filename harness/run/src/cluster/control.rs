@@ -47,7 +47,9 @@ impl Control {
     /// Records in the ledger that the process is about to be stopped.
     pub(super) fn stopping(&self) -> anyhow::Result<()> {
         match self {
-            Self::Kernel(pid, ledger) => ledger.stopping(*pid).context("cannot write the ledger"),
+            Self::Kernel(pid, ledger) => {
+                ledger.stopping(*pid).context("cannot write the cleanup ledger")
+            }
             Self::Simulated(_) => Ok(()),
         }
     }

@@ -37,9 +37,9 @@ impl std::fmt::Display for LastOutput {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let log = sanitize::line(&self.log.display());
         if self.lines.is_empty() {
-            return writeln!(f, "The program printed nothing (its log is {log}).");
+            return writeln!(f, "The process printed nothing (log: {log}).");
         }
-        writeln!(f, "The program printed (its log is {log}):")?;
+        writeln!(f, "The process printed (log: {log}):")?;
         self.lines.iter().try_for_each(|line| writeln!(f, "  {line}"))
     }
 }

@@ -152,7 +152,7 @@ pub(crate) async fn record_run(
     let recorded =
         tokio::time::timeout(deadline, record(workload, seed, options, &directory, interrupt));
     let recorded = recorded.await.unwrap_or_else(|_| {
-        Err(anyhow::anyhow!("the run outlived its deadline of {} s", deadline.as_secs()))
+        Err(anyhow::anyhow!("the run exceeded its deadline of {} s", deadline.as_secs()))
     });
     if workload.system.runs_already() {
         repair(directory.path()).await;

@@ -55,7 +55,7 @@ impl TestBed {
             && !interrupt.is_cancelled()
             && let Some(why) = self.system.why_no_leader().await
         {
-            self.note_problem(format!("no client began, because no leader is known: {why}"));
+            self.note_problem(format!("clients did not start, because no leader is known: {why}"));
         }
         settled
     }
@@ -267,8 +267,8 @@ fn not_drained(workload: &Workload, left: &[String]) -> String {
         time => format!(" for {}", duration_words(time)),
     };
     format!(
-        "the drain ended after {limit}, before {first}{more} had been empty{quiet}: a longer \
-         `drains_within` in `expect` allows it more time"
+        "the drain timed out after {limit}, before {first}{more} had been empty{quiet}: increase \
+         `drains_within` in `expect`"
     )
 }
 

@@ -311,11 +311,11 @@ fn directory_entries(workload: &Workload) -> lossyfs::DirectoryEntries {
 
 /// Starts the thread that starts processes, and its ledger.
 fn spawner(directory: &RunDirectory, links: &dyn Links, isolated: bool) -> anyhow::Result<Spawner> {
-    let ledger = Ledger::create(directory.path()).context("cannot write the ledger")?;
+    let ledger = Ledger::create(directory.path()).context("cannot write the cleanup ledger")?;
     let hosts = match links.hosts() {
         Some(text) => {
             let path = directory.file("hosts");
-            std::fs::write(&path, text).context("cannot write the names of the nodes")?;
+            std::fs::write(&path, text).context("cannot write the node names")?;
             Some(path)
         }
         None => None,

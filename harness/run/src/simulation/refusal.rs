@@ -16,8 +16,8 @@ pub fn objections(path: &Path, workload: &Workload) -> Option<Diagnostics> {
 
 fn objection_to_whole(workload: &Workload) -> Option<&'static str> {
     if !workload.system.is_reference() {
-        return Some("only the reference system can be simulated (`system: { kind: raft }`)");
+        return Some("only the reference node can be simulated (`system: { kind: raft }`)");
     }
     let needs_kernel = workload.system.writeback.is_some();
-    needs_kernel.then_some("no simulated kernel writes back what is old (`writeback`)")
+    needs_kernel.then_some("the simulation does not support `writeback`")
 }

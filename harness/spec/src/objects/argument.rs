@@ -10,8 +10,9 @@ use serde_json::Value;
 use crate::template::Expression;
 
 /// What `argument` may be.
-const FORMS: &str = "an argument is a range (1..100), a list to choose from, `unique`, `client`, what \
-                     the client saw last (`seen`, `seen.revision`), or a mapping of these";
+const FORMS: &str = "an argument is a range (1..100), a list to choose from, `unique`, \
+     `client`, the last value that the client saw (`seen`, `seen.revision`), or a mapping of \
+     these";
 
 /// How an argument is drawn.
 #[derive(Clone, Debug)]
@@ -109,8 +110,8 @@ fn range(text: &str) -> Result<Argument, String> {
     match ends {
         Some((first, last)) if first <= last => Ok(Argument::Range(first, last)),
         Some((first, last)) => {
-            Err(format!("the range ends at {last}, before it begins at {first}"))
+            Err(format!("the range ends at {last}, before its start at {first}"))
         }
-        None => Err(format!("`{text}` is no argument: {FORMS}")),
+        None => Err(format!("`{text}` is not a valid argument: {FORMS}")),
     }
 }

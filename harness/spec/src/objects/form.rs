@@ -17,27 +17,27 @@ use crate::yaml::{Diagnostic, Node, Segment, suggest};
 /// The most operations of an object.
 const OPERATIONS_MAX: usize = 100;
 
-/// A file that describes an object.
+/// An object file, which defines a custom object.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ObjectForm {
     /// The name of the object; defaults to the file name.
     #[serde(default)]
     pub(super) name: String,
-    /// The state in which every object begins: a value, or a mapping of fields.
+    /// The initial state of every object: a value, or a mapping of fields.
     pub(super) state: Value,
-    /// What the object promises to clients that use it at the same time.
+    /// The consistency model that the object guarantees to concurrent clients.
     #[serde(default)]
     pub(super) consistency: Consistency,
-    /// The operations, by the names that histories have for them.
+    /// The operations, by their names in the history.
     operations: BTreeMap<String, OperationForm>,
 }
 
-/// What an object promises to clients that use it at the same time.
+/// The consistency model that an object guarantees to concurrent clients.
 #[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Consistency {
-    /// An operation takes effect between its request and its answer.
+    /// An operation takes effect between its request and its response.
     #[default]
     Linearizable,
     /// The operations of each client take effect in their order, but others may see them late.
@@ -57,16 +57,16 @@ impl From<Consistency> for ObjectConsistency {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct OperationForm {
-    /// The arguments that clients draw: `1..100`, a list to choose from, `unique`, `client`,
-    /// `seen`, or a mapping of these. Without it, they draw none. A history that is only checked
-    /// brings its own.
+    /// The arguments that clients generate: `1..100`, a list to choose from, `unique`, `client`,
+    /// `seen`, or a mapping of these. By default there are none. Not needed to check an existing
+    /// history.
     argument: Option<Value>,
-    /// Whether the state allows the operation. If not, it must be refused.
+    /// Whether the state allows the operation. If not, it must be rejected.
     when: Option<Value>,
-    /// What it returns, or a list of all that it may return. Without it, anything.
+    /// The result, or a list of all allowed results. By default any result is allowed.
     #[serde(default, deserialize_with = "present")]
     result: Option<Value>,
-    /// Whether `result` is right, where no list can have all that are.
+    /// Whether `result` is allowed, for results that cannot be listed.
     accept: Option<Value>,
     /// The state afterwards: the fields that change, or all of it. It may depend on `result`.
     /// Without it, nothing changes.
@@ -98,7 +98,7 @@ const UNSUPPORTED: [(&[&str], &str); 3] = [
     (
         &["time", "now", "clock", "timestamp", "start", "end", "start_ms", "end_ms"],
         "the time of a request is not supported in expressions: record it in the argument or the \
-         result, or use the model `lease` for what expires",
+         result, or use the model `lease` for state that expires",
     ),
     (
         &["process", "client"],
@@ -125,7 +125,8 @@ impl ObjectForm {
     ) -> Result<BTreeMap<&'static str, Rules>, Vec<Diagnostic>> {
         let mut compiler = Compiler { map, form: self, problems: Vec::new() };
         if has_none(&self.state) {
-            let message = "`none` is a text here: write `null` for no value, or else another text";
+            let message =
+                "`none` is a string here: write `null` for no value, or use another string";
             compiler.report(&["state"], message.to_string());
         }
         let count = self.operations.len();
@@ -137,7 +138,8 @@ impl ObjectForm {
         let rules: BTreeMap<_, _> =
             rules.map(|(name, form)| (lasting(name), compiler.rules(name, form))).collect();
         if compiler.problems.is_empty() && !rules.values().any(Rules::can_be_wrong) {
-            let message = "no operation has `result`, `accept` or `when`, so nothing can be wrong";
+            let message =
+                "no operation has `result`, `accept` or `when`, so there is nothing to check";
             compiler.report(&["operations"], message.to_string());
         }
         match compiler.problems.is_empty() {

@@ -39,7 +39,7 @@ const STATE_DEPTH_MAX: usize = 256;
 /// How many operations are tried when a file is read.
 const TRIED: usize = 200;
 
-/// A file that describes an object.
+/// An object file, which defines a custom object.
 #[derive(Clone, Debug)]
 pub struct ObjectFile {
     pub name: &'static str,
@@ -54,12 +54,12 @@ pub struct ObjectFile {
 impl ObjectFile {
     /// Loads a file.
     pub fn load(path: &Path) -> Result<Self, Diagnostics> {
-        Self::parse(path, &yaml::read(path, "file of the object")?)
+        Self::parse(path, &yaml::read(path, "object file")?)
     }
 
     /// Loads a file from which clients draw their operations.
     pub fn load_for_clients(path: &Path) -> Result<Self, Diagnostics> {
-        Self::parse_and_try(path, &yaml::read(path, "file of the object")?, |_| true)
+        Self::parse_and_try(path, &yaml::read(path, "object file")?, |_| true)
     }
 
     /// Parses the text of a file. `path` is used in messages, and names the object if the text does
@@ -125,7 +125,7 @@ impl ObjectFile {
                 .operations[call.f]
                 .lacks_argument()
             {
-                true => format!("{message}; say by `argument` what clients draw"),
+                true => format!("{message}; set `argument` to define what clients generate"),
                 false => message,
             })?;
         // Without a result, the next state would have unknown parts.

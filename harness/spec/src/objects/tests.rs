@@ -66,7 +66,7 @@ fn mistakes_are_told_with_their_place() {
             "a.yaml:3:14: there is no name `stat` for `stat.n > 0`; did you mean `state`?",
         ),
         ("{ state: { m: 1 } }", "a.yaml:3:20: the state has no field `m`; known are n"),
-        ("{ argument: 9..1 }", "a.yaml:3:18: the range ends at 1, before it begins at 9"),
+        ("{ argument: 9..1 }", "a.yaml:3:18: the range ends at 1, before its start at 9"),
         ("{ result: state.m }", "a.yaml:3:16: the state has no field `m`; known are n"),
         // The template language takes a missing field for none of anything.
         ("{ when: state.m is none }", "a.yaml:3:14: the state has no field `m`; known are n"),
@@ -97,7 +97,7 @@ fn mistakes_are_told_with_their_place() {
     }
     assert!(wrong("operations: { f: {} }").contains("missing key `state`"));
     let text = "state: { holder: none }\noperations: { f: { when: state.holder is none } }";
-    assert!(wrong(text).contains("`none` is a text here"));
+    assert!(wrong(text).contains("`none` is a string here"));
     assert!(wrong("state: 0\noperations: {}").contains("1 to 100 operations"));
 }
 
@@ -397,7 +397,7 @@ fn only_clients_need_to_know_what_to_draw() {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), text).unwrap();
     let error = ObjectFile::load_for_clients(file.path()).unwrap_err().to_string();
-    assert!(error.contains("say by `argument` what clients draw"), "{error}");
+    assert!(error.contains("set `argument` to define what clients generate"), "{error}");
 }
 
 #[test]
@@ -413,7 +413,7 @@ fn null_and_the_empty_list_are_results_like_any_other() {
 fn file_by_which_nothing_can_be_wrong_is_refused() {
     let text = "state: 0\noperations:\n  add: { argument: 1..9, state: state + argument }\n";
     let error = ObjectFile::parse(Path::new("sum.yaml"), text).unwrap_err().to_string();
-    assert!(error.contains("nothing can be wrong"), "{error}");
+    assert!(error.contains("there is nothing to check"), "{error}");
 }
 
 #[test]

@@ -18,10 +18,10 @@ pub enum Check {
     SetFull,
     /// Every element that was enqueued is dequeued.
     TotalQueue,
-    /// Every message of a broker is delivered, and again until it is acknowledged.
+    /// Every message of a broker is delivered, and redelivered until it is acknowledged.
     Delivery,
-    /// Each read of a counter lies between the sum of the certain additions and the sum of the
-    /// possible ones.
+    /// Each read of a counter lies between the sum of the acknowledged additions and the sum of all
+    /// that may have taken effect.
     CounterBounds,
     /// In the end, every node returns the sum of a counter.
     EventualCounter,
@@ -29,15 +29,15 @@ pub enum Check {
     Bank,
     /// No identifier is generated twice.
     UniqueIds,
-    /// An answer is what was sent.
+    /// Each response equals the request.
     Echo,
     /// Consumers get every entry of a log once, in the order of offsets.
     Stream,
-    /// An identifier is greater than all that were received before it was asked for.
+    /// An identifier is greater than all that were returned before it was requested.
     MonotonicIds,
-    /// One client at a time may rely on a lease, and fencing tokens grow.
+    /// At most one client holds a lease at a time, and fencing tokens increase.
     Lease,
-    /// Reads of a register may be old, but not older than `expect.staleness` says.
+    /// Reads of a register may be stale, within the bound set by `expect.staleness`.
     BoundedStaleness,
     /// Each term has at most one leader.
     ElectionSafety,
@@ -65,9 +65,10 @@ pub enum Check {
     StateMachineSafety,
     /// The applied index never exceeds the commit index, which never exceeds the last log index.
     IndexOrder,
-    /// A leader changes members one step at a time, after a commit of its term.
+    /// A leader changes the membership one step at a time, and only after committing an entry of
+    /// its term.
     MembershipChanges,
-    /// A node uses the latest members in its log.
+    /// A node uses the latest membership configuration in its log.
     MembersInForce,
     /// Nodes that have applied the same log have the same state.
     StateDigests,

@@ -19,28 +19,30 @@ pub struct Clients {
     #[serde(with = "units::RateText")]
     pub rate: f64,
     /// Which node a client sends its operations to. Default `pinned`, or `leader` if there are
-    /// fewer clients than nodes: pinned clients would succeed at nothing while another node leads.
+    /// fewer clients than nodes: pinned clients would fail every operation while another node is
+    /// the leader.
     #[serde(default)]
     pub routing: Option<Routing>,
-    /// Whether a follower answers reads itself, at the read index of the leader. If not, it
+    /// Whether a follower serves reads itself, at the read index of the leader. If not, it
     /// redirects the client to the leader.
     #[serde(default)]
     pub follower_reads: bool,
-    /// The share of reads that go to an object which another client has just changed; default 0%.
-    /// They see most mistakes of a faulty system, because nothing has replaced the change yet.
+    /// The fraction of reads that target an object which another client has just changed; default
+    /// 0%. These reads detect the most bugs, because the write has not been overwritten yet.
     #[serde(default, with = "units::ShareText")]
     pub read_after_write: f64,
-    /// How long a client waits for an answer; default 1s. After that the operation is *info*, or is
-    /// retried if `retry_for` is given.
+    /// How long a client waits for a response; default 1s. After that the operation is *info*, or
+    /// is retried if `retry_for` is given.
     #[serde(default = "default_timeout", with = "units::DurationText")]
     pub timeout: Duration,
-    /// How long a client retries an unanswered operation on other nodes, counted from its start.
-    /// Operations that change state are numbered within a session, so each takes effect only once.
-    /// If left out, nothing is retried.
+    /// How long a client retries an operation without a response on other nodes, counted from its
+    /// start. Operations that change state are numbered within a session, so each takes effect only
+    /// once. If left out, nothing is retried.
     #[serde(default, with = "units::SomeDurationText")]
     pub retry_for: Option<Duration>,
-    /// The version of the generator of operations; default 2. Version 1 keeps a fixed beat, never
-    /// writes 0, and sends nothing that must be refused. Runs that it made are replayed with it.
+    /// The version of the operation generator; default 2. Version 1 sends at fixed intervals, never
+    /// writes 0, and sends nothing that must be rejected. Runs recorded with it are replayed with
+    /// it.
     #[serde(default = "latest_generator")]
     pub generator: u32,
 }
@@ -59,14 +61,14 @@ fn default_timeout() -> Duration {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Routing {
-    /// Always the same node, leader or not. Its refusals are recorded. This finds stale answers of
-    /// deposed leaders.
+    /// Always the same node, leader or not. Its rejections are recorded. This finds stale responses
+    /// from deposed leaders.
     Pinned,
     /// The leader, as far as the client knows it.
     Leader,
     /// A random node for each operation.
     Any,
-    /// Reads go to the client's own node, and everything else to the leader. So reads are answered
-    /// by other nodes than writes, where followers answer.
+    /// Reads go to the client's own node, and everything else to the leader. With follower reads,
+    /// different nodes then serve reads and writes.
     Near,
 }

@@ -67,12 +67,12 @@ impl<'de> Deserialize<'de> for Copies {
             other => other
                 .as_u64()
                 .map(Self::Number)
-                .ok_or_else(|| D::Error::custom("write a number of disks, or `majority`")),
+                .ok_or_else(|| D::Error::custom("expected a number of disks, or `majority`")),
         }
     }
 }
 
-/// How old the value of a read may be: `{ time: 2s, versions: 10 }`.
+/// How stale the value of a read may be: `{ time: 2s, versions: 10 }`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Staleness {
@@ -185,7 +185,7 @@ impl<'de> Deserialize<'de> for Progress {
             fn visit_str<E: Error>(self, text: &str) -> Result<Progress, E> {
                 match text {
                     "off" => Ok(Progress::Off),
-                    _ => Err(E::custom("write `off`, or a mapping such as { within: 8s }")),
+                    _ => Err(E::custom("expected `off`, or a mapping such as { within: 8s }")),
                 }
             }
 

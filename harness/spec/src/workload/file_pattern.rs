@@ -35,7 +35,7 @@ impl FilePattern {
     /// Returns why a text is no pattern of files within a data directory, if so.
     pub fn objection(written: &str) -> Option<String> {
         if let Err(error) = Self::new(written) {
-            return Some(format!("not a pattern of files: {error}"));
+            return Some(format!("invalid glob pattern: {error}"));
         }
         let is_outside = written.split('/').any(|part| part == ".." || part.is_empty());
         is_outside.then(|| {

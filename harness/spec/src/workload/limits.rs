@@ -7,23 +7,23 @@ use serde::Deserialize;
 
 use super::units;
 
-/// Internal limits of our own node, which a workload may lower. Small ones make frequent what is
-/// rare otherwise.
+/// Internal limits of the reference node, which a workload may lower. Small limits make rare code
+/// paths run often.
 #[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NodeLimits {
     /// The size at which a node starts a new segment of its log; default 64MiB.
     #[serde(default, with = "units::SomeBytesText")]
     pub segment: Option<u64>,
-    /// The size of the pieces in which a leader sends a snapshot; default 256KiB.
+    /// The size of the chunks in which a leader sends a snapshot; default 256KiB.
     #[serde(default, with = "units::SomeBytesText")]
     pub snapshot_chunk: Option<u64>,
     /// The size of the entries in one `append_entries`; default 256KiB. A single entry may be
     /// larger.
     #[serde(default, with = "units::SomeBytesText")]
     pub append_entries: Option<u64>,
-    /// The number of `append_entries` with entries that a leader sends to a node before it has an
-    /// answer; default 64.
+    /// The maximum number of non-empty `append_entries` that a leader has in flight to one node;
+    /// default 64.
     #[serde(default)]
     pub in_flight: Option<u64>,
 }

@@ -22,7 +22,7 @@ pub struct MaelstromProgram {
     pub set_workload: SetWorkload,
 }
 
-/// The probability distribution of the time that a message travels.
+/// The probability distribution of message latency.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum,
 )]
@@ -37,7 +37,7 @@ pub enum LatencyDistribution {
     Exponential,
 }
 
-/// The neighbours that `broadcast` names to each node. Programs may ignore them.
+/// The topology that `broadcast` sends to each node. Programs may ignore it.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum,
 )]
@@ -56,7 +56,7 @@ pub enum Topology {
     Tree3,
     /// A tree in which each node has four children.
     Tree4,
-    /// Every node has all others.
+    /// Every node is a neighbour of all others.
     Total,
 }
 

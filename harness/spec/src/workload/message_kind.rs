@@ -90,9 +90,9 @@ impl JsonSchema for MessageKind {
     fn json_schema(_: &mut SchemaGenerator) -> Schema {
         let known = [&Self::RAFT[..], &[Self::PROPOSE, Self::TRANSFER_LEADER]].concat();
         json_schema!({
-            "description": "A type of messages. `heartbeat` is an AppendEntries without entries, \
-                            and `append_reply` the answer to both. Only etcd has `propose` and \
-                            `transfer_leader`. Programs for Maelstrom have types of their own.",
+            "description": "A message type. `heartbeat` is an AppendEntries without entries, and \
+                 `append_reply` is the response to both. Only etcd has `propose` and \
+                 `transfer_leader`. Maelstrom programs define their own types.",
             "anyOf": [{ "enum": known }, { "type": "string" }],
         })
     }
@@ -115,7 +115,7 @@ pub(crate) fn one_or_more<'de, D: Deserializer<'de>>(
     impl<'de> Visitor<'de> for Kinds {
         type Value = Vec<MessageKind>;
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("a type of messages, or a list of them")
+            f.write_str("a message type, or a list of them")
         }
         fn visit_str<E: de::Error>(self, name: &str) -> Result<Self::Value, E> {
             Ok(vec![MessageKind::named(name)])

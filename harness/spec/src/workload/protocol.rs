@@ -40,13 +40,13 @@ const HASHICORP_KINDS: [MessageKind; 10] = [
 /// leader gets is an entry of its own.
 const ETCD_REQUESTS: [MessageKind; 2] = [MessageKind::PROPOSE, MessageKind::INSTALL_SNAPSHOT];
 
-/// The protocols that can be read.
+/// The protocols that Faultline can decode.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Protocol {
-    /// That of etcd between its members, without TLS.
+    /// The peer protocol of etcd, without TLS.
     EtcdRaft,
-    /// That of the library hashicorp/raft, which Consul and Nomad use, without TLS.
+    /// The protocol of the hashicorp/raft library, which Consul and Nomad use, without TLS.
     HashicorpRaft,
 }
 

@@ -144,7 +144,7 @@ pub(crate) struct RawRule {
     r#for: Option<Lasts>,
     /// An event that ends the faults earlier.
     until: Option<Trigger>,
-    /// Injects one of these faults, drawn at random.
+    /// Injects one of these faults, chosen at random.
     #[schemars(with = "Option<Vec<RawFault>>")]
     one_of: Option<Vec<Weighted>>,
     /// Injects all of these faults together.
@@ -167,7 +167,7 @@ impl TryFrom<RawRule> for FaultRule {
             _ => return Err("a fault rule has exactly one of `every`, `at` and `on`"),
         };
         if times.is_some() && !matches!(when, When::On(..)) {
-            return Err("`times` goes with `on`");
+            return Err("`times` requires `on`");
         }
         let (in_sequence, steps) = match (sequence, one_of.is_some() || all_of.is_some()) {
             (None, true) => {
@@ -215,7 +215,7 @@ struct RawStep {
     until: Option<Trigger>,
     /// The time from the start of this step to the start of the next one.
     next: Option<Time>,
-    /// Injects one of these faults, drawn at random.
+    /// Injects one of these faults, chosen at random.
     #[schemars(with = "Option<Vec<RawFault>>")]
     one_of: Option<Vec<Weighted>>,
     /// Injects all of these faults together.
@@ -230,7 +230,7 @@ impl TryFrom<RawStep> for RuleStep {
         let RawStep { on, wait, r#for, until, next, one_of, all_of } = written;
         let next = next.map(|Time(next)| next);
         match (wait, r#for) {
-            (Some(_), Some(_)) => Err("a step either waits or lasts: `wait` or `for`"),
+            (Some(_), Some(_)) => Err("a step cannot have both `wait` and `for`"),
             (Some(Time(wait)), None) if one_of.is_none() && all_of.is_none() => {
                 let (lasts, choice) = (Lasts::For(wait), Choice::AllOf);
                 Ok(Self { on, lasts, until, next, choice, faults: Vec::new() })
@@ -240,7 +240,7 @@ impl TryFrom<RawStep> for RuleStep {
                 let (choice, faults) = chosen(one_of, all_of)?;
                 Ok(Self { on, lasts, until, next, choice, faults })
             }
-            (None, None) => Err("a step has `for` or `wait`"),
+            (None, None) => Err("a step needs `for` or `wait`"),
         }
     }
 }
@@ -333,7 +333,7 @@ mod tests {
     fn conflicting_or_missing_keys_of_a_rule_are_rejected() {
         for (yaml, words) in [
             ("at: 1s\nevery: 2s\nfor: 1s\nall_of: []", "exactly one of `every`, `at` and `on`"),
-            ("at: 1s\ntimes: 2\nfor: 1s\nall_of: []", "`times` goes with `on`"),
+            ("at: 1s\ntimes: 2\nfor: 1s\nall_of: []", "`times` requires `on`"),
             ("on: { operations: 5 }\ntimes: often\nfor: 1s\nall_of: []", "nor `always`"),
             ("at: 1s\nall_of: []", "missing key `for`"),
             ("at: 1s\nfor: 1s", "exactly one of `one_of`, `all_of` and `sequence`"),

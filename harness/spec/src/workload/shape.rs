@@ -55,7 +55,7 @@ pub struct Workload {
     /// The number of runs, each with the next seed, unless the command line gives one.
     #[serde(default)]
     pub runs: Option<u32>,
-    /// Whether to use swarm testing: each run draws from its seed which faults are on, and how
+    /// Whether to use swarm testing: the seed of each run chooses which faults are enabled, and how
     /// severe they are.
     #[serde(default)]
     pub swarm: bool,
@@ -65,7 +65,7 @@ pub struct Workload {
     /// Changes to the default checks, as in `{ add: [monotonic-ids], skip: [state-digests] }`, or a
     /// list that replaces them.
     pub checks: Option<Selection>,
-    /// Minimum results without which the run proves nothing, and limits on unavailability.
+    /// Minimum results, below which the verdict is unknown, and limits on unavailability.
     #[serde(default)]
     pub expect: Expectations,
     /// The text of the file, with what the command line sets and the seed draws in it.
@@ -177,11 +177,12 @@ impl Workload {
     pub fn omission(&self) -> Option<String> {
         let Some(Selection::Only(_)) = self.checks else { return None };
         let names: Vec<_> = self.skipped_checks().concat().into_iter().map(Check::name).collect();
-        let advice = "`checks: { add: […], skip: […] }` changes single checks";
+        let advice = "use `checks: { add: […], skip: […] }` to change individual checks";
         (!names.is_empty()).then(|| {
             let names = names.join(", ");
             format!(
-                "the list in `checks` leaves out {names}, which cannot fail a run then; {advice}"
+                "the list in `checks` omits {names}, which therefore cannot fail the run; \
+                 {advice}"
             )
         })
     }
@@ -300,23 +301,23 @@ pub struct Expectations {
     /// with one for each. Default 1.
     #[serde(default)]
     pub faults: Option<Floors>,
-    /// The maximum time from the heal until the cluster serves operations again. Nodes
-    /// may take so long, and at least 10s, to learn of changes to eventually consistent objects.
+    /// The maximum time from the heal until the cluster serves operations again. Nodes may take
+    /// this long, and at least 10s, to learn of changes to eventually consistent objects.
     #[serde(default, with = "units::SomeDurationText")]
     pub recovers_within: Option<Duration>,
     /// `queue`, `broker`: how long emptying the queues may take after the heal; default 1m more
     /// than `redelivers_within`.
     #[serde(default, with = "units::SomeDurationText")]
     pub drains_within: Option<Duration>,
-    /// `broker`: how soon a message comes again that nobody acknowledges, such as `ack_wait` of
-    /// NATS, or the visibility timeout of SQS. Queues are drained until they have stayed empty for
-    /// this time; default 5s, and 0s for `queue`.
+    /// `broker`: how soon an unacknowledged message is redelivered, such as `ack_wait` of NATS, or
+    /// the visibility timeout of SQS. Queues are drained until they have stayed empty for this
+    /// time; default 5s, and 0s for `queue`.
     #[serde(default, with = "units::SomeDurationText")]
     pub redelivers_within: Option<Duration>,
     /// The maximum time without a successful operation.
     #[serde(default)]
     pub gap_max: GapMax,
-    /// The minimum share of operations that succeed, such as `99%`.
+    /// The minimum fraction of operations that succeed, such as `99%`.
     #[serde(default)]
     pub availability: Option<units::Share>,
     /// `maelstrom`: the maximum number of messages between nodes, and between them and services,
@@ -326,7 +327,7 @@ pub struct Expectations {
     /// The maximum time until an operation succeeds while a majority is healthy.
     #[serde(default)]
     pub progress: Progress,
-    /// The maximum age of what reads of a `register` return, which is linearizable without it.
+    /// The maximum staleness of reads of a `register`. Without it, reads must be linearizable.
     #[serde(default)]
     pub staleness: Option<Staleness>,
     /// The maximum time from when an element of a `set-full` is known until every read has it, as
@@ -336,15 +337,15 @@ pub struct Expectations {
     /// The minimum number of split votes: terms with several candidates and no leader.
     #[serde(default)]
     pub split_votes: Option<u64>,
-    /// The minimum number of reads that nodes answered as followers since their last start.
+    /// The minimum number of reads that nodes served as followers since their last start.
     #[serde(default)]
     pub follower_reads: Option<u64>,
     /// The minimum number of disks on which a write must be durable when it is acknowledged, or
-    /// `majority`. With 0, the run only tells how many they were.
+    /// `majority`. With 0, the run only reports the number.
     #[serde(default)]
     pub copies: Option<Copies>,
-    /// The share of mistakes that the run must be able to notice, by kind, as in
-    /// `{ lost_write: 95% }`.
+    /// The minimum mutation score: the fraction of mutants of each kind that the checkers must
+    /// detect, as in `{ lost_write: 95% }`.
     #[serde(default)]
     pub notices: BTreeMap<String, units::Share>,
 }
@@ -385,7 +386,7 @@ impl<'de> Deserialize<'de> for Floors {
             }
             fn visit_u64<E: de::Error>(self, floor: u64) -> Result<Floors, E> {
                 let floor = u32::try_from(floor);
-                floor.map(Floors::All).map_err(|_| E::custom("no rule strikes so often"))
+                floor.map(Floors::All).map_err(|_| E::custom("the number is too large"))
             }
             fn visit_seq<A: SeqAccess<'de>>(self, mut numbers: A) -> Result<Floors, A::Error> {
                 let mut floors = Vec::new();

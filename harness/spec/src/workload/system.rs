@@ -20,7 +20,8 @@ use super::units;
 use crate::shipped::{READY_MADE, ReadyMade};
 use crate::yaml::schema;
 
-/// The system under test: our own node, a ready-made system, or what a system file describes.
+/// The system under test: the reference node, a built-in system, or a custom system defined by a
+/// system file.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SystemSection {
@@ -39,13 +40,13 @@ pub struct SystemSection {
     /// The version of all nodes, as the system file names it.
     #[serde(default)]
     pub version: Option<String>,
-    /// The versions of single nodes.
+    /// The versions of individual nodes.
     #[serde(default)]
     pub versions: BTreeMap<String, String>,
-    /// The version to which the fault `upgrade` leads.
+    /// The version that the `upgrade` fault switches to.
     #[serde(default)]
     pub next: Option<String>,
-    /// How the links between nodes are made. By default as the system needs them.
+    /// How nodes are connected. The default depends on the system.
     #[serde(default)]
     pub links: Option<LinkKind>,
     /// `maelstrom`: the program of every node: a path relative to the workload, or a name on the
@@ -58,13 +59,13 @@ pub struct SystemSection {
     /// `maelstrom`: the names of the nodes; default n0, n1, …
     #[serde(default)]
     pub names: Vec<String>,
-    /// `maelstrom`: the mean time that a message between nodes travels; default 0ms.
+    /// `maelstrom`: the mean latency of messages between nodes; default 0ms.
     #[serde(default, with = "units::SomeDurationText")]
     pub latency: Option<Duration>,
-    /// `maelstrom`: how that time varies; default `constant`.
+    /// `maelstrom`: the latency distribution; default `constant`.
     #[serde(default)]
     pub latency_distribution: Option<LatencyDistribution>,
-    /// `maelstrom`: the neighbours that `broadcast` names to each node; default `grid`.
+    /// `maelstrom`: the topology that `broadcast` sends to each node; default `grid`.
     #[serde(default)]
     pub topology: Option<Topology>,
     /// `maelstrom`: which of Maelstrom's workloads a `set-full` is; default `broadcast`.
@@ -80,12 +81,12 @@ pub struct SystemSection {
     /// added. Defaults to all nodes.
     #[serde(default)]
     pub members: Option<u32>,
-    /// The minimum election timeout. Each node draws its timeouts between this and twice as much.
-    /// Defaults to the node's own setting.
+    /// The minimum election timeout. Each node chooses random timeouts between this and twice as
+    /// much. Defaults to the node's own setting.
     #[serde(default, with = "units::SomeDurationText")]
     pub election_timeout: Option<Duration>,
     /// The first election timeout of every node, which expires at the same instant on all of them.
-    /// If left out, each node draws its own.
+    /// If left out, each node chooses its own at random.
     ///
     /// With this key, clients and faults do not wait for the first leader, because the first
     /// election is part of the test.
@@ -95,24 +96,23 @@ pub struct SystemSection {
     /// Defaults to the node's own setting.
     #[serde(default)]
     pub snapshot_entries: Option<u64>,
-    /// Internal limits of the node, lower than its own. Small ones make frequent what is rare
-    /// otherwise.
+    /// Lowers internal limits of the node. Small limits make rare code paths run often.
     #[serde(default)]
     pub limits: Option<NodeLimits>,
     /// Whether to observe the messages between nodes even if no fault needs it. The messages show
     /// which node acts as leader.
     #[serde(default)]
     pub observe_messages: bool,
-    /// How a leader confirms its leadership before it answers a read. Defaults to the node's own
+    /// How a leader confirms its leadership before it serves a read. Defaults to the node's own
     /// setting.
     #[serde(default)]
     pub reads: Option<ReadPath>,
-    /// Which names of files survive a `power_loss`: those that ext4 keeps (default), or those that
-    /// POSIX guarantees.
+    /// Which directory entries survive a `power_loss`: those that ext4 keeps (default), or those
+    /// that POSIX guarantees.
     #[serde(default)]
     pub directory_entries: DirectoryEntries,
-    /// How long after it first became dirty a file survives a `power_loss` without a sync, as
-    /// kernels write back what is old. If left out, it never does: no program may rely on it.
+    /// Simulates kernel writeback: a file survives a `power_loss` without a sync once it has been
+    /// dirty for this long. By default it never does, because no program may rely on writeback.
     #[serde(default, with = "units::SomeDurationText")]
     pub writeback: Option<Duration>,
 }
@@ -205,7 +205,7 @@ impl SystemSection {
     }
 }
 
-/// How a leader confirms its leadership before it answers a read.
+/// How a leader confirms its leadership before it serves a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReadPath {
@@ -249,14 +249,15 @@ schema!(SystemKind, |_| {
     json_schema!({ "enum": names })
 });
 
-/// How the links between nodes are made.
+/// How nodes are connected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LinkKind {
-    /// `relay`: each datagram goes through a socket of the harness. For our own node only.
+    /// `relay`: each datagram goes through a socket of the harness. For the reference node only.
     Relay,
     /// `switch`: a switch between network namespaces, for any program that speaks TCP or UDP.
     Switch,
-    /// `proxy`: a relay for each TCP connection, where there can be no switch. It can do less.
+    /// `proxy`: a proxy for each TCP connection, for hosts where the switch is unavailable. It
+    /// supports fewer faults.
     Proxy,
 }

@@ -122,7 +122,7 @@ impl Target {
             require(nodes.contains(name), &unknown_node(name, nodes));
             require(!named[..place].contains(name), &format!("{name} is named twice"));
         }
-        let message = "clients are no nodes: only `packets` go `from` them or `to` them";
+        let message = "`clients` is not a node: use it only in `from` or `to` of `packets`";
         require(*self != Self::Clients, message);
         require(*self != Self::Nodes(Vec::new()), "the list of nodes is empty");
         found
@@ -213,7 +213,8 @@ impl<'de> Deserialize<'de> for Target {
                 let mut names = Vec::new();
                 while let Some(name) = list.next_element::<String>()? {
                     if !is_name(&name) || Target::is_role(&name) {
-                        let why = format!("a list names nodes, and `{name}` is none");
+                        let why =
+                            format!("a list may contain only node names, and `{name}` is not one");
                         return Err(de::Error::custom(why));
                     }
                     names.push(name);

@@ -39,7 +39,8 @@ impl Workload {
         {
             let known = mistakes.join(", ");
             return Some(format!(
-                "no operation shows a `{name}`, so `expect` is never met; they can show {known}"
+                "the mutation `{name}` applies to no operation, so `expect` is never met; \
+                 applicable mutations: {known}"
             ));
         }
         if self.workload.kind != ObjectKind::Register {
@@ -51,13 +52,15 @@ impl Workload {
         };
         let reads = f64::from(sum(|name| name == "read")) / f64::from(sum(|_| true).max(1));
         if reads == 1.0 {
-            return Some("nothing changes anything, so every answer is right; add writes".into());
+            return Some(
+                "no operation changes state, so no response can be wrong; add writes".into(),
+            );
         }
         (reads < READS_MIN).then(|| {
             let share = (100.0 * reads).round();
             format!(
-                "{share} % of the operations read, so most changes are replaced before anybody \
-                 reads them; a `mix` with more reads would notice more"
+                "{share} % of the operations are reads, so most writes are overwritten before \
+                 they are read; a `mix` with more reads would detect more bugs"
             )
         })
     }
@@ -82,9 +85,11 @@ mod tests {
         assert_eq!(weakness(of_kind("queue", "keys: 2")), "");
         let mut impossible = of_kind("lock", "keys: 2");
         impossible.expect.notices.insert("lost_write".into(), Share(0.95));
-        assert!(weakness(impossible).starts_with("no operation shows a `lost_write`"));
+        assert!(
+            weakness(impossible).starts_with("the mutation `lost_write` applies to no operation")
+        );
         assert!(weakness(workload("mix: { read: 1, write: 9 }")).starts_with("10 % of the"));
         assert!(weakness(workload("mix: { write: 1 }")).starts_with("0 % of the"));
-        assert!(weakness(workload("mix: { read: 1 }")).starts_with("nothing changes"));
+        assert!(weakness(workload("mix: { read: 1 }")).starts_with("no operation changes state"));
     }
 }

@@ -23,7 +23,7 @@ pub struct Work {
     /// The kind of object; needed unless `object` is given.
     #[serde(default = "undecided")]
     pub kind: ObjectKind,
-    /// The file that describes the objects, relative to the workload.
+    /// The object file that defines a custom object, relative to the workload.
     #[serde(default)]
     pub object: Option<PathBuf>,
     /// What that file says.
@@ -36,28 +36,28 @@ pub struct Work {
     pub mix: Option<BTreeMap<String, u32>>,
     /// `set`: the number of elements that clients contend for; default 16.
     pub elements: Option<u32>,
-    /// `set-full`: whether reads may be old until the end, when every node must return all
+    /// `set-full`: whether reads may be stale until the end, when every node must return all
     /// elements.
     #[serde(default)]
     pub eventual: bool,
     /// `pn-counter`: whether clients only add, and never subtract.
     #[serde(default)]
     pub grow_only: bool,
-    /// `stream`: whether consumers commit how far they polled, and ask for it at the end of a
-    /// stream.
+    /// `stream`: whether consumers commit their offsets, and read them back at the end of a stream.
     #[serde(default)]
     pub commits: bool,
     /// `list-append`, `rw-register`: the maximum number of steps in a transaction; default 4.
     pub txn_length: Option<u32>,
-    /// `list-append`, `rw-register`, `stream`: the most writes that a key gets. Then the next of
-    /// `keys` takes its place. A run that has too few keys is undecided. Default: no limit.
+    /// `list-append`, `rw-register`, `stream`: the maximum number of writes per key, after which
+    /// the next of `keys` takes its place. If the run runs out of keys, its verdict is unknown.
+    /// Default: no limit.
     pub writes_per_key: Option<u32>,
     /// With `writes_per_key`: the number of keys that are in use at a time; default 4.
     pub active_keys: Option<u32>,
     /// Whether clients write the value 0. By default they do, unless the system may have 0 for a
     /// missing value (docs/workloads.md).
     pub zero: Option<bool>,
-    /// `list-append`, `rw-register`: the consistency model that transactions promise, such as
+    /// `list-append`, `rw-register`: the consistency model that transactions must satisfy, such as
     /// `snapshot-isolation` (docs/consistency.md); default `strict-serializable`.
     #[serde(default, deserialize_with = "consistency_model")]
     #[schemars(schema_with = "consistency_models")]
@@ -73,12 +73,12 @@ pub struct Work {
     /// `lease`: the time to live; default 2s.
     #[serde(default, with = "units::SomeDurationText")]
     pub ttl: Option<Duration>,
-    /// `lease`: how much sooner a lease may expire, because clocks differ; default 1% of `ttl`.
+    /// `lease`: how much sooner a lease may expire, to allow for clock drift; default 1% of `ttl`.
     #[serde(default, with = "units::SomeDurationText")]
     pub drift: Option<Duration>,
-    /// The value with which every object begins, or a map with those of some objects; default
-    /// empty. A set or a list begins with a list of elements. The run fills objects that are
-    /// empty, and is undecided if one holds something else.
+    /// The initial value of every object, or a map of initial values by key; default empty. For a
+    /// set or a list, give a list of elements. The run initializes empty objects; if one holds
+    /// another value, the verdict is unknown.
     pub initial: Option<Value>,
 }
 
@@ -110,7 +110,7 @@ pub enum ObjectKind {
     Register,
     /// A counter with add and read.
     Counter,
-    /// A counter whose reads may be old until the end, when every node must return the sum.
+    /// A counter whose reads may be stale until the end, when every node must return the sum.
     PnCounter,
     /// A small set with add, remove, contains and read.
     Set,
@@ -118,7 +118,8 @@ pub enum ObjectKind {
     SetFull,
     /// A queue with enqueue and dequeue, which is drained at the end.
     Queue,
-    /// A queue of a message broker: consumers acknowledge messages, and others come again.
+    /// A queue of a message broker: consumers acknowledge messages, and unacknowledged ones are
+    /// redelivered.
     Broker,
     /// A lock with fencing tokens.
     Lock,

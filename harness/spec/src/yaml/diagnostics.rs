@@ -89,7 +89,7 @@ fn lookalike(text: &str, line: usize) -> Option<String> {
         let (before, found) = code.chars().enumerate().find(|(_, found)| is_lookalike(*found))?;
         let name = if found == '\u{a0}' { "a no-break space, " } else { "" };
         Some(format!(
-            "; line {line} has {name}U+{:04X}, in column {}, where a plain blank is needed",
+            "; line {line} has {name}U+{:04X}, in column {}, where a plain space is needed",
             u32::from(found),
             before + 1
         ))

@@ -92,7 +92,8 @@ impl Drawing {
 pub fn allow_draws(schema: &mut Json) {
     wrap_values(schema);
     schema["definitions"]["Drawn"] = json!({
-        "description": "Drawn by the seed: an item of a list, or a number from a range.",
+        "description": "Chosen at random from the seed: an item of a list, or a number from \
+             a range.",
         "type": "object",
         "properties": {
             "draw": {
@@ -144,7 +145,9 @@ fn one_of(
     let at = node.at(&[Segment::Key(DRAW.into())]);
     let problem = |message: &str| Problem { place: at.place, message: message.into() };
     if whole.as_mapping().is_some_and(|mapping| mapping.len() > 1) {
-        return Err(problem("`draw` stands for a whole value, so no other key goes with it"));
+        return Err(problem(
+            "`draw` replaces a whole value and cannot be combined with other keys",
+        ));
     }
     match choices {
         Value::Sequence(items) if !items.is_empty() => {
@@ -153,7 +156,10 @@ fn one_of(
         }
         Value::String(text) => {
             let range = Range::parse(text).ok_or_else(|| {
-                problem("a range has two whole numbers above 0 of the same unit: 100ms..800ms")
+                problem(
+                    "a range needs two whole numbers above 0 with the same unit, such as \
+                     100ms..800ms",
+                )
             })?;
             Ok((range.draw(random), Node::scalar(at.place)))
         }
@@ -252,6 +258,10 @@ mod tests {
             assert_eq!(problem.place.column, 12, "{text}: {}", problem.message);
         }
         let problem = drawn("a: { draw: [1], b: 2 }", 1).unwrap_err();
-        assert!(problem.message.contains("no other key"), "{}", problem.message);
+        assert!(
+            problem.message.contains("cannot be combined with other keys"),
+            "{}",
+            problem.message
+        );
     }
 }

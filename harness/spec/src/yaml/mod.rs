@@ -232,7 +232,7 @@ fn plain(message: &str) -> String {
         "u16" => "a whole number up to 65535",
         "a sequence" => "a list",
         "a map" => "a mapping",
-        "a string" => "a text (write it in quotes)",
+        "a string" => "a string (write it in quotes)",
         "a Value::Tagged enum" => "a word",
         _ if expected.starts_with("struct ") => "a mapping",
         expected => expected,

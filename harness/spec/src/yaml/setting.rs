@@ -97,7 +97,12 @@ impl Setting {
             Value::Sequence(items) => {
                 let count = items.len();
                 let index = key.parse().ok().filter(|index| *index < count);
-                let wrong = || format!("`{parent}` is a list of {count}: name an item from 0");
+                let wrong = || {
+                    format!(
+                        "`{parent}` is a list of {count}: select an item by its index, \
+                         starting at 0"
+                    )
+                };
                 Segment::Index(index.ok_or_else(|| problem(wrong()))?)
             }
             Value::Mapping(_) | Value::Null => Segment::Key(key.clone()),

@@ -113,9 +113,10 @@ impl Node {
         let root = node(first, &mut events, 0)?;
         match events.next() {
             None => Ok(root),
-            Some((_, place)) => {
-                Err(Problem { place, message: "the file is more than one document".to_string() })
-            }
+            Some((_, place)) => Err(Problem {
+                place,
+                message: "the file contains more than one YAML document".to_string(),
+            }),
         }
     }
 
@@ -221,7 +222,9 @@ fn node(
         Event::Scalar(..) => Content::Scalar,
         Event::SequenceStart(..) => sequence(events, depth)?,
         Event::MappingStart(..) => mapping(events, depth)?,
-        Event::Alias(_) => return Err(problem("aliases are not used here; write it out")),
+        Event::Alias(_) => {
+            return Err(problem("YAML aliases are not supported; write out the value"));
+        }
         _ => return Err(problem("unexpected YAML")),
     };
     Ok(Node { place, content })
@@ -244,10 +247,10 @@ fn mapping(events: &mut Events<'_>, depth: usize) -> Result<Content, Problem> {
         let key = match event {
             Event::MappingEnd => break,
             Event::Scalar(key, ..) => key.to_string(),
-            _ => return Err(Problem { place, message: "a key is a plain word".to_string() }),
+            _ => return Err(Problem { place, message: "a key must be a plain word".to_string() }),
         };
         if let Some((_, first, _)) = entries.iter().find(|(name, ..)| *name == key) {
-            let message = format!("`{key}` stands here twice (first in line {})", first.line);
+            let message = format!("duplicate key `{key}` (first on line {})", first.line);
             return Err(Problem { place, message });
         }
         let Some(value) = events.next() else { break };

@@ -32,10 +32,10 @@ pub(super) const INITIALIZE_LIMIT: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SystemFile {
-    /// The name of the system; defaults to that of its folder.
+    /// The name of the system; defaults to that of its directory.
     #[serde(default)]
     pub name: String,
-    /// What to install if a program is missing.
+    /// What to install if an executable is missing.
     pub install: Option<String>,
     /// The values that a workload can change, with their defaults.
     #[serde(default)]
@@ -43,17 +43,17 @@ pub struct SystemFile {
     /// Other values, by the name of a version.
     #[serde(default)]
     pub versions: BTreeMap<String, BTreeMap<String, Value>>,
-    /// What the system promises, and where: by the check that would find it broken. Bug reports
-    /// quote it.
+    /// The guarantees that the system documents, and their sources, keyed by the check that detects
+    /// a violation. Bug reports quote them.
     #[serde(default)]
     pub(super) promises: BTreeMap<Check, Template>,
     /// How to start a node.
     pub(super) node: Option<NodeSpec>,
-    /// The nodes, if they run already.
+    /// The nodes of an existing cluster.
     #[serde(default)]
     pub nodes: Vec<RunningNode>,
     pub(super) ready: Asked<ReadyRules>,
-    /// Where to learn who leads.
+    /// How to find the leader.
     #[serde(default)]
     pub(super) leader: Leadership,
     pub(super) digest: Option<Asked<DigestRules>>,
@@ -65,8 +65,7 @@ pub struct SystemFile {
     pub links: LinkRules,
     #[serde(default)]
     pub(super) logs: LogRules,
-    /// How clients perform operations, by kind of object, or by the name of one that a file
-    /// describes.
+    /// How clients perform operations, by object kind or by the name of a custom object.
     #[serde(deserialize_with = "clients::by_kind")]
     #[schemars(with = "BTreeMap<String, ClientSpec>")]
     pub clients: BTreeMap<ObjectKind, ClientSpec>,
@@ -81,11 +80,11 @@ pub struct SystemFile {
     pub(super) assets: &'static [(&'static str, &'static str)],
 }
 
-/// What can be learned from the links between nodes.
+/// How to decode the traffic between nodes.
 #[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LinkRules {
-    /// The protocol of the nodes, if its messages can be read.
+    /// The protocol between nodes, if Faultline can decode it.
     pub read: Option<Protocol>,
     /// The TCP port at which nodes listen for each other, if it is not the default of the protocol.
     pub port: Option<u16>,
@@ -102,7 +101,8 @@ pub(super) struct NodeSpec {
     pub(super) arguments: Vec<Template>,
     #[serde(default)]
     pub(super) environment: BTreeMap<String, Template>,
-    /// Where the program runs, and its crash dumps land. By default where `faultline` does.
+    /// The working directory of the process, which also receives its core dumps. Defaults to that
+    /// of `faultline`.
     pub(super) working_directory: Option<Template>,
     /// Files that are written before every start.
     #[serde(default)]
@@ -113,10 +113,10 @@ pub(super) struct NodeSpec {
     /// Commands that run before the first start.
     #[serde(default)]
     pub(super) initialize: Vec<Vec<Template>>,
-    /// Programs that run beside the node and share its fate.
+    /// Sidecar processes, which start and stop with the node.
     #[serde(default)]
     pub(super) sidecars: BTreeMap<String, SidecarSpec>,
-    /// The user to run as, where the harness is root.
+    /// The user to run as, if the harness runs as root.
     pub(super) user: Option<String>,
     /// The TCP ports at which nodes listen. Only `links: proxy` needs to know them.
     #[serde(default)]
@@ -127,7 +127,7 @@ pub(super) struct NodeSpec {
     pub(super) start: StartOrder,
 }
 
-/// A program beside a node.
+/// A sidecar process of a node.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct SidecarSpec {
@@ -138,7 +138,7 @@ pub(super) struct SidecarSpec {
     pub(super) environment: BTreeMap<String, Template>,
 }
 
-/// How a node is asked to end.
+/// How a node is asked to shut down.
 #[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct StopSpec {
@@ -184,7 +184,7 @@ pub(super) enum StartOrder {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ReadyRules {
-    /// Without it, any response is enough but a failed command.
+    /// By default any response counts, except that of a failed command.
     pub(super) when: Option<Expression>,
     /// Something on which all nodes must agree.
     pub(super) agree: Option<Expression>,
@@ -196,7 +196,7 @@ fn ready_limit() -> Duration {
     Duration::from_secs(30)
 }
 
-/// Where to learn who leads.
+/// How to find the leader.
 #[derive(Clone, Debug, Default)]
 pub(super) enum Leadership {
     /// The file does not say.
@@ -249,17 +249,17 @@ impl<'de> Deserialize<'de> for Leadership {
     }
 }
 
-/// What an answer says of the leader.
+/// How to read the leader from a response.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LeaderRules {
-    /// Whether the node that answered leads. A matching line in the log says so by itself.
+    /// Whether the responding node is the leader. For a log, a matching line is enough.
     pub(super) leads: Option<Expression>,
     /// Its term. In the log, the first group of the pattern.
     pub(super) term: Option<Expression>,
 }
 
-/// What an answer says of the state of a node.
+/// How to read the state of a node from a response.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct DigestRules {
@@ -272,7 +272,7 @@ pub(super) struct DigestRules {
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LogRules {
-    /// A line that matches one of these convicts the system.
+    /// A line that matches one of these is reported as a violation.
     #[serde(default)]
     pub(super) convict: Vec<super::request::Pattern>,
 }
@@ -379,11 +379,11 @@ impl SystemFile {
             problems.extend(self.versions.keys().filter_map(wrong));
         }
         if self.ports().contains(&0) {
-            let message = "0 is no port at which a node can listen".into();
+            let message = "a node cannot listen on port 0".into();
             problems.push(Diagnostic { place: at(&["node", "ports"]), message });
         }
         if self.links.port == Some(0) {
-            let message = "0 is no port at which a node can listen".into();
+            let message = "a node cannot listen on port 0".into();
             problems.push(Diagnostic { place: at(&["links", "port"]), message });
         }
         let plain = |name: &&String| {
@@ -399,7 +399,10 @@ impl SystemFile {
                 !matches!(source.request, Request::Log(_)) && source.rules.leads.is_none()
             };
             if sources.iter().any(|source| silent(&source)) {
-                let message = "say by `leads` when the answer means that the node leads".into();
+                let message =
+                    "set `leads` to the condition under which the response means that the node \
+                     is the leader"
+                        .into();
                 problems.push(Diagnostic { place: at(&["leader"]), message });
             }
         }

@@ -39,17 +39,17 @@ pub struct CommandHook {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct RawHook {
-    /// Whether the answer to the request means that the action was done.
+    /// Whether the response means that the action succeeded.
     when: Option<Expression>,
     /// The command that begins the fault on a node.
     begin: Option<Vec<Template>>,
     /// The command that ends it.
     end: Option<Vec<Template>>,
-    /// A request that tells whether a node serves again; that of the file unless given.
+    /// A request that checks whether a node is ready again; defaults to the system file's own.
     ready: Option<Asked<HookRules>>,
-    /// A request that tells whether the fault is in force on a node.
+    /// A request that checks whether the fault is active on a node.
     effect: Option<Asked<HookRules>>,
-    /// How long each command may take, and after it the node until it is ready; default 30s.
+    /// The timeout for each command, and then for the node to become ready; default 30s.
     #[serde(default, with = "units::SomeDurationText")]
     within: Option<Duration>,
 }
@@ -71,7 +71,7 @@ impl<'de> Deserialize<'de> for Hook {
             }
             (None, Some(begin)) if when.is_none() => {
                 if begin.is_empty() || end.as_ref().is_some_and(Vec::is_empty) {
-                    return wrong("a command has at least a program");
+                    return wrong("the command is empty");
                 }
                 let within = within.unwrap_or(Duration::from_secs(30));
                 let hook = CommandHook { begin, end, ready, effect, within };
@@ -105,7 +105,7 @@ impl Hook {
                 }
                 let requests = hook.ready.iter().chain(&hook.effect);
                 requests.map(|asked| &asked.request).try_for_each(|request| match request {
-                    Request::Log(_) => Err("a log answers no requests".into()),
+                    Request::Log(_) => Err("`log` cannot be used for a request".into()),
                     request => try_request(request, scope),
                 })
             }

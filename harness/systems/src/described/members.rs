@@ -16,7 +16,7 @@ use crate::MemberChange;
 /// without a leader may be lost, and the next one is not.
 const CHANGE_LIMIT: Duration = Duration::from_secs(2);
 
-/// How to change the members. Requests go to another node; `member` is the one that they are about.
+/// How to change the membership. Requests go to another node; `member` is the node being changed.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct MemberRules {
@@ -26,11 +26,11 @@ pub(crate) struct MemberRules {
     remove: Asked<HookRules>,
 }
 
-/// Where an answer names the member.
+/// How to read the member's name from a response.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct IdRules {
-    /// None if the node is no member.
+    /// None if the node is not a member.
     value: Expression,
 }
 

@@ -193,12 +193,12 @@ impl System for SystemFromFile {
     fn ready_hint(&self) -> String {
         let told = self.unready_answer().unwrap_or_else(|| "none".into());
         let advice = match told.contains("Connection refused") && !self.file.runs_already() {
-            true => ". Does the node listen at this port, and not at 127.0.0.1 only?",
+            true => ". Does the node listen on this port, and not only on 127.0.0.1?",
             false => "",
         };
         format!(
-            "The system file says by `ready` when a node is ready (docs/system-files.md). The last \
-             answer to that was: {told}{advice}"
+            "`ready` in the system file defines when a node is ready (docs/system-files.md). The \
+             last response was: {told}{advice}"
         )
     }
 
@@ -242,7 +242,10 @@ impl System for SystemFromFile {
                 words.push(format!("{node} answered: {answer}"));
             }
         }
-        Some(format!("by `leader` in the system file, no node leads: {}", words.join("; ")))
+        Some(format!(
+            "no node is the leader according to `leader` in the system file: {}",
+            words.join("; ")
+        ))
     }
 
     fn operator(&self) -> Option<Box<dyn Operator>> {

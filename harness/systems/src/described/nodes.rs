@@ -103,7 +103,8 @@ impl Nodes {
     /// Writes the files of a node and prepares its first start. Returns how to start it.
     pub(super) async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch> {
         let node = start.node;
-        let spec = self.file.node.as_ref().context("the nodes run already")?;
+        let spec =
+            self.file.node.as_ref().context("cannot start the nodes of an existing cluster")?;
         let root = self.directory.data(node);
         let scope = self.scope(start);
         let is_first = !root.exists();
@@ -179,7 +180,7 @@ impl Nodes {
     ) -> anyhow::Result<()> {
         for (name, content) in files {
             let is_plain = Path::new(name).file_name().is_some_and(|own| own == name.as_str());
-            ensure!(is_plain, "`{name}` is not the name of a file");
+            ensure!(is_plain, "`{name}` is not a valid file name");
             let path = root.join("files").join(name);
             let content = content.render(scope).map_err(anyhow::Error::msg)?;
             // A node that runs as another user may have put a link here, which must not be
@@ -199,7 +200,7 @@ impl Nodes {
             self.launcher.run(self.user, &command, here, INITIALIZE_LIMIT).await
         };
         let name = command.first().cloned().unwrap_or_default();
-        ran.map_err(|why| anyhow!("`{name}`, which `initialize` names, failed: {why}"))
+        ran.map_err(|why| anyhow!("the `initialize` command `{name}` failed: {why}"))
     }
 
     /// Finds every program that nodes need, before anything starts.
@@ -231,7 +232,7 @@ impl Nodes {
         };
         let install =
             self.file.install.as_ref().map_or_else(String::new, |install| format!(": {install}"));
-        bail!("there is no program `{name}`{place}, which {} needs{install}", self.file.name)
+        bail!("cannot find the executable `{name}`{place}, which {} needs{install}", self.file.name)
     }
 }
 
@@ -292,8 +293,8 @@ fn user(file: &SystemFile, run: &Path) -> anyhow::Result<Option<User>> {
     let user = User::find(name).with_context(|| format!("the system runs as user {name}"))?;
     if let Some(folder) = user.barred_from(&std::path::absolute(run)?.join("data")) {
         bail!(
-            "the system runs as user {name}, who may not enter {}: put the runs elsewhere by \
-             `--out`, or start `faultline` as an ordinary user",
+            "the system runs as user {name}, who cannot access {}: choose another directory with \
+             `--out`, or run `faultline` as an unprivileged user",
             folder.display()
         );
     }

@@ -102,7 +102,7 @@ pub struct HttpRequest {
 #[serde(deny_unknown_fields)]
 pub struct TcpRequest {
     pub(super) port: Template,
-    /// What to send. The answer is then read to its end. Without it, connecting is enough.
+    /// The data to send; the response is then read to its end. Without it, connecting is enough.
     pub(super) send: Option<Template>,
 }
 
@@ -110,7 +110,8 @@ pub struct TcpRequest {
 pub(super) fn port(template: &Template, scope: &Scope) -> Result<u16, String> {
     let port = template.render(scope)?;
     let number = port.trim().parse().ok().filter(|number| *number > 0);
-    number.ok_or_else(|| format!("`port: {port}` is not a port, which is a number up to 65535"))
+    number
+        .ok_or_else(|| format!("`port: {port}` is not a valid port: expected a number up to 65535"))
 }
 
 /// A request, and what its place in the file says about the answer. Both stand in one mapping.
@@ -142,7 +143,7 @@ impl<R: JsonSchema> JsonSchema for Asked<R> {
     }
 }
 
-/// Whether an answer means that an action was done.
+/// Whether a response means that an action succeeded.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HookRules {
@@ -199,13 +200,13 @@ impl Check for HttpRequest {
 
 impl Check for Vec<Template> {
     fn check(self) -> Result<Self, &'static str> {
-        if self.is_empty() { Err("a command has at least a program") } else { Ok(self) }
+        if self.is_empty() { Err("the command is empty") } else { Ok(self) }
     }
 }
 
 fn method<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Method, D::Error> {
     let name = String::deserialize(deserializer)?;
-    Method::from_bytes(name.as_bytes()).map_err(|_| D::Error::custom("not a method of HTTP"))
+    Method::from_bytes(name.as_bytes()).map_err(|_| D::Error::custom("not an HTTP method"))
 }
 
 impl<'de> Deserialize<'de> for Request {
@@ -305,7 +306,7 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for Rest<'_, A> {
                 }
             };
             if self.request.replace(request).is_some() {
-                return Err(A::Error::custom("one of http, command, tcp and log, not several"));
+                return Err(A::Error::custom("expected only one of http, command, tcp and log"));
             }
         }
         Ok(None)
@@ -363,10 +364,10 @@ mod tests {
         let keys = "expected one of `http`, `command`, `tcp`, `log`, `when`";
         check("{ htpp: {} }", &format!("unknown field `htpp`, {keys}"));
         check("{ when: 'true' }", "expected a request: http, command, tcp or log");
-        check("{ command: [] }", "command: a command has at least a program");
+        check("{ command: [] }", "command: the command is empty");
         check(
             "{ command: [a], tcp: { port: 1 } }",
-            "one of http, command, tcp and log, not several",
+            "expected only one of http, command, tcp and log",
         );
         check(
             "{ http: { url: 'https://x' } }",
@@ -376,7 +377,7 @@ mod tests {
             "{ http: { url: x, text: a, json: {} } }",
             "http: a request has one body: json, form or text",
         );
-        check("{ http: { url: x, method: 'G T' } }", "http.method: not a method of HTTP");
+        check("{ http: { url: x, method: 'G T' } }", "http.method: not an HTTP method");
         check(
             "{ command: ['{{ nod }}'] }",
             "command[0]: there is no name `nod` for `{{ nod }}`; did you mean `node`?",

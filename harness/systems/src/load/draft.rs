@@ -27,7 +27,9 @@ impl Draft {
         let faults = self.faults();
         let reads = self.reads();
         let redelivers = match kind.as_str() {
-            "broker" => "  redelivers_within: 35s # as the broker is set, and a little more\n",
+            "broker" => {
+                "  redelivers_within: 35s # slightly above the broker's redelivery timeout\n"
+            }
             _ => "",
         };
         let key = if is_file(system) { "file" } else { "kind" };
@@ -37,7 +39,7 @@ impl Draft {
         };
         format!(
             "\
-# Say here what this workload stresses. Expected verdict: valid.
+# Describe what this workload stresses. Expected verdict: valid.
 #
 # `faultline explain NAME` explains its faults and checks, `faultline plan FILE` shows when its faults
 # happen, and `faultline run FILE` runs it. Completion in an editor needs the schema:
@@ -47,7 +49,7 @@ system:
   nodes: {nodes}
 clients:
   count: 10          # each has one operation in flight at a time
-  rate: {rate}        # of all clients together
+  rate: {rate}        # total for all clients
 {reads}workload:
   {object}
   keys: 8            # independent objects
@@ -63,12 +65,12 @@ duration: {duration}
         let is_read = ["register", "counter", "set", "set-full"].contains(&self.kind.as_str());
         let near = match self.system.as_str() {
             "raft" => {
-                "  routing: near      # reads from the own node, writes to the leader\n  \
+                "  routing: near      # reads go to the client's node, writes to the leader\n  \
                        follower_reads: true\n"
             }
             _ => "",
         };
-        let recent = "  read_after_write: 90%   # most reads go where somebody has just written\n";
+        let recent = "  read_after_write: 90%   # most reads target a key that was just written\n";
         if is_read { format!("{near}{recent}") } else { String::new() }
     }
 
@@ -83,7 +85,7 @@ duration: {duration}
         format!(
             "\
 faults:
-  - every: {every}        # once in each period, at a time that the seed decides
+  - every: {every}        # once in each period, at a time chosen by the seed
     for: {lasts}
     one_of:          # `all_of` injects them together
 {faults}"

@@ -36,7 +36,9 @@ pub fn find(named: &[PathBuf], kinds: &[FileKind]) -> Result<Vec<PathBuf>, Strin
             return Err(wrong(&match is_pattern {
                 true => "no workload matches".to_string(),
                 false => {
-                    format!("no workload in this folder; '{pattern}/**/*' includes subfolders")
+                    format!(
+                        "no workload in this directory; '{pattern}/**/*' includes subdirectories"
+                    )
                 }
             }));
         }

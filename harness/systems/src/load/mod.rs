@@ -54,8 +54,8 @@ fn missing(path: &Path) -> Diagnostic {
     let near = yaml::nearest(&word, shipped::names());
     let near = near.map_or_else(String::new, |name| format!(" Did you mean `{name}`?"));
     let message = format!(
-        "cannot read the workload: there is no such file.{near} `faultline list workloads` lists what \
-         there is, and `faultline new {}` writes one",
+        "cannot read the workload: no such file.{near} `faultline list workloads` lists the \
+         available ones, and `faultline new {}` creates one",
         path.display()
     );
     Diagnostic { place: None, message }
@@ -110,7 +110,10 @@ fn parse_all(source: Source, only_seed: Option<u64>) -> Result<Workload, Diagnos
                 (0..SEEDS_CHECKED).map(|seed| parse(&source, seed)).collect::<Result<_, _>>()?;
             let can_show = |name: &str| seeds.iter().any(|seed| seed.mistakes().contains(&name));
             if let Some(name) = workload.expect.notices.keys().find(|name| !can_show(name)) {
-                let message = format!("no objects that are drawn can show the mistake `{name}`");
+                let message = format!(
+                    "the mutation `{name}` applies to none of the object kinds that `draw` can \
+                     choose"
+                );
                 let problem = Diagnostic { place: None, message };
                 return Err(Diagnostics::new(&source.path, &source.text, vec![problem]));
             }
@@ -145,11 +148,11 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
     workload.drawn = parsed.drawn;
     let mut problems = validate(&workload, &parsed.map);
     if let (Some(first), false) = (problems.first_mut(), workload.drawn.is_empty()) {
-        first.message += &format!(" (seed {seed} draws this)");
+        first.message += &format!(" (with the values chosen by seed {seed})");
     }
     problems.extend(workload.drawn.iter().filter_map(|drawn| {
         let key = words(&drawn.path);
-        let message = format!("`{key}` cannot be drawn: it must be known before the run");
+        let message = format!("`{key}` cannot use `draw`: it must be known before the run");
         let place = Some(parsed.map.at(&drawn.path).place);
         NEVER_DRAWN.contains(&key.as_str()).then_some(Diagnostic { place, message })
     }));

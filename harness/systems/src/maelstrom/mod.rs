@@ -72,11 +72,11 @@ impl Maelstrom {
             let MaelstromProgram { program, folder, .. } = &**program;
             match program.contains('/') {
                 true if folder.join(program).exists() => {
-                    format!("`{program}` is no program yet: `chmod +x` makes it one")
+                    format!("`{program}` is not executable: run `chmod +x` on it")
                 }
                 true => format!("there is no file `{program}`"),
                 false => format!(
-                    "there is no program `{program}` on the PATH; a file beside the workload is \
+                    "cannot find `{program}` on the PATH; for a file next to the workload, write \
                      `./{program}`"
                 ),
             }
@@ -196,7 +196,7 @@ impl System for Maelstrom {
     }
 
     fn ready_hint(&self) -> String {
-        "The first line that a node reads is a message of type `init`, and it must answer with \
+        "The first line that a node reads is an `init` message, and it must respond with \
          `init_ok` (docs/maelstrom.md)"
             .into()
     }

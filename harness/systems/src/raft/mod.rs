@@ -150,9 +150,9 @@ impl System for Raft {
     }
 
     fn ready_hint(&self) -> String {
-        "A node program is started as `PROGRAM node FLAGS`. It prints the line \
-         {\"ready\":{\"id\":\"n1\",\"addr\":\"127.0.0.1:PORT\"}} as soon as it serves, and runs until \
-         SIGTERM (docs/node.md, \"Node contract\")."
+        "A node binary is started as `PROGRAM node FLAGS`. It prints the line \
+         {\"ready\":{\"id\":\"n1\",\"addr\":\"127.0.0.1:PORT\"}} as soon as it serves, and runs \
+         until SIGTERM (docs/node.md, \"Node contract\")."
             .into()
     }
 

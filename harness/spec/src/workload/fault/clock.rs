@@ -12,7 +12,7 @@ use crate::capability::Capability;
 use crate::workload::{Target, units};
 use crate::yaml::schema;
 
-/// Changes the clocks that processes see. The clocks of the machine stay right.
+/// Injects clock skew (jumps or drift) into processes. The host's clocks are not affected.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ClockChange {
@@ -22,16 +22,16 @@ pub struct ClockChange {
     #[serde(default, skip_serializing_if = "WhichClocks::is_wall")]
     pub which: WhichClocks,
     /// How far the clocks are set forward, or back if it is negative: `+1d`, `-300s`. Each node
-    /// draws its own from a range such as `-5m..5m`.
+    /// gets its own random offset from a range such as `-5m..5m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jump: Option<Amount>,
-    /// How fast the clocks run: 1.05 is 5% too fast.
+    /// Clock drift, as a multiple of real time: 1.05 is 5% too fast.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<f64>,
-    /// Sets the clocks forward and back again in turn.
+    /// Makes the clocks jump forward and back repeatedly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub strobe: Option<Strobe>,
-    /// Sets clocks right that another fault has changed, before that one ends.
+    /// Removes the clock skew of another fault before that fault ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reset: bool,
     /// Lets a monotonic clock run backwards, which no kernel does.
@@ -67,12 +67,12 @@ impl WhichClocks {
     }
 }
 
-/// A clock that is wrong and right in turn.
+/// A clock that alternates between skewed and correct.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Strobe {
-    /// How far the clocks are set forward, or back if it is negative. Each node draws its own from
-    /// a range such as `4ms..262s`.
+    /// How far the clocks are set forward, or back if it is negative. Each node gets its own random
+    /// offset from a range such as `4ms..262s`.
     pub by: Amount,
     /// The time between two changes.
     #[serde(with = "units::DurationText")]
@@ -114,35 +114,39 @@ impl FaultKind for ClockChange {
     fn validate(&self, objections: &mut Objections<'_>) {
         let Self { jump, rate, strobe, reset, .. } = self;
         let changes = jump.is_some() || rate.is_some() || strobe.is_some();
-        let nothing = "nothing is done to the clocks: say `jump`, `rate` or `strobe`";
+        let nothing = "the clock fault has no effect: set `jump`, `rate` or `strobe`";
         objections.require(changes || *reset, &[], nothing);
-        let message = "`reset` sets the clocks right, and nothing else";
+        let message = "`reset` removes clock skew and cannot be combined with other changes";
         objections.require(!(changes && *reset), &["reset"], message);
         let zero = Some(Amount { least: 0, most: 0 });
         objections.require(*jump != zero, &["jump"], "a jump of 0 does nothing");
         let possible = rate.is_none_or(|rate| Self::RATE.contains(&rate));
-        objections.require(possible, &["rate"], "from 0.01 to 100 times the real speed");
-        objections.require(*rate != Some(1.0), &["rate"], "a rate of 1 is the real speed");
+        objections.require(possible, &["rate"], "must be from 0.01 to 100 times real time");
+        objections.require(*rate != Some(1.0), &["rate"], "a rate of 1 causes no clock drift");
         let slow = strobe.is_none_or(|strobe| strobe.every >= Self::STROBE_EVERY_MIN);
-        let message = "a clock changes a thousand times a second at most: at least 1ms";
+        let message = "must be at least 1ms";
         objections.require(slow, &["strobe", "every"], message);
         let moves = strobe.is_none_or(|strobe| Some(strobe.by) != zero);
-        objections.require(moves, &["strobe", "by"], "a change by 0 does nothing");
+        objections.require(moves, &["strobe", "by"], "a change of 0 has no effect");
         if let Some(key) = self.runs_backwards() {
-            let message = "no kernel lets a monotonic clock run backwards: add `backwards: true` \
-                           to see what the program makes of it";
+            let message = "a monotonic clock never runs backwards on a real kernel: add \
+                 `backwards: true` to force it";
             objections.require(false, &[key], message);
         }
         let needless = self.backwards && self.which == WhichClocks::Wall;
-        objections.require(!needless, &["backwards"], "a wall clock may run backwards anyway");
+        objections.require(
+            !needless,
+            &["backwards"],
+            "`backwards` is only for the monotonic clock: a wall clock can always jump back",
+        );
     }
 
     fn objection_to_simulation(&self) -> Option<&'static str> {
         match self {
-            Self { which: WhichClocks::Wall, .. } => Some(
-                "a simulated node never asks for the time of day, only for the `monotonic` clock",
-            ),
-            Self { strobe: Some(_), .. } => Some("a simulated clock is changed once"),
+            Self { which: WhichClocks::Wall, .. } => {
+                Some("a simulated node has no wall clock: use the `monotonic` clock")
+            }
+            Self { strobe: Some(_), .. } => Some("a simulated clock does not support `strobe`"),
             _ => None,
         }
     }
@@ -179,14 +183,14 @@ impl FromStr for Amount {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let (least, most) = text.split_once("..").unwrap_or((text, text));
-        let wrong = || format!("`{text}` is no amount of time; write +1d, -300s or 4ms..262s");
+        let wrong = || format!("`{text}` is not a clock offset; write +1d, -300s or 4ms..262s");
         let (least, most) = (milliseconds(least), milliseconds(most));
         let (least, most) = (least.ok_or_else(wrong)?, most.ok_or_else(wrong)?);
         if least.abs().max(most.abs()) > MOST {
             return Err(format!("`{text}` is more than ten years"));
         }
         if least > most {
-            return Err(format!("`{text}` begins after its end"));
+            return Err(format!("the range `{text}` starts after its end"));
         }
         Ok(Self { least, most })
     }

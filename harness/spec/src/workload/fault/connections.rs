@@ -9,20 +9,20 @@ use super::{FaultKind, Harm, Objections, Packets};
 use crate::workload::Target;
 use crate::workload::units::{self, bytes_words, duration_words};
 
-/// What happens to TCP connections, and to which. Exactly one thing does.
+/// A fault of TCP connections, and the connections that it affects. Set exactly one effect.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Connections {
     /// Resets the connections that are open when the fault begins. New ones work.
     #[serde(skip_serializing_if = "is_false")]
     pub reset: bool,
-    /// Resets one end of the open connections. The other end hears nothing while the fault lasts.
+    /// Resets one end of the open connections. The other end is not notified while the fault lasts.
     #[serde(skip_serializing_if = "is_false")]
     pub half_open: bool,
     /// How long it takes until the other end learns that a connection was closed.
     #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub slow_close: Duration,
-    /// Resets each connection once it has carried so much data, such as `64kB`.
+    /// Resets each connection once it has carried this much data, such as `64kB`.
     #[serde(with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
     /// One end of the connections; with `half_open` the end that is reset. Default `all`.
@@ -70,12 +70,12 @@ impl FaultKind for Connections {
     }
 
     fn validate(&self, objections: &mut Objections<'_>) {
-        let message = "say one thing that happens: `reset`, `half_open`, `slow_close` or `limit`";
+        let message = "expected exactly one of `reset`, `half_open`, `slow_close` and `limit`";
         objections.require(self.count() == 1, &[], message);
         let among_clients = self.from == Target::Clients && self.to == Target::Clients;
-        objections.require(!among_clients, &[], "clients send each other nothing");
+        objections.require(!among_clients, &[], "there is no traffic between clients");
         let soon = self.slow_close <= Packets::LATE_MAX;
-        objections.require(soon, &["slow_close"], "at most a minute");
+        objections.require(soon, &["slow_close"], "must be at most a minute");
         objections.ends(&self.from, &self.to);
     }
 

@@ -12,44 +12,44 @@ const RANGE_BYTES_MAX: u64 = 64_000_000;
 /// The largest number of bits or pages that are changed in a file.
 const PLACES_MAX: u32 = 100_000;
 
-/// Which files of which nodes are damaged, and how. Exactly one thing happens to them.
+/// File corruption: the nodes, the files and the kind of damage. Set exactly one kind.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct FileDamage {
     /// The nodes to kill, and whose files to damage; default `minority`.
     #[serde(default = "FileDamage::default_node", skip_serializing_if = "is_minority")]
     pub node: Target,
-    /// The files, by a pattern of their path within the data directory: `*` stands for any part of
-    /// a name, `**` for any folders.
+    /// The files, by a glob pattern for their path within the data directory: `*` matches any part
+    /// of a name, `**` for any directories.
     pub files: String,
     /// The probability with which each of these files is damaged; default 100%.
     #[serde(default = "certain", with = "units::ShareText", skip_serializing_if = "is_certain")]
     pub share: f64,
-    /// How many of these files are damaged at most; they are drawn. Default all.
+    /// The maximum number of files to damage, chosen at random. Default all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
     /// Flips this many bits in each file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) bitflip: Option<u32>,
-    /// Cuts so much off the end of each file, such as `100B`. Zeros at the end do not count.
+    /// Truncates each file by this much, such as `100B`. Trailing zeros do not count.
     #[serde(default, with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
     pub truncate: Option<u64>,
     /// Fills this many pages of 4096 bytes in each file with zeros.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) zero_page: Option<u32>,
-    /// Copies so much of each file to another place in it, as a misdirected write does.
+    /// Copies this much of each file to another offset in it, as a misdirected write does.
     #[serde(default, with = "units::SomeBytesText", skip_serializing_if = "Option::is_none")]
     pub copy_range: Option<u64>,
-    /// Brings back an old copy of each file when the fault ends. Until then the nodes run.
+    /// Restores an old copy of each file when the fault ends. The nodes keep running until then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restore: Option<Restore>,
 }
 
-/// Which copy comes back.
+/// The copy to restore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Restore {
-    /// The moment of the copy: `before`.
+    /// When the copy is taken: `before`.
     pub from: CopiedAt,
 }
 
@@ -138,7 +138,7 @@ impl FileDamage {
         if self.copy_range.is_some_and(|bytes| bytes > RANGE_BYTES_MAX) {
             return of("copy_range", "at most 64MB");
         }
-        let share = "a share of 0% damages nothing";
+        let share = "a probability of 0% damages nothing";
         if self.share <= 0.0 { of("share", share) } else { None }
     }
 }

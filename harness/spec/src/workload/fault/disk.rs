@@ -13,14 +13,14 @@ use crate::workload::{FilePattern, Target};
 /// The longest delay of an operation.
 const DELAY_MAX: Duration = Duration::from_secs(60);
 
-/// Which operations on which files fail or are late. Exactly one thing happens to them.
+/// A disk fault: the file operations that fail or are delayed. Set exactly one effect.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Disk {
     /// The nodes with a bad disk.
     pub node: Target,
-    /// The files, by a pattern of their path within the data directory: `*` stands for any part of
-    /// a name, `**` for any folders. Default all.
+    /// The files, by a glob pattern for their path within the data directory: `*` matches any part
+    /// of a name, `**` for any directories. Default all.
     #[serde(default = "Disk::all_files", skip_serializing_if = "Disk::is_all_files")]
     pub files: String,
     /// The operation.
@@ -31,16 +31,16 @@ pub struct Disk {
     /// Whether a failed fsync also loses what it should have made durable, as Linux does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lose: bool,
-    /// How late it is carried out.
+    /// How long the operation is delayed.
     #[serde(default, with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub delay: Duration,
-    /// Whether it is carried out only when the fault ends.
+    /// Whether the operation blocks until the fault ends.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stall: bool,
-    /// Whether only the first half is written. The program is told so.
+    /// Whether only the first half is written and reported as written (a short write).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub short: bool,
-    /// The share of matching operations that are affected; default 100%.
+    /// The fraction of matching operations that are affected; default 100%.
     #[serde(default = "certain", with = "units::ShareText", skip_serializing_if = "is_certain")]
     pub share: f64,
 }
@@ -57,7 +57,7 @@ pub enum FileOperation {
     Write,
     /// Opens or creates a file.
     Open,
-    /// Gives a file this name.
+    /// Renames a file to this name.
     Rename,
 }
 
@@ -130,12 +130,12 @@ impl Disk {
             return Some(("short", "only a `write` can be short".into()));
         }
         if self.lose && (self.on != FileOperation::Fsync || self.error.is_none()) {
-            return Some(("lose", "only an `fsync` with an `error` loses anything".into()));
+            return Some(("lose", "only an `fsync` with an `error` can lose data".into()));
         }
         if self.delay > DELAY_MAX {
-            return Some(("delay", "an operation is late by a minute at most".into()));
+            return Some(("delay", "the delay must be at most a minute".into()));
         }
-        let nothing = "a share of 0% disturbs nothing";
+        let nothing = "a probability of 0% affects no operation";
         (self.share <= 0.0).then(|| ("share", nothing.into()))
     }
 }

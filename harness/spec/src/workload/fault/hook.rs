@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 use super::{FaultKind, Harm};
 use crate::workload::Target;
 
-/// Carries out an action that the system file names.
+/// Runs a hook defined in the system file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Hook {
-    /// The name of the action.
+    /// The name of the hook.
     pub name: String,
-    /// The nodes to carry it out on.
+    /// The nodes to run it on.
     pub node: Target,
 }
 
@@ -29,6 +29,6 @@ impl FaultKind for Hook {
     }
 
     fn objection_to_simulation(&self) -> Option<&'static str> {
-        Some("only a system file says how to do that")
+        Some("this fault needs a system file that defines it")
     }
 }

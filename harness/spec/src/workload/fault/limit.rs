@@ -31,11 +31,11 @@ impl FaultKind for Limit {
     }
 
     fn validate(&self, objections: &mut Objections<'_>) {
-        let message = "a process without any descriptor cannot even be limited: at least 1";
+        let message = "must allow at least 1 file descriptor";
         objections.require(self.open_files > 0, &["open_files"], message);
     }
 
     fn objection_to_simulation(&self) -> Option<&'static str> {
-        Some("a simulated node uses no resources of a kernel")
+        Some("resource limits do not apply to simulated nodes")
     }
 }

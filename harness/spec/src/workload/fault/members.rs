@@ -40,7 +40,7 @@ struct RawMembers {
     replace: Option<Target>,
     /// The voter in place of the one in `replace`.
     by: Option<Target>,
-    /// Removes a voter for good.
+    /// Removes a voter permanently.
     remove: Option<Target>,
 }
 
@@ -83,11 +83,11 @@ impl FaultKind for Members {
         match self {
             Self::Demote(_) | Self::Remove(_) => {
                 let least = objections.nodes() >= 2;
-                objections.require(least, &[], "somebody must be left to vote");
+                objections.require(least, &[], "at least one voter must remain");
             }
             Self::Promote(new) | Self::Replace { by: new, .. } => {
                 let named = matches!(new, Target::Node(_));
-                objections.require(named, &[], "the new voter must be named, as n4");
+                objections.require(named, &[], "name the new voter, such as n4");
             }
         }
     }

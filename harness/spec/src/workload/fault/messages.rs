@@ -31,7 +31,7 @@ pub struct Messages {
     /// Selects only the n-th matching message on each link, counted from 1 since the fault began.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub nth: Option<u64>,
-    /// The share of messages that are lost.
+    /// The fraction of messages that are lost.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub drop: f64,
     /// Whether to hold the messages back until the fault ends.
@@ -43,10 +43,10 @@ pub struct Messages {
     /// The maximum additional delay of each message.
     #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub jitter: Duration,
-    /// The share of messages that are duplicated; the copy arrives later, by `behind`.
+    /// The fraction of messages that are duplicated; the copy arrives later, by `behind`.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub duplicate: f64,
-    /// The share of messages that are delayed by `behind`, so that others overtake them.
+    /// The fraction of messages that are delayed by `behind`, so that others overtake them.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub reorder: f64,
     /// How much later duplicates and reordered messages arrive; default 50ms.
@@ -124,7 +124,7 @@ impl FaultKind for Messages {
         let message = "`hold` excludes the others: add another fault that drops or delays messages";
         objections.require(!self.hold || !is_shared && !is_late, &[], message);
         let late = self.delay.max(self.jitter).max(self.behind());
-        objections.require(late <= Self::LATE_MAX, &[], "a message is late by a minute at most");
+        objections.require(late <= Self::LATE_MAX, &[], "the delay must be at most a minute");
         objections.ends(&self.from, &self.to);
     }
 }

@@ -141,11 +141,10 @@ macro_rules! faults {
         #[serde(deny_unknown_fields)]
         #[schemars(
             rename = "Fault",
-            description = "A fault as written in YAML: a mapping with one key, and optionally its \
-                           weight. Serde's own\nformat for enums would be a YAML tag (`!partition`)."
+            description = "A fault: a mapping with one key, and optionally its weight."
         )]
         pub(crate) struct RawFault {
-            /// How often `one_of` draws this fault, relative to the others; default 1.
+            /// How often `one_of` chooses this fault, relative to the others; default 1.
             pub weight: Option<u32>,
             $($(#[$schema])* $key: Option<$parameters>,)*
         }
@@ -225,7 +224,7 @@ macro_rules! faults {
 }
 
 faults! {
-    /// Cuts links between nodes.
+    /// Creates a network partition by cutting links between nodes.
     #[schemars(with = "Option<RawPartition>")]
     #[schemars(example = json!({"isolate": "leader"}))]
     partition: Partition(Partition),
@@ -241,34 +240,34 @@ faults! {
     /// Kills processes (SIGKILL). The heal restarts them from their data on disk.
     #[schemars(example = json!({"node": "leader"}))]
     kill: Kill(Kill),
-    /// Kills processes, and takes back what they had not synced. The heal restarts them.
+    /// Kills processes and discards their unsynced writes. The heal restarts them.
     #[schemars(example = json!({"node": "all"}))]
     power_loss: PowerLoss(PowerLoss),
     /// Terminates processes (SIGTERM). The heal restarts them.
     #[schemars(example = json!({"node": "leader"}))]
     terminate: Terminate(Terminate),
-    /// Ends processes and restarts them at once, optionally again and again.
+    /// Stops processes and restarts them immediately, optionally repeatedly.
     #[schemars(example = json!({"node": "majority"}))]
     restart: Restart(Restart),
     /// Pauses processes (SIGSTOP). The heal resumes them (SIGCONT).
     #[schemars(example = json!({"node": "leader"}))]
     pause: Pause(Pause),
-    /// Starves processes of CPU time by stopping and continuing them in turn.
+    /// Starves processes of CPU time by repeatedly stopping and resuming them.
     #[schemars(example = json!({"node": "leader", "cpu": "5%"}))]
     starve: Starve(Starve),
     /// Limits a resource of processes.
     #[schemars(example = json!({"node": "leader", "open_files": 8}))]
     limit: Limit(Limit),
-    /// Changes the clocks that processes see. The clocks of the machine stay right.
+    /// Injects clock skew (jumps or drift) into processes. The host's clocks are not affected.
     #[schemars(example = json!({"node": "leader", "jump": "+1d"}))]
     clock: Clock(ClockChange),
-    /// Terminates processes and restarts them with another binary, for good.
+    /// Terminates processes and restarts them with another binary. The heal does not revert this.
     #[schemars(example = json!({"node": "follower", "to": "next"}))]
     upgrade: Upgrade(Upgrade),
     /// Kills processes and moves their data aside. The heal restarts them with an empty disk.
     #[schemars(example = json!({"node": "follower"}))]
     wipe: Wipe(Wipe),
-    /// Kills a node and removes it from the members. The heal adds it again, with an empty disk.
+    /// Kills a node and removes it from the cluster. The heal adds it again, with an empty disk.
     #[schemars(example = json!({"node": "follower"}))]
     replace: Replace(Replace),
     /// Changes the cluster membership. The heal reverts the change, except for a removal.
@@ -277,13 +276,13 @@ faults! {
     /// Transfers leadership to another node.
     #[schemars(example = json!({"to": "follower"}))]
     transfer: Transfer(Transfer),
-    /// Carries out an action of the system file on nodes.
+    /// Runs a hook of the system file on nodes.
     #[schemars(example = json!({"name": "defragment", "node": "any"}))]
     hook: Hook(Hook),
-    /// Kills processes and damages their files. The heal restarts them.
+    /// Kills processes and corrupts their files. The heal restarts them.
     #[schemars(example = json!({"node": "follower", "files": "*.wal", "bitflip": 3}))]
     damage: Damage(FileDamage),
-    /// Makes operations on files fail, wait, or write less than they should.
+    /// Injects errors, delays or short writes into file operations.
     #[schemars(example = json!({"node": "leader", "on": "fsync", "error": "EIO"}))]
     disk: Disk(Disk),
 }

@@ -44,15 +44,15 @@ impl<'a> Objections<'a> {
 
     /// Objects to a target that may mean several nodes.
     pub(super) fn one_node(&mut self, key: &str, target: &Target) {
-        self.require(target.is_one(), &[key], "one node is meant");
+        self.require(target.is_one(), &[key], "the target must be a single node");
     }
 
     /// Objects to the two ends of the affected links if there are no such links.
     pub(super) fn ends(&mut self, from: &Target, to: &Target) {
         let one = matches!(from, Target::Leader | Target::Candidate | Target::Node(_));
         let itself = from == to && (one || *from == Target::Majority);
-        self.require(!itself, &[], "no link leads from a node to itself");
+        self.require(!itself, &[], "a node has no link to itself");
         let has_links = self.nodes() >= 2 || [from, to].iter().any(|end| **end == Target::Clients);
-        self.require(has_links, &[], "one node has no links but those to `clients`");
+        self.require(has_links, &[], "a single node has links only to `clients`");
     }
 }

@@ -15,8 +15,8 @@ use crate::workload::units::{self, bytes_words, duration_words, share_words};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Packets {
-    /// The share of packets that are lost, such as `10%`. Each loss is independent, unless
-    /// `correlation` is given.
+    /// Packet loss: the fraction of packets that are lost, such as `10%`. Each loss is independent,
+    /// unless `correlation` is given.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub loss: f64,
     /// Loses packets in bursts instead of independently.
@@ -31,24 +31,24 @@ pub struct Packets {
     /// The probability distribution of the delay; default `uniform`.
     #[serde(skip_serializing_if = "is_uniform")]
     pub distribution: Distribution,
-    /// The share of packets that are delayed by another `reorder_by`, so that later ones overtake
-    /// them.
+    /// The fraction of packets that are delayed by another `reorder_by`, so that later ones
+    /// overtake them.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub reorder: f64,
     /// The extra delay of reordered packets.
     #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub reorder_by: Duration,
-    /// The share of packets that are duplicated.
+    /// The fraction of packets that are duplicated.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub duplicate: f64,
-    /// The share of packets in which one bit is flipped.
+    /// The fraction of packets in which one bit is flipped.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub corrupt: f64,
-    /// Whether checksums fit the corrupted data, so that programs get wrong bytes.
+    /// Whether checksums are recomputed for the corrupted data, so that it reaches the application.
     #[serde(skip_serializing_if = "is_false")]
     pub undetected: bool,
-    /// The share of packets that repeat the random outcome of the packet before. This makes streaks
-    /// without changing the other shares.
+    /// The fraction of packets that repeat the random outcome of the previous packet. This creates
+    /// streaks without changing the overall rates.
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub correlation: f64,
     /// The bandwidth of each link, such as `200kB/s`.
@@ -111,10 +111,10 @@ pub struct LossBursts {
     /// The probability that a burst ends at a packet.
     #[serde(with = "units::ShareText")]
     pub end: f64,
-    /// The share of packets lost within bursts; default 100%.
+    /// The fraction of packets lost within bursts; default 100%.
     #[serde(default = "everything", with = "units::ShareText")]
     pub within: f64,
-    /// The share of packets lost between bursts; default 0%.
+    /// The fraction of packets lost between bursts; default 0%.
     #[serde(default, with = "units::ShareText")]
     pub between: f64,
 }
@@ -227,20 +227,21 @@ impl FaultKind for Packets {
     fn validate(&self, objections: &mut Objections<'_>) {
         let Self { from, to, .. } = self;
         let moves = [from, to].iter().any(|end| end.depends_on_leader()) && !self.rebind;
-        let message = "`follow` needs a target that depends on the leader, and excludes `rebind`";
+        let message = "`follow` needs a target that depends on the leader, and cannot be \
+             combined with `rebind`";
         objections.require(!self.follow || moves, &["follow"], message);
-        let message = "nothing is done to the packets: say `loss`, `delay`, …";
+        let message = "the packet fault has no effect: set `loss`, `delay`, …";
         objections.require(self.touches(), &[], message);
         let among_clients = [from, to].iter().all(|end| **end == Target::Clients);
-        objections.require(!among_clients, &[], "clients send each other nothing");
+        objections.require(!among_clients, &[], "there is no traffic between clients");
         self.validate_delay(objections);
         let corrupts = self.corrupt > 0.0 || !self.undetected;
-        let message = "say by `corrupt` how many packets are damaged";
+        let message = "set `corrupt` to the fraction of packets to corrupt";
         objections.require(corrupts, &["undetected"], message);
         let streaks = self.correlation == 0.0 || self.is_random();
-        let message = "nothing is left to chance that could be correlated";
+        let message = "`correlation` needs a random impairment, such as `loss`";
         objections.require(streaks, &["correlation"], message);
-        let never = "at 100% the luck of the first packet would be that of all";
+        let never = "must be below 100%, or every packet would repeat the outcome of the first";
         objections.require(self.correlation < 1.0, &["correlation"], never);
         self.validate_bursts(objections);
         self.validate_capacity(objections);
@@ -252,9 +253,9 @@ impl FaultKind for Packets {
             return Some("a simulated node has no port");
         }
         if self.mtu.is_some() {
-            return Some("a simulated link carries messages, not packets of a largest size");
+            return Some("a simulated link carries messages, not packets, and has no MTU");
         }
-        self.ecn.map(|_| "a simulated link has no congestion marks")
+        self.ecn.map(|_| "a simulated link has no ECN marks")
     }
 }
 
@@ -278,20 +279,22 @@ impl Packets {
     fn validate_delay(&self, objections: &mut Objections<'_>) {
         let delays = [self.delay, self.jitter, self.reorder_by];
         let late = delays.iter().all(|late| *late <= Self::LATE_MAX);
-        objections.require(late, &[], "a packet is late by a minute at most");
+        objections.require(late, &[], "the delay must be at most a minute");
         let varies = self.distribution == Distribution::default() || !self.jitter.is_zero();
-        let message = "without `jitter` there is nothing to distribute";
+        let message = "`distribution` needs `jitter`";
         objections.require(varies, &["distribution"], message);
         let both = (self.reorder > 0.0) != self.reorder_by.is_zero();
-        let message = "`reorder` says how many, `reorder_by` by how much: both are needed";
+        let message = "`reorder` (the fraction of packets) and `reorder_by` (their delay) must \
+             be set together";
         objections.require(both, &[], message);
     }
 
     fn validate_bursts(&self, objections: &mut Objections<'_>) {
         let Some(bursts) = &self.loss_bursts else { return };
-        let message = "losses are either single (`loss`) or in bursts (`loss_bursts`)";
+        let message = "`loss` and `loss_bursts` cannot be combined";
         objections.require(self.loss == 0.0, &["loss_bursts"], message);
-        let message = "a burst must be able to begin, to end, and to lose something";
+        let message = "the probabilities of starting a burst, ending it and losing a packet in \
+             it must be above 0";
         let possible = bursts.begin > 0.0 && bursts.end > 0.0 && bursts.within > 0.0;
         objections.require(possible, &["loss_bursts"], message);
     }
@@ -305,6 +308,6 @@ impl Packets {
         let message = format!("a queue of less than {least}B has no room for a packet");
         objections.require(queue, &["queue"], message);
         let waits = self.queue.is_none() || self.rate.is_some();
-        objections.require(waits, &["queue"], "without `rate` nothing queues");
+        objections.require(waits, &["queue"], "a queue needs a bandwidth limit: set `rate`");
     }
 }

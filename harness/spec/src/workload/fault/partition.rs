@@ -24,7 +24,7 @@ pub struct Partition {
     pub mode: Mode,
     /// Whether to cut the links between the affected nodes and clients too, in the same direction.
     pub clients: bool,
-    /// Cuts and restores the links in turn while the fault lasts.
+    /// Repeatedly cuts and restores the links while the fault lasts.
     pub flapping: Option<Flapping>,
     /// Whether the partition moves with the leader while the fault lasts.
     pub follow: bool,
@@ -45,11 +45,11 @@ pub enum Cut {
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Partition")]
 pub(super) struct RawPartition {
-    /// Cuts one node off from all others.
+    /// Isolates one node from all others.
     isolate: Option<Target>,
     /// Partitions all nodes by a pattern.
     shape: Option<Shape>,
-    /// Cuts each node off from the nodes listed for it, as in Jepsen's grudges.
+    /// Partitions each node from the nodes listed for it, as in Jepsen's grudges.
     grudge: Option<BTreeMap<Target, Target>>,
     /// The direction in which links are cut. Default `in` for a grudge, else `both`.
     direction: Option<Direction>,
@@ -57,7 +57,7 @@ pub(super) struct RawPartition {
     mode: Option<Mode>,
     /// Whether to cut the links between the affected nodes and clients too.
     clients: Option<bool>,
-    /// Cuts and restores the links in turn while the fault lasts.
+    /// Repeatedly cuts and restores the links while the fault lasts.
     flapping: Option<Flapping>,
     /// Whether the partition moves with the leader while the fault lasts.
     follow: Option<bool>,
@@ -137,11 +137,12 @@ impl FaultKind for Partition {
     fn validate(&self, objections: &mut Objections<'_>) {
         self.validate_cut(objections);
         let fixed = self.mode == Mode::Reject || !self.depends_on_leader();
-        let message = "`follow` needs a target that depends on the leader, and excludes `reject`";
+        let message = "`follow` needs a target that depends on the leader, and cannot be \
+             combined with `reject`";
         objections.require(!self.follow || !fixed, &["follow"], message);
         let Some(flapping) = self.flapping else { return };
         let takes_time = !flapping.up.is_zero() && !flapping.down.is_zero();
-        let message = "a link flaps only if it is both up and down for a while";
+        let message = "`flapping` needs both `up` and `down` to be above 0";
         objections.require(takes_time, &["flapping"], message);
         let message = "`flapping` needs the mode `drop` or `hold`";
         objections.require(self.mode != Mode::Reject, &["flapping"], message);
@@ -153,7 +154,7 @@ impl Partition {
         let nodes = objections.nodes();
         match &self.cut {
             Cut::Isolate(node) => {
-                let message = "one node is isolated; for several there are `shape` and `grudge`";
+                let message = "`isolate` takes a single node; use `shape` or `grudge` for several";
                 objections.require(node.is_one(), &[], message);
                 let message = "a partition needs at least 2 nodes, or `clients: true`";
                 objections.require(nodes >= 2 || self.clients, &[], message);
@@ -170,7 +171,7 @@ impl Partition {
                     let keys = ["grudge", &struck.to_string()];
                     let itself = (struck == others && struck.is_one())
                         || struck.named().iter().any(|node| others.named().contains(node));
-                    objections.require(!itself, &keys, "no link leads from a node to itself");
+                    objections.require(!itself, &keys, "a node has no link to itself");
                     objections.target(&keys, struck);
                     objections.target(&keys, &distinct(others));
                 }
@@ -297,7 +298,7 @@ impl Shape {
     }
 }
 
-/// Links that go down and up in turn, starting with down.
+/// Links that alternate between down and up, starting with down.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Flapping {

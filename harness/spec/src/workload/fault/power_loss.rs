@@ -7,19 +7,19 @@ use super::FaultKind;
 use crate::capability::Capability;
 use crate::workload::Target;
 
-/// Takes the power away from nodes: kills them, and takes back everything that they had not synced.
+/// Simulates a power loss: kills nodes and discards all of their unsynced writes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PowerLoss {
-    /// The nodes that lose their power, all at the same moment.
+    /// The nodes that lose power, all at the same moment.
     pub node: Target,
-    /// Whether a part of a write survives that was not synced, one of each file. If left out,
-    /// nothing does.
+    /// Torn writes: part of one unsynced write per file survives. By default nothing unsynced
+    /// survives.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub torn: Option<Torn>,
 }
 
-/// A write of which a part survives: some sectors of it, in any order.
+/// A torn write: only some of its sectors survive, in any order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Torn {
@@ -31,9 +31,9 @@ pub struct Torn {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum TornWrite {
-    /// The last one of each file that was not synced.
+    /// The last unsynced write of each file.
     Last,
-    /// Any that was not synced.
+    /// Any unsynced write.
     Random,
 }
 
@@ -44,7 +44,7 @@ pub enum DirectoryEntries {
     /// As on ext4: once the file is synced, or another file with a new name or size.
     #[default]
     Ext4,
-    /// As POSIX guarantees: only once their folder is synced.
+    /// As POSIX guarantees: only once their directory is synced.
     Posix,
 }
 

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::{FaultKind, Objections};
 use crate::workload::Target;
 
-/// Replaces a broken machine as an operator does: its node is killed and removed from the members,
-/// and joins again with an empty disk.
+/// Replaces a broken machine as an operator does: its node is killed and removed from the cluster,
+/// and rejoins with an empty disk.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Replace {
@@ -24,11 +24,11 @@ impl FaultKind for Replace {
 
     fn validate(&self, objections: &mut Objections<'_>) {
         objections.one_node("node", &self.node);
-        let message = "two other nodes must be left to remove it: at least 3 nodes";
+        let message = "`replace` needs at least 3 nodes, so that two remain to remove the third";
         objections.require(objections.nodes() >= 3, &[], message);
     }
 
     fn objection_to_simulation(&self) -> Option<&'static str> {
-        Some("only a system file says how to do that")
+        Some("this fault needs a system file that defines it")
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{FaultKind, Objections};
 use crate::workload::{Target, units};
 
-/// Ends processes and restarts them at once.
+/// Stops processes and restarts them immediately.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Restart {
@@ -58,7 +58,7 @@ impl FaultKind for Restart {
 
     fn validate(&self, objections: &mut Objections<'_>) {
         let slow = self.every.is_none_or(|every| every >= Self::EVERY_MIN);
-        let message = "a node needs some time to come up: at least 100ms";
+        let message = "must be at least 100ms, so that the node has time to start";
         objections.require(slow, &["every"], message);
     }
 }

@@ -16,11 +16,11 @@ use crate::workload::{Target, units};
 pub struct Starve {
     /// The nodes to starve.
     pub node: Target,
-    /// The share of time in which the processes may run, from 1% to 90%.
+    /// The fraction of time in which the processes may run, from 1% to 90%.
     #[serde(with = "units::ShareText")]
     pub cpu: f64,
-    /// The length of a cycle of one stop and one continuation; default 100ms. With short cycles the
-    /// processes are slow all the time. With long cycles they fall silent in between.
+    /// The length of one stop-and-resume cycle; default 100ms. Short cycles make the processes
+    /// uniformly slow. Long cycles make them unresponsive at intervals.
     #[serde(
         default = "Starve::default_cycle",
         with = "units::DurationText",
@@ -58,9 +58,9 @@ impl FaultKind for Starve {
     }
 
     fn validate(&self, objections: &mut Objections<'_>) {
-        let message = "from 1% to 90%: below it is a `pause`, above nothing is felt";
+        let message = "must be from 1% to 90%; use `pause` to stop a process completely";
         objections.require(Self::CPU.contains(&self.cpu), &["cpu"], message);
-        let message = "a process is stopped ten times a second at most: at least 100ms";
+        let message = "must be at least 100ms";
         objections.require(self.cycle >= Self::CYCLE_MIN, &["cycle"], message);
     }
 }

@@ -29,6 +29,10 @@ impl FaultKind for Transfer {
         objections.one_node("to", &self.to);
         let message = "a cluster of one node cannot transfer its leadership";
         objections.require(objections.nodes() >= 2, &[], message);
-        objections.require(self.to != Target::Leader, &[], "the leader already leads");
+        objections.require(
+            self.to != Target::Leader,
+            &[],
+            "cannot transfer leadership to the current leader",
+        );
     }
 }

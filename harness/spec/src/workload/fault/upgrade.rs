@@ -34,6 +34,6 @@ impl FaultKind for Upgrade {
     }
 
     fn objection_to_simulation(&self) -> Option<&'static str> {
-        Some("a simulation runs the node of this build only")
+        Some("a simulation can run only the reference node of this build")
     }
 }

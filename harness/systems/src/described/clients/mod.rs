@@ -113,7 +113,9 @@ impl ClientSpec {
             Self::Requests(_) | Self::Bridge(_) if is_described => return Ok(()),
             Self::Redis(_) | Self::Postgres(_) if is_described => {
                 let name = kind.name();
-                return Err(format!("`{name}` needs a request for each operation, or a bridge"));
+                return Err(format!(
+                    "`{name}` needs a request for each operation, or a client adapter"
+                ));
             }
             Self::Postgres(_) if matches!(kind, ObjectKind::Lease | ObjectKind::Echo) => {
                 return Err(format!("PostgreSQL has no `{}`", kind.name()));
@@ -348,10 +350,10 @@ impl<'de> Visitor<'de> for SpecOf {
         match (adapter, operations.is_empty()) {
             (Some(adapter), true) => Ok(adapter),
             (None, false) => Ok(ClientSpec::Requests(Arc::new(operations))),
-            (None, true) => Err(A::Error::custom("say how clients perform the operations")),
-            (Some(_), false) => {
-                Err(A::Error::custom("either requests for the operations, or one adapter for all"))
-            }
+            (None, true) => Err(A::Error::custom("define how clients perform the operations")),
+            (Some(_), false) => Err(A::Error::custom(
+                "use either a request for each operation, or one client adapter for all",
+            )),
         }
     }
 }

@@ -20,21 +20,22 @@ use super::answer::{forbidden, returns_value, succeeded, with_operation};
 use super::{ClientContext, Operations, asked};
 use crate::{Client, Outcome};
 
-/// What an answer means. The first rule that holds decides. If none does, the outcome is *info*.
+/// How to interpret a response. The first matching rule applies. If none matches, the outcome is
+/// *info*.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Rules {
     /// The operation took effect.
     ok: Expression,
-    /// What it returned.
+    /// The result of the operation.
     value: Option<Expression>,
-    /// For the `read` of a register: the revision of the value, which a `cas` then knows.
+    /// For the `read` of a register: the revision of the value, which a later `cas` can use.
     revision: Option<Expression>,
     /// The state of the object forbids it: a cas found another value, a lock is held.
     mismatch: Option<Expression>,
-    /// The node did not do it, and never will.
+    /// The operation did not take effect, and never will.
     fail: Option<Expression>,
-    /// The text to record if it did not succeed.
+    /// The error message to record if the operation did not succeed.
     error: Option<Expression>,
 }
 
@@ -47,7 +48,7 @@ impl Rules {
     pub(super) fn check(&self, kind: ObjectKind, operation: &str) -> Result<(), String> {
         if self.revision.is_some() && (kind, operation) != (ObjectKind::Register, "read") {
             return Err(format!(
-                "`{operation}` cannot tell a `revision`: only the `read` of a `register` does"
+                "`{operation}` cannot return a `revision`: only the `read` of a `register` can"
             ));
         }
         // The file of a described object says which of its operations have results.

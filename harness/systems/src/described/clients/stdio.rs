@@ -37,7 +37,7 @@ const START_LIMIT: Duration = Duration::from_secs(30);
 /// to it, and without a pause those leave it no processor time to come back.
 const START_PAUSE: Duration = Duration::from_millis(500);
 
-/// The program of a bridge.
+/// The command of a client adapter.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BridgeSpec {

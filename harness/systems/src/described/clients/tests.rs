@@ -434,10 +434,13 @@ fn specification_that_cannot_work_is_refused() {
         assert!(error.contains(expected), "{error}");
     };
     let ask = "command: [x], ok: 'true'";
-    check("{}", "say how clients perform the operations");
+    check("{}", "define how clients perform the operations");
     check(&format!("{{ raed: {{ {ask} }} }}"), "unknown field `raed`");
     check(&format!("{{ read: {{ {ask} }} }}"), "needs `value`, its result");
-    check(&format!("{{ write: {{ {ask} }}, stdio: {{ program: x }} }}"), "or one adapter for all");
+    check(
+        &format!("{{ write: {{ {ask} }}, stdio: {{ program: x }} }}"),
+        "or one client adapter for all",
+    );
     let writes = spec(&format!("{{ write: {{ {ask} }} }}")).unwrap();
     assert!(writes.offers(ObjectKind::Register).is_ok());
     let error = writes.offers(ObjectKind::SetFull).unwrap_err();
@@ -468,6 +471,6 @@ fn adapter_refuses_settings_that_it_does_not_have() {
         assert!(spec.check(&scope).unwrap_err().contains(expected));
     };
     check("redis: { wait: '{{ with.wait }}' }", "`wait: some` is not a whole number");
-    let levels = "none of read-committed, repeatable-read, serializable";
+    let levels = "not one of read-committed, repeatable-read, serializable";
     check("postgres: { isolation: '{{ with.level }}' }", levels);
 }

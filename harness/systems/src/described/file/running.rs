@@ -34,7 +34,7 @@ impl TryFrom<BTreeMap<String, Value>> for RunningNode {
     fn try_from(values: BTreeMap<String, Value>) -> Result<Self, String> {
         let text = |key: &str| match values.get(key) {
             Some(Value::String(text)) => Ok(text.clone()),
-            Some(_) => Err(format!("the {key} of a node is a text (write it in quotes)")),
+            Some(_) => Err(format!("the {key} of a node must be a string (write it in quotes)")),
             None => match nearest(key, values.keys().map(String::as_str)) {
                 Some(misspelt) => Err(format!("unknown field `{misspelt}`, expected `{key}`")),
                 None => Err(format!("missing field `{key}`")),
@@ -60,14 +60,16 @@ impl RunningNode {
         };
         let Self { name, address, .. } = self;
         if !is_plain(name, "-_.") || name.len() > 63 {
-            return Some(format!("`{name}` names no node: use letters, digits, `-`, `_` and `.`"));
+            return Some(format!(
+                "invalid node name `{name}`: use letters, digits, `-`, `_` and `.`"
+            ));
         }
         if Target::is_role(name) {
             return Some(format!(
-                "`{name}` is what faults call a role: give the node another name"
+                "`{name}` is reserved for a role in fault targets: give the node another name"
             ));
         }
-        let message = format!("`{address}` is no address: a name or an IP address is needed");
+        let message = format!("invalid address `{address}`: expected a host name or an IP address");
         (!is_plain(address, "-_.:%")).then_some(message)
     }
 }
@@ -95,7 +97,8 @@ impl SystemFile {
         if self.node.is_some() {
             object(
                 "node",
-                "`nodes` run already, so there is no `node` to start: remove one of them",
+                "`nodes` (an existing cluster) and `node` (how to start one) cannot be combined: \
+                 remove one of them",
             );
         }
         if self.nodes.len() > NODES_MAX as usize {
@@ -106,7 +109,7 @@ impl SystemFile {
             object("nodes", "two nodes have the same name");
         }
         self.nodes.iter().filter_map(RunningNode::objection).for_each(|why| object("nodes", &why));
-        let unread = "nobody reads the logs of nodes that run already: ask by http, tcp or command";
+        let unread = "cannot read the logs of an existing cluster: use http, tcp or command";
         if matches!(self.ready.request, Request::Log(_)) {
             object("ready", unread);
         }
@@ -116,11 +119,11 @@ impl SystemFile {
             object("leader", unread);
         }
         if !self.logs.convict.is_empty() {
-            object("logs", "nobody reads the logs of nodes that run already");
+            object("logs", "cannot read the logs of an existing cluster");
         }
         if self.members.is_some() {
-            let message = "`members` are for `replace`, which starts nodes: write hooks with `begin` \
-                           and `end` instead";
+            let message = "`members` is for `replace`, which starts nodes: for an existing \
+                 cluster, write hooks with `begin` and `end`";
             object("members", message);
         }
         found
@@ -129,10 +132,11 @@ impl SystemFile {
     /// The same for nodes that the harness starts.
     fn objections_to_started(&self) -> Vec<(Vec<&str>, String)> {
         let with_commands = self.hooks.iter().filter(|(_, hook)| hook.commands().is_some());
-        let message = "`begin` and `end` are for nodes that run already (`nodes`): here a hook is a \
-                       request";
+        let message = "`begin` and `end` apply only to an existing cluster (`nodes`): here a \
+             hook must be a request";
         let hooks = with_commands.map(|(name, _)| (vec!["hooks", name], message.to_string()));
-        let message = "say by `node` how to start a node, or by `nodes` which run already";
+        let message =
+            "set `node` to define how to start a node, or `nodes` to list an existing cluster";
         let node = self.node.is_none().then(|| (vec![], message.to_string()));
         hooks.chain(node).collect()
     }
@@ -155,13 +159,13 @@ mod tests {
         let node = "{ name: db-0, address: db-0.db, port: 7 }";
         assert!(objections(&format!("nodes: [{node}]")).is_empty());
         for (yaml, wanted) in [
-            ("name: x".to_string(), "say by `node`"),
+            ("name: x".to_string(), "set `node` to define"),
             (format!("node: {{ program: x }}\nnodes: [{node}]"), "remove one of them"),
             (format!("nodes: [{node}, {node}]"), "the same name"),
-            ("nodes: [{ name: --help, address: a }]".into(), "names no node"),
+            ("nodes: [{ name: --help, address: a }]".into(), "invalid node name"),
             ("nodes: [{ name: leader, address: a }]".into(), "a role"),
-            ("nodes: [{ name: a, address: -oProxyCommand=x }]".into(), "no address"),
-            (format!("nodes: [{node}]\nleader: {{ log: x }}"), "nobody reads the logs"),
+            ("nodes: [{ name: a, address: -oProxyCommand=x }]".into(), "invalid address"),
+            (format!("nodes: [{node}]\nleader: {{ log: x }}"), "cannot read the logs"),
         ] {
             let found = objections(&yaml);
             assert!(found.len() == 1 && found[0].contains(wanted), "{yaml}: {found:?}");

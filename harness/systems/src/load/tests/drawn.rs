@@ -23,9 +23,9 @@ fn seeds_draw_values_and_the_recorded_text_has_them() {
     assert_eq!(seen, BTreeSet::from([3, 5]));
     let wrong = |value: &str| read(&GOOD.replace("nodes: 5", value)).unwrap_err().to_string();
     let error = wrong("nodes: { draw: [3, 0] }");
-    assert!(error.contains("draws this)"), "{error}");
+    assert!(error.contains("(with the values chosen by seed"), "{error}");
     let error = wrong("nodes: 5, links: { draw: [relay] }");
-    assert!(error.contains("`system.links` cannot be drawn"), "{error}");
+    assert!(error.contains("`system.links` cannot use `draw`"), "{error}");
 }
 
 /// `--set clients.rate=50/s` works whether or not the seed draws the whole `clients`.
@@ -56,7 +56,7 @@ fn some_drawn_object_must_show_what_a_run_must_notice() {
     let workload = read(&text("lost_write")).unwrap();
     assert!((0..20).all(|seed| for_seed(&workload, seed).is_ok()));
     let error = read(&text("torn_snapshot")).unwrap_err().to_string();
-    assert!(error.contains("can show the mistake `torn_snapshot`"), "{error}");
+    assert!(error.contains("the mutation `torn_snapshot` applies to none"), "{error}");
 }
 
 #[test]
@@ -81,7 +81,11 @@ fn settings_replace_values_and_are_checked_like_the_file() {
     wrong("clients.rate=9", "`9` is not a rate; write 500/s", 14);
     wrong("clients.count=0", "at least one client is needed", 15);
     wrong("duration.length=9", "`duration` is a value and has no keys", 10);
-    wrong("faults.1.for=1s", "`faults` is a list of 1: name an item from 0", 8);
+    wrong(
+        "faults.1.for=1s",
+        "`faults` is a list of 1: select an item by its index, starting at 0",
+        8,
+    );
     for text in ["clients.rate", "=5", "a..b=5", "clients.rate="] {
         assert!(Setting::parse(text).is_err(), "{text}");
     }

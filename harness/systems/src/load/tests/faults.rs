@@ -17,7 +17,7 @@ fn expected_faults_are_one_number_or_one_for_each_rule() {
         let text = GOOD.replace("ok: { read: 100 }", good);
         read(&text).unwrap_or_else(|error| panic!("{error}"));
     }
-    let message = "one number for each of the 1 rules, in their order";
+    let message = "expected one number for each of the 1 rules, in order";
     check("ok: { read: 100 }", "faults: [1, 2]", &format!("21:11: {message}"));
 }
 
@@ -29,7 +29,8 @@ fn only_faults_that_target_a_role_can_follow_it() {
         let text = GOOD.replace(partition, &follow(good));
         read(&text).unwrap_or_else(|error| panic!("{error}"));
     }
-    let message = "`follow` needs a target that depends on the leader, and excludes `reject`";
+    let message =
+        "`follow` needs a target that depends on the leader, and cannot be combined with `reject`";
     check(partition, &follow("isolate: n1"), &format!("16:43: {message}"));
     check(partition, &follow("isolate: leader, mode: reject"), &format!("16:61: {message}"));
 }
@@ -39,16 +40,19 @@ fn invalid_targets_and_process_faults_are_rejected() {
     for (fault, message) in [
         (
             "kill: { node: clients }",
-            "17:23: clients are no nodes: only `packets` go `from` them or `to` them",
+            "17:23: `clients` is not a node: use it only in `from` or `to` of `packets`",
         ),
         ("kill: { node: [n1, n9] }", "17:23: there is no node n9: the nodes are n1 to n5"),
         ("kill: { node: [n1, n1] }", "17:23: n1 is named twice"),
         ("kill: { node: [] }", "17:23: the list of nodes is empty"),
-        ("kill: { node: [n1, leader] }", "17:23: a list names nodes, and `leader` is none"),
+        (
+            "kill: { node: [n1, leader] }",
+            "17:23: a list may contain only node names, and `leader` is not one",
+        ),
         ("kill: { node: folower }", "17:23: unknown target `folower`; did you mean `follower`?"),
         (
             "restart: { node: n2, every: 50ms }",
-            "17:37: a node needs some time to come up: at least 100ms",
+            "17:37: must be at least 100ms, so that the node has time to start",
         ),
         (
             "restart: { node: n2, how: stop }",
@@ -56,34 +60,28 @@ fn invalid_targets_and_process_faults_are_rejected() {
         ),
         (
             "starve: { node: n2, cpu: 95% }",
-            "17:34: from 1% to 90%: below it is a `pause`, above nothing is felt",
+            "17:34: must be from 1% to 90%; use `pause` to stop a process completely",
         ),
-        (
-            "limit: { node: n1, open_files: 0 }",
-            "17:40: a process without any descriptor cannot even be limited: at least 1",
-        ),
+        ("limit: { node: n1, open_files: 0 }", "17:40: must allow at least 1 file descriptor"),
         (
             "clock: { node: n1 }",
-            "17:16: nothing is done to the clocks: say `jump`, `rate` or `strobe`",
+            "17:16: the clock fault has no effect: set `jump`, `rate` or `strobe`",
         ),
         (
             "clock: { node: n1, jump: 5 }",
-            "17:34: `5` is no amount of time; write +1d, -300s or 4ms..262s",
+            "17:34: `5` is not a clock offset; write +1d, -300s or 4ms..262s",
         ),
         (
             "clock: { node: n1, jump: -1s, which: monotonic }",
-            "17:34: no kernel lets a monotonic clock run backwards: add `backwards: true` to \
-                 see what the program makes of it",
+            "17:34: a monotonic clock never runs backwards on a real kernel: add `backwards: \
+             true` to force it",
         ),
-        ("clock: { node: n1, rate: 0 }", "17:34: from 0.01 to 100 times the real speed"),
+        ("clock: { node: n1, rate: 0 }", "17:34: must be from 0.01 to 100 times real time"),
         (
             "clock: { node: n1, jump: 1s, reset: true }",
-            "17:45: `reset` sets the clocks right, and nothing else",
+            "17:45: `reset` removes clock skew and cannot be combined with other changes",
         ),
-        (
-            "clock: { node: n1, strobe: { by: 1s, every: 0s } }",
-            "17:53: a clock changes a thousand times a second at most: at least 1ms",
-        ),
+        ("clock: { node: n1, strobe: { by: 1s, every: 0s } }", "17:53: must be at least 1ms"),
         (
             "messages: { type: heartbeats, drop: 100% }",
             "17:27: unknown value `heartbeats`; did you mean `heartbeat`?",
@@ -101,12 +99,12 @@ fn invalid_targets_and_process_faults_are_rejected() {
         ),
         (
             "partition: { isolate: minority }",
-            "17:20: one node is isolated; for several there are `shape` and `grudge`",
+            "17:20: `isolate` takes a single node; use `shape` or `grudge` for several",
         ),
-        ("transfer: { to: majority }", "17:25: one node is meant"),
+        ("transfer: { to: majority }", "17:25: the target must be a single node"),
         (
             "packets: { loss: 5%, from: majority, to: majority }",
-            "17:18: no link leads from a node to itself",
+            "17:18: a node has no link to itself",
         ),
     ] {
         check("kill: { node: any }", fault, message);
@@ -116,15 +114,15 @@ fn invalid_targets_and_process_faults_are_rejected() {
 #[test]
 fn invalid_membership_changes_are_rejected() {
     let fault = |spoilt: &str, expected: &str| check("kill: { node: any }", spoilt, expected);
-    fault("members: { promote: follower }", "17:18: the new voter must be named, as n4");
+    fault("members: { promote: follower }", "17:18: name the new voter, such as n4");
     fault(
         "members: { replace: leader }",
         "17:18: expected one of `demote`, `promote`, `remove`, or `replace` with `by`",
     );
     fault("members: { promote: n9 }", "17:29: there is no node n9: the nodes are n1 to n5");
-    fault("members: { demote: all }", "17:28: one node is meant");
-    fault("transfer: { to: leader }", "17:19: the leader already leads");
-    let some = "2:42: the members are some of the nodes, or all";
+    fault("members: { demote: all }", "17:28: the target must be a single node");
+    fault("transfer: { to: leader }", "17:19: cannot transfer leadership to the current leader");
+    let some = "2:42: must be from 1 to the number of nodes";
     check("nodes: 5", "nodes: 5, members: 6", some);
     check("nodes: 5", "nodes: 5, members: 0", some);
     check(
@@ -146,11 +144,11 @@ fn invalid_partitions_and_packet_faults_are_rejected() {
             "16:41: unknown value `refuse`; known are drop, reject, hold",
         ),
         ("grudge: {}", "16:30: an empty grudge cuts nothing"),
-        ("grudge: { n1: [n1] }", "16:36: no link leads from a node to itself"),
+        ("grudge: { n1: [n1] }", "16:36: a node has no link to itself"),
         ("grudge: { n1: [n7, n7] }", "16:36: there is no node n7: the nodes are n1 to n5"),
         (
             "isolate: n1, flapping: { up: 0s, down: 1s }",
-            "16:45: a link flaps only if it is both up and down for a while",
+            "16:45: `flapping` needs both `up` and `down` to be above 0",
         ),
         (
             "isolate: n1, mode: reject, flapping: { up: 1s, down: 1s }",
@@ -160,34 +158,36 @@ fn invalid_partitions_and_packet_faults_are_rejected() {
         check("isolate: leader, direction: out", cut, message);
     }
     for (packets, message) in [
-        ("from: n1", "18:18: nothing is done to the packets: say `loss`, `delay`, …"),
-        ("loss: 1%, from: clients, to: clients", "18:18: clients send each other nothing"),
-        ("delay: 61s", "18:18: a packet is late by a minute at most"),
-        (
-            "delay: 1s, distribution: normal",
-            "18:45: without `jitter` there is nothing to distribute",
-        ),
+        ("from: n1", "18:18: the packet fault has no effect: set `loss`, `delay`, …"),
+        ("loss: 1%, from: clients, to: clients", "18:18: there is no traffic between clients"),
+        ("delay: 61s", "18:18: the delay must be at most a minute"),
+        ("delay: 1s, distribution: normal", "18:45: `distribution` needs `jitter`"),
         (
             "reorder: 5%",
-            "18:18: `reorder` says how many, `reorder_by` by how much: both are needed",
+            "18:18: `reorder` (the fraction of packets) and `reorder_by` (their delay) must be \
+             set together",
         ),
-        ("delay: 1s, correlation: 5%", "18:44: nothing is left to chance that could be correlated"),
+        (
+            "delay: 1s, correlation: 5%",
+            "18:44: `correlation` needs a random impairment, such as `loss`",
+        ),
         (
             "loss: 1%, correlation: 100%",
-            "18:43: at 100% the luck of the first packet would be that of all",
+            "18:43: must be below 100%, or every packet would repeat the outcome of the first",
         ),
         (
             "loss_bursts: { begin: 0%, end: 5% }",
-            "18:33: a burst must be able to begin, to end, and to lose something",
+            "18:33: the probabilities of starting a burst, ending it and losing a packet in it \
+             must be above 0",
         ),
         (
             "loss: 1%, loss_bursts: { begin: 1%, end: 5% }",
-            "18:43: losses are either single (`loss`) or in bursts (`loss_bursts`)",
+            "18:43: `loss` and `loss_bursts` cannot be combined",
         ),
         ("rate: 5", "18:26: `5` is not a speed; write 200kB/s"),
         ("rate: 0kB/s", "18:26: a rate of 0 is a partition"),
         ("rate: 5kB/s, queue: 1kB", "18:40: a queue of less than 1500B has no room for a packet"),
-        ("mtu: 1300B, queue: 2kB", "18:39: without `rate` nothing queues"),
+        ("mtu: 1300B, queue: 2kB", "18:39: a queue needs a bandwidth limit: set `rate`"),
         ("mtu: 0B", "18:25: an MTU of 0 is a partition"),
         ("mtu: 1300", "18:25: `1300` is not a size; write 1300B, 64kB or 2MB"),
         ("ecn: blech", "18:25: unknown value `blech`; did you mean `bleach`?"),
@@ -212,15 +212,15 @@ fn messages_of_other_programs_are_struck_where_their_protocol_can_be_read() {
         ("kind: etcd", strike("type: propose, delay: 10ms"), ""),
         ("kind: etcd", strike("duplicate: 10%"), ""),
         ("kind: etcd", strike("type: [heartbeat, propose], duplicate: 10%"), "a copy of `propose`"),
-        ("kind: etcd", strike("type: install_snapshot, duplicate: 10%"), "another request"),
+        ("kind: etcd", strike("type: install_snapshot, duplicate: 10%"), "a new request"),
         ("kind: consul", strike("type: append_reply, hold: true"), ""),
-        ("kind: consul", strike("duplicate: 10%"), "none can come twice"),
-        ("kind: consul", strike("reorder: 10%"), "`delay` makes them late"),
+        ("kind: consul", strike("duplicate: 10%"), "they cannot be duplicated"),
+        ("kind: consul", strike("reorder: 10%"), "use `delay` instead"),
         ("kind: etcd", strike("reorder: 10%"), ""),
         ("kind: consul", strike("type: propose, drop: 1%"), "unknown value `propose`"),
         ("kind: raft", strike("type: propose, drop: 1%"), "unknown value `propose`"),
-        ("kind: redis", strike("drop: 1%"), "nobody reads the messages"),
-        ("kind: redis", wait.to_string(), "nobody reads the messages"),
+        ("kind: redis", strike("drop: 1%"), "cannot decode the messages"),
+        ("kind: redis", wait.to_string(), "cannot decode the messages"),
     ] {
         let message = told(system, &rule);
         assert!(

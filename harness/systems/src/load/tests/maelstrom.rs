@@ -31,12 +31,17 @@ fn check_fault(fault: &str, expected: &str) {
 fn program_is_required_and_other_systems_have_none() {
     let workload = read(GOOD).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(workload.system.maelstrom.unwrap().program, "./node.py");
-    let message = "`program` is missing: what every node runs, such as `program: ./echo.py`";
+    let message =
+        "`program` is missing: name the program that every node runs, such as `program: ./echo.py`";
     check(" program: ./node.py,", "", &format!("1:9: {message}"));
-    check("latency: 10ms", "version: \"1\"", "1:67: `version` is for systems with a system file");
+    check(
+        "latency: 10ms",
+        "version: \"1\"",
+        "1:67: `version` applies only to systems with a system file",
+    );
     let raft = GOOD.replace("maelstrom, program: ./node.py", "raft").replace("gossip", "heartbeat");
     let error = read(&raft).unwrap_err().to_string();
-    assert!(error.contains("`latency` is for `kind: maelstrom`"), "{error}");
+    assert!(error.contains("`latency` applies only to `kind: maelstrom`"), "{error}");
 }
 
 #[test]
@@ -44,12 +49,12 @@ fn nodes_may_have_any_names_that_are_free() {
     let named = |names: &str| read(&GOOD.replace("latency: 10ms", &format!("names: [{names}]")));
     assert_eq!(named("n1, b, cat").unwrap().system.node_names(), ["n1", "b", "cat"]);
     for (names, message) in [
-        ("a, b", "one name for each of the `nodes`"),
+        ("a, b", "expected one name for each of the `nodes`"),
         ("a, b, a", "a is named twice"),
-        ("a, b, c1", "`c1` cannot name a node"),
-        ("a, b, lin-kv", "`lin-kv` cannot name a node"),
-        ("a, b, any", "`any` cannot name a node"),
-        ("a, b, ../c", "`../c` cannot name a node"),
+        ("a, b, c1", "invalid node name `c1`"),
+        ("a, b, lin-kv", "invalid node name `lin-kv`"),
+        ("a, b, any", "invalid node name `any`"),
+        ("a, b, ../c", "invalid node name `../c`"),
     ] {
         let error = named(names).unwrap_err().to_string();
         assert!(error.contains(message), "{error}");
@@ -58,11 +63,11 @@ fn nodes_may_have_any_names_that_are_free() {
 
 #[test]
 fn faults_that_programs_cannot_have_are_refused() {
-    let message = "programs for Maelstrom do not tell who leads: name nodes, or `any`";
+    let message = "Maelstrom programs do not report a leader: use node names or `any`";
     check_fault("kill: { node: leader }", message);
-    let message = "messages can be dropped or held, but nobody refuses them";
+    let message = "Maelstrom messages can be dropped or held, but not rejected";
     check_fault("partition: { shape: halves, mode: reject }", message);
-    check_fault("connections: { reset: true }", "programs for Maelstrom have no connections");
+    check_fault("connections: { reset: true }", "Maelstrom programs have no connections");
 }
 
 #[test]

@@ -10,9 +10,9 @@ use crate::load::load;
 fn invalid_value_is_reported_with_position() {
     check("500/s", "500", "5:9: `500` is not a rate; write 500/s");
     check("500/s", "-5/s", "5:9: `-5/s` is not a rate; write 500/s");
-    check("500/s", "0/s", "5:9: a rate of 0 asks for nothing");
+    check("500/s", "0/s", "5:9: a rate of 0 sends no operations");
     check("30s", "5x", "11:11: `5x` is not a duration; write 500ms, 1.5s or 2m");
-    check("30s", "0s", "11:11: a run of no length proves nothing");
+    check("30s", "0s", "11:11: the duration must be above 0");
     check("nodes: 5", "nodes: 0", "2:30: a cluster has 1 to 9 nodes");
     check("nodes: 5", "nodes: -1", "2:30: invalid value: integer `-1`, expected a whole number");
     check(
@@ -46,7 +46,7 @@ fn invalid_value_is_reported_with_position() {
         "every: 40s",
         "13:12: the period is longer than the run: the fault would never happen",
     );
-    check("jitter: 20ms", "from: leader, to: leader", "18:18: no link leads from a node to itself");
+    check("jitter: 20ms", "from: leader, to: leader", "18:18: a node has no link to itself");
     check("read: 100 }", "reed: 100 }", "21:9: unknown operation `reed`; did you mean `read`?");
     check("mix: { read: 5,", "mix: {", "21:9: the mix has no read, so none can succeed");
     check(
@@ -65,7 +65,7 @@ fn invalid_value_is_reported_with_position() {
     check(
         "nodes: 5",
         "nodes: 5, election_timeout: 10ms",
-        "2:51: at least 100ms: heartbeats come every 50ms",
+        "2:51: must be at least 100ms, because heartbeats are sent every 50ms",
     );
     for (limit, expected) in [
         ("segment: 10B", "2:52: from 1kB to 64MiB"),
@@ -79,39 +79,36 @@ fn invalid_value_is_reported_with_position() {
     check(
         "kind: register",
         "kind: broker",
-        "8:9: our own node is no message broker; a ready-made one is `kind: nats`",
+        "8:9: the reference node is not a message broker; try the built-in `kind: nats`",
     );
     check(
         "keys: 8",
         "keys: 8\n  delivery: exactly-once",
-        "10:13: `delivery` does not go with `kind: register`",
+        "10:13: `delivery` does not apply to `kind: register`",
     );
-    check("read: 100", "read: 0", "21:9: an expectation of 0 expects nothing");
+    check("read: 100", "read: 0", "21:9: a minimum of 0 is always met");
     let expects = |written: &str, expected: &str| check("recovers_within: 10s", written, expected);
     expects(
         "drains_within: 5m",
-        "22:18: `drains_within` goes with `kind: queue` and `kind: broker`",
+        "22:18: `drains_within` applies only to `kind: queue` and `kind: broker`",
     );
-    expects("gap_max: 0s", "22:12: a limit of no time is always exceeded");
+    expects("gap_max: 0s", "22:12: the time limit must be above 0");
     expects("gap_max: soon", "22:12: `soon` is not a duration; write 500ms, 1.5s or 2m");
     expects("gap_max: { reed: 2s }", "22:14: unknown operation `reed`; did you mean `read`?");
     expects("copies: 9", "22:11: there are only 5 nodes");
-    expects("copies: most", "22:11: write a number of disks, or `majority`");
+    expects("copies: most", "22:11: expected a number of disks, or `majority`");
     expects(
         "notices: { lost_wirte: 95% }",
         "22:14: unknown mistake `lost_wirte`; did you mean `lost_write`?",
     );
     expects("staleness: {}", "22:14: no limit is set: write `staleness: { time: 2s }`");
-    expects(
-        "staleness: { time: 2s }",
-        "22:14: `checks` lacks `bounded-staleness`, which judges it",
-    );
-    expects("progress: on", "22:13: write `off`, or a mapping such as { within: 8s }");
+    expects("staleness: { time: 2s }", "22:14: this limit needs `bounded-staleness` in `checks`");
+    expects("progress: on", "22:13: expected `off`, or a mapping such as { within: 8s }");
     expects(
         "progress: { witin: 8s }",
         "22:15: unknown key `witin` in `progress`; did you mean `within`?",
     );
-    expects("progress: { within: 0s }", "22:23: no system makes progress within no time");
+    expects("progress: { within: 0s }", "22:23: the time limit must be above 0");
 }
 
 /// A pinned client for each node but the leader would never succeed.
@@ -153,7 +150,7 @@ fn options_of_another_kind_of_object_are_rejected() {
     check(
         "keys: 8",
         "keys: 8\n  accounts: 3",
-        "10:13: `accounts` does not go with `kind: register`",
+        "10:13: `accounts` does not apply to `kind: register`",
     );
     check(
         "kind: register",
@@ -164,14 +161,14 @@ fn options_of_another_kind_of_object_are_rejected() {
     check(
         "kind: register\n  keys: 8\n  mix: { read: 5, write: 4, cas: 1 }",
         "kind: lock\n  keys: 8\n  mix: {}",
-        "10:8: a client of a lock acquires and releases in turn: there is no mix",
+        "10:8: `mix` does not apply to locks: each client alternates between acquire and release",
     );
     check(mix, "mix: { read: 0 }", "10:8: at least one operation must have a weight above 0");
-    check("[linearizable]", "[bank]", "19:10: `bank` does not judge `kind: register`");
+    check("[linearizable]", "[bank]", "19:10: `bank` does not apply to `kind: register`");
     check(
         "rate: 500/s",
         "rate: 500/s\n  retry_for: 1s",
-        "6:14: longer than the time-out of one attempt, and at most 30s",
+        "6:14: must be longer than the timeout of one attempt, and at most 30s",
     );
     let kind = |spoilt: &str, expected: &str| {
         check("kind: register\n  keys: 8\n  mix: { read: 5, write: 4, cas: 1 }", spoilt, expected);
@@ -189,7 +186,7 @@ fn our_own_node_has_no_leases() {
     let mix = "mix: { read: 5, write: 4, cas: 1 }";
     let lease = GOOD.replacen("kind: register", "kind: lease", 1).replacen(mix, "ttl: 1s", 1);
     let error = read(&lease.replacen("[linearizable]", "[lease]", 1)).unwrap_err().to_string();
-    assert!(error.contains("only locks that do not expire: `kind: lock`"), "{error}");
+    assert!(error.contains("only locks that do not expire: use `kind: lock`"), "{error}");
 }
 
 #[test]
@@ -208,19 +205,29 @@ fn eventually_consistent_objects_are_read_on_every_node() {
     let set = "kind: set-full, eventual: true";
     for work in [set, "kind: pn-counter", "kind: pn-counter, grow_only: true"] {
         written(work, followers, "").unwrap();
-        fails(work, "", "", "followers refuse that without `follower_reads: true`");
+        fails(work, "", "", "followers reject them without `follower_reads: true`");
     }
-    fails("kind: counter, eventual: true", followers, "", "`eventual` does not go with");
-    fails("kind: set-full, commits: true", "", "", "`commits` does not go with");
-    fails("kind: stream, commits: true", "", "", "consumers of our own node commit nothing");
-    fails("kind: echo", "", "", "our own node has no echo");
+    fails("kind: counter, eventual: true", followers, "", "`eventual` does not apply to");
+    fails("kind: set-full, commits: true", "", "", "`commits` does not apply to");
+    fails(
+        "kind: stream, commits: true",
+        "",
+        "",
+        "the reference node does not store consumer offsets",
+    );
+    fails("kind: echo", "", "", "the reference node has no echo");
     let limited = written(set, followers, "stable_latency: { median: 400ms, max: 1s }").unwrap();
     let limits = limited.expect.stable_latency.unwrap().limits();
     let limits: Vec<_> = limits.map(|(name, limit)| (name, limit.as_millis())).collect();
     assert_eq!(limits, [("p50", 400), ("max", 1000)]);
     fails(set, followers, "stable_latency: {}", "no limit is set");
     let limit = "stable_latency: { max: 1s }";
-    fails("kind: pn-counter", followers, limit, "`stable_latency` goes with `kind: set-full`");
+    fails(
+        "kind: pn-counter",
+        followers,
+        limit,
+        "`stable_latency` applies only to `kind: set-full`",
+    );
 }
 
 #[test]
@@ -235,7 +242,7 @@ fn consumers_commit_only_where_clients_can() {
             };
             written("").unwrap();
             let error = written(", commits: true").unwrap_err().to_string();
-            assert!(error.contains("or leave out `commits`"), "{error}");
+            assert!(error.contains("or remove `commits`"), "{error}");
         }
     }
 }
@@ -261,7 +268,7 @@ fn bank_is_rejected_when_the_first_election_is_under_test() {
     read(&text).unwrap();
     let early = text.replacen("nodes: 5", "nodes: 5, first_election_timeout: 1s", 1);
     let error = read(&early).unwrap_err().to_string();
-    assert!(error.starts_with("w.yaml:2:57: a bank is filled before"), "{error}");
+    assert!(error.starts_with("w.yaml:2:57: accounts are funded before"), "{error}");
 }
 
 #[test]
@@ -284,7 +291,7 @@ fn port_above_the_last_one_is_refused_wherever_it_stands() {
     };
     let (tcp, given) = ("tcp: { port: 80 }", "'{{ with.port }}'");
     assert_eq!(problems(tcp, given, "port: 81"), "");
-    let expected = "`port: 80000` is not a port";
+    let expected = "`port: 80000` is not a valid port";
     let url = "`http://10.0.0.1:80000/` needs a port";
     for (ready, client, with, place, expected) in [
         ("http: { url: 'http://{{ node.address }}:80000/' }", given, "", "system.yaml:3:8", url),
@@ -314,8 +321,10 @@ fn rules_of_raft_can_be_named_where_messages_show_them() {
         read(&text).map_or_else(|error| error.to_string(), |_| String::new())
     };
     assert_eq!(told("kind: etcd", "vote-once, log-matching"), "");
-    assert!(told("kind: etcd", "index-order").contains("only our own node writes"));
-    assert!(told("kind: redis", "vote-once").contains("its file names no protocol"));
+    assert!(told("kind: etcd", "index-order").contains("only the reference node writes"));
+    assert!(told("kind: redis", "vote-once").contains("its system file names no protocol"));
     assert!(told("kind: etcd, links: proxy", "vote-once").contains("not `links: proxy`"));
-    assert!(told("kind: etcd, links: relay", "vote-once").contains("`links: relay` is for"));
+    assert!(
+        told("kind: etcd, links: relay", "vote-once").contains("`links: relay` applies only to")
+    );
 }

@@ -37,7 +37,7 @@ fn missing_duplicate_and_conflicting_keys_are_reported() {
     check(
         "duration: 30s",
         "duration: 30s\nduration: 10s",
-        "12:1: `duration` stands here twice (first in line 11)",
+        "12:1: duplicate key `duration` (first on line 11)",
     );
     check(
         "every: 5s",
@@ -73,11 +73,11 @@ fn yaml_syntax_error_is_reported_with_position() {
 #[test]
 fn character_that_looks_like_a_blank_is_named() {
     let place =
-        "; line 11 has a no-break space, U+00A0, in column 10, where a plain blank is needed";
+        "; line 11 has a no-break space, U+00A0, in column 10, where a plain space is needed";
     let expected = format!("12:1: simple key expect ':'{place}");
     check("duration: 30s", "duration:\u{a0}30s", &expected);
     let unknown = "9:3: unknown key `\\u200bkeys` in `workload`; did you mean `keys`?";
-    let place = "; line 9 has U+200B, in column 3, where a plain blank is needed";
+    let place = "; line 9 has U+200B, in column 3, where a plain space is needed";
     check("  keys: 8", "  \u{200b}keys: 8", &format!("{unknown}{place}"));
     // In a comment it may stand.
     let expected = "11:11: `30x` is not a duration; write 500ms, 1.5s or 2m";

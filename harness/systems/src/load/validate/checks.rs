@@ -21,14 +21,17 @@ impl Validation<'_> {
             }
         }
         for (place, check) in selection.skipped().iter().enumerate() {
-            let message = format!("`{}` cannot be skipped: it is no default here", check.name());
+            let message = format!(
+                "`{}` cannot be skipped: it is not a default check of this workload",
+                check.name()
+            );
             self.require(self.may_skip(*check), &path!["checks", "skip", place], message);
         }
     }
 
     fn named_check(&mut self, path: &[Segment], check: Check) {
         let kind = self.workload.workload.kind;
-        let message = format!("`{}` does not judge `kind: {}`", check.name(), kind.name());
+        let message = format!("`{}` does not apply to `kind: {}`", check.name(), kind.name());
         self.require(check.fits(kind), path, message);
         self.traced(path, check);
         let message = format!("`{}` compares nodes, and there is only one", check.name());

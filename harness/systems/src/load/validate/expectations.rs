@@ -19,7 +19,7 @@ impl Validation<'_> {
             let place = self.map.at(&path!["expect", "ok"]).key(operation);
             let message = match functions.iter().find(|(name, _)| name == operation) {
                 Some((_, 0)) => format!("the mix has no {operation}, so none can succeed"),
-                Some(_) if *least == 0 => "an expectation of 0 expects nothing".to_string(),
+                Some(_) if *least == 0 => "a minimum of 0 is always met".to_string(),
                 Some(_) => continue,
                 None => {
                     let known: Vec<_> = functions.iter().map(|(name, _)| *name).collect();
@@ -29,35 +29,40 @@ impl Validation<'_> {
             self.problems.push(Diagnostic { place, message });
         }
         let idle = self.workload.faults.is_empty() && self.workload.expect.faults.is_some();
-        self.require(!idle, &path!["expect", "faults"], "there are no faults to strike");
+        self.require(!idle, &path!["expect", "faults"], "there are no faults to inject");
         if let Some(Floors::Each(floors)) = &self.workload.expect.faults {
             let rules = self.workload.faults.len();
-            let message = format!("one number for each of the {rules} rules, in their order");
+            let message = format!("expected one number for each of the {rules} rules, in order");
             self.require(floors.len() == rules, &path!["expect", "faults"], message);
         }
         self.copies();
         let split_votes = self.workload.expect.split_votes;
-        let nothing = "an expectation of 0 expects nothing";
+        let nothing = "a minimum of 0 is always met";
         self.require(split_votes != Some(0), &path!["expect", "split_votes"], nothing);
         let follower_reads = self.workload.expect.follower_reads;
         let path = path!["expect", "follower_reads"];
         self.require(follower_reads != Some(0), &path, nothing);
         let asked = self.workload.clients.follower_reads || follower_reads.is_none();
-        self.require(asked, &path, "no follower answers without `follower_reads` in `clients`");
+        self.require(
+            asked,
+            &path,
+            "followers serve no reads without `follower_reads` in `clients`",
+        );
         let clients = &self.workload.clients;
         let is_refused = self.workload.system.is_reference()
             && self.workload.routing() == Routing::Near
             && !clients.follower_reads;
-        let message = "followers refuse the reads of near clients without `follower_reads: true`";
+        let message =
+            "with `routing: near`, followers reject reads unless `follower_reads: true` is set";
         self.require(!is_refused, &path!["clients", "routing"], message);
         let is_refused = self.workload.system.is_reference()
             && self.workload.workload.is_eventual()
             && !clients.follower_reads;
-        let message = "every node is read in the end, and followers refuse that without \
-                       `follower_reads: true` in `clients`";
+        let message = "the final reads go to every node, and followers reject them without \
+             `follower_reads: true` in `clients`";
         self.require(!is_refused, &path!["workload", "kind"], message);
         let within = self.workload.expect.recovers_within;
-        let never = "a recovery within no time never happens";
+        let never = "the recovery time must be above 0";
         self.require(
             within.is_none_or(|within| !within.is_zero()),
             &path!["expect", "recovers_within"],
@@ -66,7 +71,7 @@ impl Validation<'_> {
         self.drains();
         if let Progress::On { within, .. } = self.workload.expect.progress {
             let within = within.is_none_or(|within| !within.is_zero());
-            let message = "no system makes progress within no time";
+            let message = "the time limit must be above 0";
             self.require(within, &path!["expect", "progress", "within"], message);
         }
     }
@@ -78,9 +83,9 @@ impl Validation<'_> {
         let copies = copies.of(nodes);
         let sees_disks = !system.runs_already();
         self.require(copies <= nodes as u64, &path, format!("there are only {nodes} nodes"));
-        self.require(sees_disks, &path, "nobody sees the disks of nodes that run already");
+        self.require(sees_disks, &path, "cannot observe the disks of an existing cluster");
         let kind = self.workload.workload.kind;
-        let message = format!("nobody can recognise the writes of a {} in files", kind.name());
+        let message = format!("cannot identify the writes of a {} in files", kind.name());
         self.require(kind.writes_numbers(), &path, message);
     }
 
@@ -92,10 +97,11 @@ impl Validation<'_> {
             ("drains_within", expect.drains_within),
             ("redelivers_within", expect.redelivers_within),
         ] {
-            let message = format!("`{key}` goes with `kind: queue` and `kind: broker`");
+            let message = format!("`{key}` applies only to `kind: queue` and `kind: broker`");
             self.require(limit.is_none() || has_queues, &path!["expect", key], message);
         }
-        let message = "longer than `redelivers_within`, because queues must stay empty for that";
+        let message = "must be longer than `redelivers_within`, because queues must stay empty \
+             for that long";
         let is_possible = !has_queues || workload.drains_within() > workload.quiet_time();
         self.require(is_possible, &path!["expect", "drains_within"], message);
     }
@@ -117,9 +123,9 @@ impl Validation<'_> {
         let is_limited = time.is_some() || versions.is_some();
         self.require(is_limited, &path, "no limit is set: write `staleness: { time: 2s }`");
         let is_register = self.workload.workload.kind == ObjectKind::Register;
-        self.require(is_register, &path, "only reads of `kind: register` may be old");
+        self.require(is_register, &path, "stale reads can be allowed only for `kind: register`");
         let is_judged = self.workload.checks().contains(&Check::BoundedStaleness);
-        self.require(is_judged, &path, "`checks` lacks `bounded-staleness`, which judges it");
+        self.require(is_judged, &path, "this limit needs `bounded-staleness` in `checks`");
     }
 
     fn stable_latency(&mut self) {
@@ -128,16 +134,16 @@ impl Validation<'_> {
         let is_limited = limits.limits().next().is_some();
         self.require(is_limited, &path, "no limit is set: write `stable_latency: { max: 600ms }`");
         let is_set = self.workload.workload.kind == ObjectKind::SetFull;
-        self.require(is_set, &path, "`stable_latency` goes with `kind: set-full`");
+        self.require(is_set, &path, "`stable_latency` applies only to `kind: set-full`");
         let is_judged = self.workload.checks().contains(&Check::SetFull);
-        self.require(is_judged, &path, "`checks` lacks `set-full`, which judges it");
+        self.require(is_judged, &path, "this limit needs `set-full` in `checks`");
     }
 
     fn gap_max(&mut self) {
         let functions = self.workload.workload.functions();
         let known: Vec<_> = functions.iter().map(|(name, _)| *name).collect();
         let GapMax { all, by_operation } = &self.workload.expect.gap_max;
-        let zero = "a limit of no time is always exceeded";
+        let zero = "the time limit must be above 0";
         self.require(*all != Some(Duration::ZERO), &path!["expect", "gap_max"], zero);
         for (operation, limit) in by_operation {
             let place = self.map.at(&path!["expect", "gap_max"]).key(operation);

@@ -17,14 +17,14 @@ impl Validation<'_> {
                 (Value::is_i64, "a whole number")
             }
             ObjectKind::Set | ObjectKind::SetFull | ObjectKind::ListAppend => {
-                (is_list, "a list of whole numbers, each once")
+                (is_list, "a list of distinct whole numbers")
             }
             ObjectKind::Bank => {
-                let message = "accounts begin with `balance`";
+                let message = "use `balance` to set the initial value of accounts";
                 return self.require(false, &path, message);
             }
             ObjectKind::Described(_) => {
-                let message = "the file of the object says by `state` how it begins";
+                let message = "use `state` in the object file to set the initial state";
                 return self.require(false, &path, message);
             }
             ObjectKind::Queue
@@ -35,14 +35,14 @@ impl Validation<'_> {
             | ObjectKind::PnCounter
             | ObjectKind::Echo
             | ObjectKind::Stream => {
-                let message = format!("`initial` does not go with `kind: {name}`");
+                let message = format!("`initial` does not apply to `kind: {name}`");
                 return self.require(false, &path, message);
             }
         };
         let early = self.workload.system.first_election_timeout.is_some();
-        let message = "objects get their values before the first fault, and that needs a leader";
+        let message = "initial values are written before the first fault, which needs a leader";
         self.require(!early, &path!["system", "first_election_timeout"], message);
-        let message = format!("a {name} begins with {needed}");
+        let message = format!("the initial value of a {name} must be {needed}");
         let Some(keys) = initial.as_object() else {
             return self.require(fits(initial), &path, message);
         };

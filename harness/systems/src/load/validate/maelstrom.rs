@@ -14,19 +14,21 @@ impl Validation<'_> {
     pub(super) fn maelstrom(&mut self) {
         let system = &self.workload.system;
         self.only_for_raft(system);
-        let message = "`program` is missing: what every node runs, such as `program: ./echo.py`";
+        let message = "`program` is missing: name the program that every node runs, such as \
+             `program: ./echo.py`";
         let is_given = system.program.as_ref().is_some_and(|program| !program.is_empty());
         self.require(is_given, &path!["system"], message);
         self.no_system_file();
         self.node_names();
-        let message = "messages between programs for Maelstrom need no `links`";
+        let message = "`links` does not apply to Maelstrom programs";
         self.require(system.links.is_none(), &path!["system", "links"], message);
         let work = &self.workload.workload;
         let is_set = work.kind == ObjectKind::SetFull;
         let exists_once = is_set || work.kind == ObjectKind::PnCounter;
-        let message = "Maelstrom has one such object, which its messages do not name: `keys: 1`";
+        let message = "this Maelstrom workload has a single object: set `keys: 1`";
         self.require(!exists_once || work.keys == 1, &path!["workload", "keys"], message);
-        let message = "`workload` says which of Maelstrom's workloads a `set-full` is";
+        let message =
+            "`workload` applies only to `set-full`, where it selects the Maelstrom workload";
         let goes_with_kind = is_set || system.workload.is_none();
         self.require(goes_with_kind, &path!["system", "workload"], message);
     }
@@ -35,7 +37,11 @@ impl Validation<'_> {
     fn node_names(&mut self) {
         let system = &self.workload.system;
         let has_all = system.names.is_empty() || system.names.len() == system.nodes as usize;
-        self.require(has_all, &path!["system", "names"], "one name for each of the `nodes`");
+        self.require(
+            has_all,
+            &path!["system", "names"],
+            "expected one name for each of the `nodes`",
+        );
         for (place, name) in system.names.iter().enumerate() {
             let path = path!["system", "names", place];
             let is_free = matches!(Target::parse(name), Ok(Target::Node(_)))
@@ -43,8 +49,8 @@ impl Validation<'_> {
                 && !is_client(name)
                 && !is_service(name);
             let message = format!(
-                "`{name}` cannot name a node: a name has up to {NAME_BYTES_MAX} letters, digits, \
-                 `-`, `_` and `.`, and is not that of a client, a service or a role"
+                "invalid node name `{name}`: use up to {NAME_BYTES_MAX} letters, digits, `-`, \
+                 `_` and `.`, and not the name of a client, a service or a role"
             );
             self.require(is_free, &path, message);
             let is_new = !system.names[..place].contains(name);
@@ -64,11 +70,11 @@ impl Validation<'_> {
             ("topology", system.topology.is_some()),
             ("workload", system.workload.is_some()),
         ] {
-            let message = format!("`{key}` is for `kind: maelstrom`");
+            let message = format!("`{key}` applies only to `kind: maelstrom`");
             self.require(!is_given, &path!["system", key], message);
         }
         let is_limited = self.workload.expect.messages_per_operation.is_some();
-        let message = "only the messages of `kind: maelstrom` are counted";
+        let message = "messages are counted only for `kind: maelstrom`";
         self.require(!is_limited, &path!["expect", "messages_per_operation"], message);
     }
 }
@@ -77,18 +83,18 @@ impl Validation<'_> {
 pub(super) fn objection(fault: &Fault) -> Option<&'static str> {
     match fault {
         _ if fault.needs_leader() || fault.needs_candidate() => {
-            Some("programs for Maelstrom do not tell who leads: name nodes, or `any`")
+            Some("Maelstrom programs do not report a leader: use node names or `any`")
         }
         Fault::Partition(partition) if partition.mode == Mode::Reject => {
-            Some("messages can be dropped or held, but nobody refuses them")
+            Some("Maelstrom messages can be dropped or held, but not rejected")
         }
         Fault::Packets(packets) => of_packets(packets),
-        Fault::Connections(_) => Some("programs for Maelstrom have no connections"),
+        Fault::Connections(_) => Some("Maelstrom programs have no connections"),
         Fault::Members(_) | Fault::Replace(_) | Fault::Transfer(_) => {
-            Some("programs for Maelstrom have the same nodes all the time, and no operator")
+            Some("Maelstrom programs support neither membership changes nor operator actions")
         }
-        Fault::Upgrade(_) => Some("programs for Maelstrom have one version"),
-        Fault::Hook(_) => Some("only a system file has hooks"),
+        Fault::Upgrade(_) => Some("Maelstrom programs cannot be upgraded"),
+        Fault::Hook(_) => Some("hooks need a system file"),
         _ => None,
     }
 }
@@ -97,14 +103,14 @@ fn of_packets(packets: &Packets) -> Option<&'static str> {
     let Packets { corrupt, undetected, mtu, ecn, rebind, .. } = packets;
     let needs_packets = *corrupt > 0.0 || *undetected || *rebind;
     (needs_packets || mtu.is_some() || ecn.is_some()).then_some(
-        "messages between programs for Maelstrom are lost, late, doubled or out of order, but never \
-         damaged: `corrupt`, `mtu`, `ecn` and `rebind` need packets",
+        "Maelstrom messages can be dropped, delayed, duplicated or reordered, but not corrupted: \
+         `corrupt`, `mtu`, `ecn` and `rebind` need packets",
     )
 }
 
 /// Returns why nobody can wait for an event of programs for Maelstrom.
 pub(super) fn unobservable(trigger: &Trigger) -> Option<&'static str> {
-    let message = "programs for Maelstrom tell of no leader and no log; `operations` and \
-                   `message` can be awaited";
+    let message = "Maelstrom programs report no leader and no log: wait for `operations` or \
+         `message` instead";
     (!matches!(trigger, Trigger::Operations(_) | Trigger::Message(_))).then_some(message)
 }

@@ -107,8 +107,8 @@ impl Validation<'_> {
         let name = &self.workload.name;
         let good = !name.is_empty() && !name.starts_with('.') && name.chars().all(is_plain);
         let message = format!(
-            "a name has letters, digits, `-`, `_` and `.`: `{name}` cannot name a run (without \
-             `name`, the file gives it)"
+            "invalid workload name `{name}`: use letters, digits, `-`, `_` and `.` (`name` \
+             defaults to the file name)"
         );
         self.require(good, &path!["name"], message);
         // The name of the run directory adds time and seed, and must still be a valid file name.
@@ -125,11 +125,11 @@ impl Validation<'_> {
             ("first_election_timeout", system.first_election_timeout),
         ] {
             let long_enough = timeout.is_none_or(|timeout| timeout >= Duration::from_millis(100));
-            let message = "at least 100ms: heartbeats come every 50ms";
+            let message = "must be at least 100ms, because heartbeats are sent every 50ms";
             self.require(long_enough, &path!["system", key], message);
         }
         let members = system.members.is_none_or(|members| (1..=system.nodes).contains(&members));
-        let message = "the members are some of the nodes, or all";
+        let message = "must be from 1 to the number of nodes";
         self.require(members, &path!["system", "members"], message);
         let is_some_entries = system.snapshot_entries != Some(0);
         let message = "a snapshot covers at least one entry";
@@ -147,32 +147,37 @@ impl Validation<'_> {
         let rate = path!["clients", "rate"];
         // With Maelstrom, people watch an election that way.
         let may_idle = system.maelstrom.is_some();
-        self.require(clients.rate > 0.0 || may_idle, &rate, "a rate of 0 asks for nothing");
+        self.require(clients.rate > 0.0 || may_idle, &rate, "a rate of 0 sends no operations");
         self.require(clients.rate == 0.0 || clients.rate >= 0.01, &rate, "at least 0.01/s");
         self.require(clients.rate <= 1e6, &rate, "at most 1000000/s");
         let timeout = path!["clients", "timeout"];
-        self.require(!clients.timeout.is_zero(), &timeout, "a time-out of 0 lets nothing succeed");
+        self.require(
+            !clients.timeout.is_zero(),
+            &timeout,
+            "with a timeout of 0 no operation can succeed",
+        );
         let retry_for = clients
             .retry_for
             .is_none_or(|retry_for| retry_for > clients.timeout && retry_for <= RETRY_FOR_MAX);
-        let message = "longer than the time-out of one attempt, and at most 30s";
+        let message = "must be longer than the timeout of one attempt, and at most 30s";
         self.require(retry_for, &path!["clients", "retry_for"], message);
         let is_known = (1..=latest_generator()).contains(&clients.generator);
-        let message = format!("the versions of the generator are 1 to {}", latest_generator());
+        let message = format!("the generator version must be from 1 to {}", latest_generator());
         self.require(is_known, &path!["clients", "generator"], message);
         let runs = self.workload.runs.is_none_or(|runs| (1..=RUNS_MAX).contains(&runs));
-        self.require(runs, &path!["runs"], format!("from 1 to {RUNS_MAX}"));
+        self.require(runs, &path!["runs"], format!("must be from 1 to {RUNS_MAX}"));
         let length = path!["duration"];
-        self.require(!duration.is_zero(), &length, "a run of no length proves nothing");
+        self.require(!duration.is_zero(), &length, "the duration must be above 0");
         let is_watch = self.workload.faults.is_empty();
-        let message = "at most a day; a watch without faults may last 31 days";
+        let message = "must be at most a day, or 31 days for a run without faults";
         self.require(*duration <= DAY || is_watch, &length, message);
     }
 
     fn work(&mut self) {
         let work = &self.workload.workload;
         let is_given = work.kind != ObjectKind::Described("");
-        let message = "name the objects: `kind: register` or another kind, or `object: FILE`";
+        let message =
+            "no object is specified: set `kind: register` or another kind, or `object: FILE`";
         self.require(is_given, &path!["workload"], message);
         let keys = path!["workload", "keys"];
         self.require(work.keys > 0, &keys, "at least one key is needed");
@@ -192,34 +197,38 @@ impl Validation<'_> {
             let Some(value) = value else { continue };
             let path = path!["workload", key];
             let belongs = work.kind.options().contains(&key);
-            self.require(belongs, &path, format!("`{key}` does not go with `kind: {name}`"));
+            self.require(belongs, &path, format!("`{key}` does not apply to `kind: {name}`"));
             let (least, most) = (range.start(), range.end());
-            self.require(range.contains(&value), &path, format!("from {least} to {most}"));
+            self.require(range.contains(&value), &path, format!("must be from {least} to {most}"));
         }
         let belongs = work.consistency.is_none() || work.kind.options().contains(&"consistency");
-        let message = format!("`consistency` does not go with `kind: {name}`");
+        let message = format!("`consistency` does not apply to `kind: {name}`");
         self.require(belongs, &path!["workload", "consistency"], message);
         let belongs = work.delivery.is_none() || work.kind == ObjectKind::Broker;
-        let message = format!("`delivery` does not go with `kind: {name}`");
+        let message = format!("`delivery` does not apply to `kind: {name}`");
         self.require(belongs, &path!["workload", "delivery"], message);
         for (key, is_given) in
             [("eventual", work.eventual), ("grow_only", work.grow_only), ("commits", work.commits)]
         {
             let belongs = !is_given || work.kind.options().contains(&key);
-            let message = format!("`{key}` does not go with `kind: {name}`");
+            let message = format!("`{key}` does not apply to `kind: {name}`");
             self.require(belongs, &path!["workload", key], message);
         }
         for (key, value) in [("ttl", work.ttl), ("drift", work.drift)] {
             let path = path!["workload", key];
             let belongs = value.is_none() || work.kind.options().contains(&key);
-            self.require(belongs, &path, format!("`{key}` does not go with `kind: {name}`"));
+            self.require(belongs, &path, format!("`{key}` does not apply to `kind: {name}`"));
         }
         let is_possible = (TTL_MIN..=TTL_MAX).contains(&work.ttl());
-        self.require(is_possible, &path!["workload", "ttl"], "from 100ms to 5s");
+        self.require(is_possible, &path!["workload", "ttl"], "must be from 100ms to 5s");
         let is_short = work.drift.is_none_or(|drift| drift < work.ttl());
-        self.require(is_short, &path!["workload", "drift"], "shorter than the time to live");
+        self.require(
+            is_short,
+            &path!["workload", "drift"],
+            "must be shorter than the time to live",
+        );
         let early = self.workload.system.first_election_timeout.is_some();
-        let message = "a bank is filled before the first fault, and needs a leader for that";
+        let message = "accounts are funded before the first fault, which needs a leader";
         let path = path!["system", "first_election_timeout"];
         self.require(work.kind != ObjectKind::Bank || !early, &path, message);
     }
@@ -231,10 +240,10 @@ impl Validation<'_> {
         let message = "`active_keys` needs `writes_per_key`";
         self.require(is_used, &path!["workload", "active_keys"], message);
         let has_values = work.kind.writes_numbers() || work.kind == ObjectKind::PnCounter;
-        let message = format!("`zero` does not go with `kind: {}`", work.kind.name());
+        let message = format!("`zero` does not apply to `kind: {}`", work.kind.name());
         self.require(work.zero.is_none() || has_values, &path!["workload", "zero"], message);
         let is_possible = work.zero != Some(true) || self.workload.writes_zero();
-        let message = "clients write no 0 with `initial`, `copies` or `generator: 1`";
+        let message = "clients never write 0 with `initial`, `copies` or `generator: 1`";
         self.require(is_possible, &path!["workload", "zero"], message);
     }
 
@@ -249,7 +258,10 @@ impl Validation<'_> {
         }
         let nothing = work.mix.is_some() && work.weights().iter().all(|(_, weight)| *weight == 0);
         let message = match known {
-            [] => "a client of a lock acquires and releases in turn: there is no mix",
+            [] => {
+                "`mix` does not apply to locks: each client alternates between acquire and \
+                 release"
+            }
             _ => "at least one operation must have a weight above 0",
         };
         self.require(!nothing, &path!["workload", "mix"], message);
@@ -276,7 +288,7 @@ impl Validation<'_> {
             When::On(trigger, times) => {
                 self.trigger(&key("on"), trigger);
                 let some = (1..=TIMES_MAX).contains(times);
-                self.require(some, &key("times"), format!("from 1 to {TIMES_MAX}"));
+                self.require(some, &key("times"), format!("must be from 1 to {TIMES_MAX}"));
                 let late = "the fault must be able to end within the run";
                 self.require(length <= duration, &long, late);
             }
@@ -301,8 +313,8 @@ impl Validation<'_> {
         let zero = step.lasts == Lasts::For(Duration::ZERO);
         self.require(!zero, &length_key, "a fault of length zero does nothing");
         let stays = step.lasts == Lasts::Ever && self.workload.workload.is_eventual();
-        let message = "eventually consistent objects are judged when all nodes are back, because \
-                       a node that stays away may be the only one to know of a change";
+        let message = "eventually consistent objects can be checked only after all nodes \
+             rejoin, because a node that stays down may hold the only copy of a write";
         self.require(!stays, &length_key, message);
         let choice = step.choice.key();
         let chosen: u64 = step.faults.iter().map(|each| u64::from(each.weight)).sum();
@@ -315,7 +327,11 @@ impl Validation<'_> {
             );
             let alone = step.choice == Choice::AllOf && weighted.weight != 1;
             let weight = extended(path, [choice.into(), index.into(), "weight".into()]);
-            self.require(!alone, &weight, "weights go with `one_of`: of all, none is chosen");
+            self.require(
+                !alone,
+                &weight,
+                "weights apply only to `one_of`: `all_of` injects every fault",
+            );
         }
     }
 
@@ -328,7 +344,11 @@ impl Validation<'_> {
         let one = Target::is_one;
         match trigger {
             Trigger::Operations(count) => {
-                self.require(*count > 0, &path, "after 0 operations is at once: write `at: 0s`");
+                self.require(
+                    *count > 0,
+                    &path,
+                    "a trigger after 0 operations fires immediately: write `at: 0s`",
+                );
             }
             Trigger::Message(event) => {
                 self.message_kinds(&path, &event.kinds);
@@ -336,11 +356,11 @@ impl Validation<'_> {
                 self.require(event.nth != Some(0), &path, "messages are counted from 1");
             }
             Trigger::Behind(Behind { node, entries }) => {
-                self.require(one(node), &path, "one node is meant");
-                self.require(*entries > 0, &path, "at least one entry");
+                self.require(one(node), &path, "the target must be a single node");
+                self.require(*entries > 0, &path, "must be at least one entry");
             }
             Trigger::CaughtUp(CaughtUp { node }) => {
-                self.require(one(node), &path, "one node is meant");
+                self.require(one(node), &path, "the target must be a single node");
             }
             Trigger::Leader(_) => {}
         }

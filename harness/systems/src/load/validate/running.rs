@@ -18,21 +18,23 @@ pub(super) fn objection(file: &SystemFile, fault: &Fault) -> Option<String> {
     }
     if !BY_HOOK.contains(&kind) {
         return Some(format!(
-            "Faultline cannot do this to nodes that it did not start: write a hook in the file of \
-             {name}, such as `hooks: {{ {kind}: {{ begin: […], end: […], effect: … }} }}`, and \
-             strike with `hook: {{ name: {kind}, node: … }}`"
+            "Faultline cannot inject this fault into nodes that it did not start: define a hook \
+             in the system file of {name}, such as `hooks: {{ {kind}: {{ begin: […], end: […], \
+             effect: … }} }}`, and inject it with `hook: {{ name: {kind}, node: … }}`"
         ));
     }
     let Some(hook) = file.hooks.get(kind).and_then(|hook| hook.commands()) else {
         return Some(format!(
-            "somebody else started the nodes of {name}: say in its file how to do this, by `hooks: \
-             {{ {kind}: {{ begin: […], end: […] }} }}`"
+            "{name} is an existing cluster: define this fault in its system file with `hooks: {{ \
+             {kind}: {{ begin: […], end: […] }} }}`"
         ));
     };
     match fault {
-        Fault::Restart(restart) if restart.every.is_some() => {
-            Some("a hook restarts once: repeat the rule instead (`every` beside `all_of`)".into())
-        }
+        Fault::Restart(restart) if restart.every.is_some() => Some(
+            "a hook restarts a node only once: repeat the rule instead (`every` next to \
+                 `all_of`)"
+                .into(),
+        ),
         Fault::Partition(partition) => of_partition(partition, hook.names_others()),
         _ => None,
     }
@@ -42,14 +44,14 @@ pub(super) fn objection(file: &SystemFile, fault: &Fault) -> Option<String> {
 fn of_partition(partition: &Partition, names_others: bool) -> Option<String> {
     let Partition { mode, flapping, follow, clients, cut, .. } = partition;
     if *mode != Mode::Drop || flapping.is_some() || *follow {
-        return Some("`mode`, `flapping` and `follow` are for links that Faultline carries".into());
+        return Some("`mode`, `flapping` and `follow` need links that Faultline controls".into());
     }
     let isolates = matches!(cut, Cut::Isolate(_)) && partition.direction() == Direction::Both;
     match names_others {
-        true if *clients => Some("the command learns of other nodes only, not of clients".into()),
+        true if *clients => Some("the hook's command can partition only nodes, not clients".into()),
         false if !isolates => Some(
-            "a command that does not use `others` cuts a node off from everybody, so it can only \
-             `isolate` one"
+            "a command that does not use `others` partitions a node from all peers, so it \
+             supports only `isolate`"
                 .into(),
         ),
         _ => None,

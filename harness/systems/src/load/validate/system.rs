@@ -24,7 +24,8 @@ impl Validation<'_> {
         let system = &self.workload.system;
         let path = path!["system"];
         let named = system.kind.is_some() != system.file.is_some();
-        let message = "name one system: `kind: raft`, a ready-made one, or `file: system.yaml`";
+        let message =
+            "specify exactly one system: `kind: raft`, a built-in system, or `file: system.yaml`";
         self.require(named, &path, message);
         if system.maelstrom.is_some() {
             return self.maelstrom();
@@ -45,7 +46,7 @@ impl Validation<'_> {
             ("versions", !system.versions.is_empty()),
             ("next", system.next.is_some()),
         ] {
-            let message = format!("`{key}` is for systems with a system file");
+            let message = format!("`{key}` applies only to systems with a system file");
             self.require(!is_given, &path!["system", key], message);
         }
     }
@@ -54,34 +55,37 @@ impl Validation<'_> {
     fn raft(&mut self) {
         self.no_system_file();
         let is_proxy = self.workload.system.links == Some(LinkKind::Proxy);
-        let message = "`links` is for systems with a system file";
+        let message = "`links` applies only to systems with a system file";
         self.require(!is_proxy, &path!["system", "links"], message);
         let is_described = self.workload.workload.described.is_some();
-        let message =
-            "our own node has its kinds of objects (`kind`): an `object` needs a system file";
+        let message = "the reference node supports only built-in objects (`kind`): an `object` \
+             needs a system file";
         self.require(!is_described, &path!["workload", "object"], message);
         let is_broker = self.workload.workload.kind == ObjectKind::Broker;
-        let message = "our own node is no message broker; a ready-made one is `kind: nats`";
+        let message = "the reference node is not a message broker; try the built-in `kind: nats`";
         self.require(!is_broker, &path!["workload", "kind"], message);
         let has_leases = self.workload.workload.kind == ObjectKind::Lease;
-        let message = "our own node has no leases, only locks that do not expire: `kind: lock`";
+        let message =
+            "the reference node has no leases, only locks that do not expire: use `kind: lock`";
         self.require(!has_leases, &path!["workload", "kind"], message);
-        let message = "consumers of our own node commit nothing: `commits` needs another system";
+        let message =
+            "the reference node does not store consumer offsets: `commits` needs another system";
         self.require(!self.workload.workload.commits, &path!["workload", "commits"], message);
         let is_echo = self.workload.workload.kind == ObjectKind::Echo;
-        let message = "our own node has no echo; `kind: register` tests whether it answers";
+        let message =
+            "the reference node has no echo; use `kind: register` to test whether it responds";
         self.require(!is_echo, &path!["workload", "kind"], message);
     }
 
     /// Refuses what needs nodes that the harness starts.
     fn running(&mut self, file: &SystemFile) {
         let system = &self.workload.system;
-        let message = format!("the file of {} lists {} nodes", file.name, file.nodes.len());
+        let message = format!("the system file of {} lists {} nodes", file.name, file.nodes.len());
         let is_same = system.nodes as usize == file.nodes.len();
         self.require(is_same, &path!["system", "nodes"], message);
         for (key, is_given) in [("links", system.links.is_some()), ("next", system.next.is_some())]
         {
-            let message = format!("`{key}` is for nodes that Faultline starts");
+            let message = format!("`{key}` applies only to nodes that Faultline starts");
             self.require(!is_given, &path!["system", key], message);
         }
     }
@@ -93,8 +97,10 @@ impl Validation<'_> {
             self.running(file);
         }
         let ports = system.links != Some(LinkKind::Proxy) || !file.ports().is_empty();
-        let message =
-            format!("`links: proxy` needs `ports` under `node` in the file of {}", file.name);
+        let message = format!(
+            "`links: proxy` needs `ports` under `node` in the system file of {}",
+            file.name
+        );
         self.require(ports, &path!["system", "links"], message);
         let names: Vec<_> = file.with.keys().map(String::as_str).collect();
         for name in system.with.keys().filter(|name| !file.with.contains_key(*name)) {
@@ -159,10 +165,10 @@ impl Validation<'_> {
             ("clients", "retry_for", clients.retry_for.is_some()),
             ("expect", "split_votes", expect.split_votes.is_some()),
         ] {
-            let message = format!("`{key}` is for `kind: raft`, our own node, only");
+            let message = format!("`{key}` applies only to the reference node (`kind: raft`)");
             self.require(!is_given, &path![section, key], message);
         }
-        let message = "`links: relay` is for `kind: raft`, our own node, only";
+        let message = "`links: relay` applies only to the reference node (`kind: raft`)";
         self.require(system.links != Some(LinkKind::Relay), &path!["system", "links"], message);
     }
 
@@ -177,7 +183,7 @@ impl Validation<'_> {
         let is_taken = ObjectKind::deserialize(name);
         if described.is_some() && is_taken.is_ok_and(|taken: ObjectKind| taken != kind) {
             let message = format!(
-                "`{kind}` is a kind of its own: give the object another `name`",
+                "`{kind}` is a built-in kind: give the object another `name`",
                 kind = kind.name()
             );
             return self.require(false, &path, message);
@@ -186,7 +192,7 @@ impl Validation<'_> {
             let known: Vec<_> = file.clients.keys().map(|kind| kind.name()).collect();
             let known = known.join(", ");
             let message = format!(
-                "{} does not say how clients use a `{}`; known are {known}",
+                "{} defines no client for `{}`; it supports {known}",
                 file.name,
                 kind.name()
             );
@@ -200,8 +206,8 @@ impl Validation<'_> {
         if let Some(name) = drawn.chain(first).chain(last).find(|name| !clients.performs(name)) {
             let kind = kind.name();
             let message = format!(
-                "{} does not say how clients `{name}` a `{kind}`: say it there, or name the other \
-                 operations by `mix`",
+                "{} defines no `{name}` operation for `{kind}`: add it to the system file, or \
+                 list only the other operations in `mix`",
                 file.name
             );
             self.require(false, &path, message);
@@ -209,8 +215,8 @@ impl Validation<'_> {
         // Whatever the weights are, the final reads poll, and consumers commit after that.
         let can_commit = COMMITS.iter().all(|name| clients.performs(name));
         let message = format!(
-            "{} does not say how clients `commit` offsets and ask for those `committed`: describe \
-             both there, by requests or a bridge, or leave out `commits`",
+            "{} does not define the `commit` and `committed` operations: add both to the system \
+             file, as requests or in a client adapter, or remove `commits`",
             file.name
         );
         self.require(!commits || can_commit, &path!["workload", "commits"], message);
@@ -248,7 +254,7 @@ impl Validation<'_> {
             Trigger::Leader(_) => no_leader(file),
             Trigger::Message(_) if self.workload.system.protocol().is_some() => return,
             Trigger::Message(_) => unreadable(file),
-            _ => format!("{name} does not tell how far the logs of its nodes are"),
+            _ => format!("{name} does not report the log positions of its nodes"),
         };
         self.require(false, &extended(path, [trigger.key().into()]), message);
     }
@@ -273,20 +279,23 @@ impl Validation<'_> {
         let name = check.name();
         let Some(file) = SystemFile::of(&self.workload.system) else {
             let is_blind = self.workload.system.maelstrom.is_some() && check.judges_nodes();
-            let message = format!("`{name}` needs more than programs for Maelstrom tell");
+            let message = format!("`{name}` needs data that Maelstrom programs do not report");
             return self.require(!is_blind, path, message);
         };
         let message = if raft::OF_MESSAGES.contains(&name) {
             if self.workload.system.protocol().is_some() {
                 return;
             }
-            format!("`{name}` cannot be judged, because {}", unreadable(file))
+            format!("`{name}` cannot be checked: {}", unreadable(file))
         } else if check.needs_traces() {
-            format!("`{name}` needs the traces that only our own node writes")
+            format!("`{name}` needs Raft traces, which only the reference node writes")
         } else if check == Check::ElectionSafety && !file.tells_terms() {
-            format!("`{name}` needs terms: tell them by `leader` in the file of {}", file.name)
+            format!(
+                "`{name}` needs terms: report them under `leader` in the system file of {}",
+                file.name
+            )
         } else if check == Check::StateDigests && !file.tells_digests() {
-            format!("`{name}` needs `digest` in the file of {}", file.name)
+            format!("`{name}` needs `digest` in the system file of {}", file.name)
         } else {
             return;
         };
@@ -305,19 +314,21 @@ fn of_described(file: &SystemFile, system: &SystemSection, fault: &Fault) -> Opt
             None => Some(unreadable(file)),
             Some(protocol) => of_protocol(protocol, messages),
         },
-        Fault::Transfer(_) => {
-            Some("only our own node transfers its leadership: add a hook to the system file".into())
-        }
+        Fault::Transfer(_) => Some(
+            "leadership transfer is built in only for the reference node: add a hook to the \
+                 system file"
+                .into(),
+        ),
         Fault::Members(_) => {
-            let message =
-                "these changes are for our own node: `replace` removes a node and adds it again";
+            let message = "only the reference node supports these membership changes: use \
+                 `replace` to remove a node and add it again";
             Some(message.into())
         }
-        Fault::Replace(_) if !file.changes_members() => {
-            Some(format!("say by `members` in the file of {name} how nodes are removed and added"))
-        }
+        Fault::Replace(_) if !file.changes_members() => Some(format!(
+            "define how to remove and add nodes under `members` in the system file of {name}"
+        )),
         Fault::Upgrade(Upgrade { to: Version::Next, .. }) if system.next.is_none() => {
-            Some("say by `next` in `system` to which version".into())
+            Some("set `next` in `system` to the version to upgrade to".into())
         }
         Fault::Hook(hook) if !file.hooks.contains_key(&hook.name) => {
             let known: Vec<_> = file.hooks.keys().map(String::as_str).collect();
@@ -334,32 +345,33 @@ fn of_described(file: &SystemFile, system: &SystemSection, fault: &Fault) -> Opt
 /// Refuses what cannot happen to the messages of a protocol.
 fn of_protocol(protocol: Protocol, messages: &Messages) -> Option<String> {
     let message = match protocol.has_only_requests() {
-        true if messages.duplicate > 0.0 => "none can come twice",
-        true if messages.reorder > 0.0 => "none can overtake another; `delay` makes them late",
+        true if messages.duplicate > 0.0 => "they cannot be duplicated",
+        true if messages.reorder > 0.0 => "they cannot be reordered; use `delay` instead",
         false if messages.duplicate > 0.0 => {
             let kind = messages.kinds.iter().find(|kind| protocol.is_request(**kind))?;
             return Some(format!(
-                "a copy of `{kind}` would be another request: `duplicate` other types"
+                "a copy of `{kind}` would be a new request: `duplicate` other message types"
             ));
         }
         _ => return None,
     };
-    Some(format!("nodes with this protocol send requests, one after the other: {message}"))
+    Some(format!("this protocol sends requests sequentially: {message}"))
 }
 
 fn of_raft(system: &SystemSection, fault: &Fault) -> Option<String> {
     if let Fault::Hook(_) = fault {
-        return Some("only a system file has hooks".into());
+        return Some("hooks need a system file".into());
     }
     if let Fault::Replace(_) = fault {
-        let message = "our own node never uses a name again: `members: { replace: …, by: … }`";
+        let message =
+            "the reference node never reuses a node name: use `members: { replace: …, by: … }`";
         return Some(message.into());
     }
     if let Fault::Connections(_) = fault {
-        return Some("our own node speaks QUIC, and has no TCP connections".into());
+        return Some("the reference node uses QUIC and has no TCP connections".into());
     }
     let Fault::Packets(packets) = fault else { return None };
-    let message = "our own node encrypts its packets, so no damage stays undetected";
+    let message = "the reference node encrypts its packets, so it always detects corruption";
     if packets.undetected {
         return Some(message.into());
     }
@@ -368,8 +380,9 @@ fn of_raft(system: &SystemSection, fault: &Fault) -> Option<String> {
 
 fn over_switch(packets: &Packets) -> Option<String> {
     let needs_relay = packets.rebind || packets.ecn.is_some();
-    needs_relay
-        .then(|| "`rebind` and `ecn` need `links: relay`, which only our own node has".into())
+    needs_relay.then(|| {
+        "`rebind` and `ecn` need `links: relay`, which only the reference node supports".into()
+    })
 }
 
 /// Refuses what relays of TCP connections cannot do.
@@ -380,24 +393,27 @@ fn over_proxy(fault: &Fault) -> Option<String> {
         *packets == Packets { delay, jitter, from, to, follow, ..Packets::default() }
     };
     let is_possible = matches!(fault, Fault::Packets(packets) if delays_only(packets));
-    let message = "over `links: proxy` data can be delayed (`delay`, `jitter`); all else needs the \
-                   switch (`faultline doctor` says how to enable it)";
+    let message = "`links: proxy` supports only `delay` and `jitter`; other packet faults need \
+         the switch (`faultline doctor` shows how to enable it)";
     (!is_possible).then(|| message.into())
 }
 
 fn unreadable(file: &SystemFile) -> String {
     let reason = match file.links.read {
-        _ if file.runs_already() => "they run already",
+        _ if file.runs_already() => "it is an existing cluster",
         Some(_) => "that needs the switch, not `links: proxy`",
-        None => "its file names no protocol (`links: { read: etcd-raft }` or `hashicorp-raft`)",
+        None => {
+            "its system file names no protocol (`links: { read: etcd-raft }` or \
+             `hashicorp-raft`)"
+        }
     };
-    format!("nobody reads the messages between nodes of {}: {reason}", file.name)
+    format!("cannot decode the messages between nodes of {}: {reason}", file.name)
 }
 
 fn no_leader(file: &SystemFile) -> String {
     let name = &file.name;
     match file.has_no_leaders() {
-        true => format!("{name} has no leaders (`leader: none` in its file)"),
+        true => format!("{name} has no leader (`leader: none` in its system file)"),
         false => format!("the leader is unknown: add `leader` to the system file of {name}"),
     }
 }

@@ -87,7 +87,7 @@ impl MessageRelay {
 fn load(certificates: &Path, name: &str, peer: Option<&str>) -> anyhow::Result<Identity> {
     let peers: Vec<NodeId> = peer.and_then(|peer| peer.parse().ok()).into_iter().collect();
     Identity::load(certificates, name, peers)
-        .with_context(|| format!("the message relay cannot stand in for {name}"))
+        .with_context(|| format!("the message relay cannot act as a proxy for {name}"))
 }
 
 #[cfg(test)]

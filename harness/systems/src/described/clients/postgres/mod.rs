@@ -57,7 +57,8 @@ impl PostgresSpec {
             "repeatable-read" => Ok("repeatable read"),
             "serializable" => Ok("serializable"),
             other => Err(format!(
-                "`isolation: {other}` is none of read-committed, repeatable-read, serializable"
+                "`isolation: {other}` is not one of read-committed, repeatable-read, \
+                 serializable"
             )),
         }
     }

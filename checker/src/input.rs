@@ -69,7 +69,7 @@ pub fn open(path: &Path, limits: &InputLimits) -> io::Result<File> {
     let pipe = File::from(rustix::fs::open(path, flags, Mode::empty())?);
     if !has_input(&pipe, limits.writer_wait)? && !has_writer(&pipe)? {
         let seconds = limits.writer_wait.as_secs();
-        let reason = format!("it is a pipe, and nobody began to write to it within {seconds} s");
+        let reason = format!("it is a pipe, and nothing was written to it within {seconds} s");
         return Err(io::Error::new(io::ErrorKind::TimedOut, reason));
     }
     rustix::fs::fcntl_setfl(&pipe, OFlags::empty())?;
@@ -186,7 +186,7 @@ mod tests {
         let mode = Mode::RUSR | Mode::WUSR;
         rustix::fs::mknodat(rustix::fs::CWD, &path, rustix::fs::FileType::Fifo, mode, 0).unwrap();
         let error = open(&path, &small()).unwrap_err().to_string();
-        assert!(error.contains("nobody began to write to it"), "{error}");
+        assert!(error.contains("nothing was written to it"), "{error}");
         // Opened for both, so that opening does not wait for a reader.
         let both = std::fs::OpenOptions::new().read(true).write(true).open(&path).unwrap();
         let mut opened = open(&path, &small()).unwrap();

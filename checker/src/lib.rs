@@ -1,12 +1,13 @@
 //! Checks histories of replicated systems.
 //!
-//! The crate reads files and nothing else: a *history* (what clients saw), *traces* (what nodes
-//! did) and the plan of the run, and gives a *verdict*. It knows nothing of processes, sockets or
-//! the system under test.
+//! The inputs are a *history* (the operations of clients), optional *traces* (the internal events
+//! of nodes) and the plan of the run. The output is a *verdict*: pass ([`Verdict::Valid`]), fail
+//! ([`Verdict::Invalid`]) or unknown ([`Verdict::Unknown`]). The crate only reads files. It starts
+//! no processes, opens no sockets and does not depend on the system under test.
 //!
 //! # Check a history in memory
 //!
-//! In a test of your own, record what clients see and ask:
+//! In your own test, record the operations of each client and check the history:
 //!
 //! ```
 //! use checker::{History, Model, Recorder, Verdict};
@@ -26,14 +27,14 @@
 //! assert!(report.violations[0].summary.contains("stale read"));
 //! ```
 //!
-//! [`Model`] lists the built-in models. For an object of your own, implement [`Specification`] and
+//! [`Model`] lists the built-in models. For a custom object, implement [`Specification`] and
 //! call [`check_object`].
 //!
 //! # Check a file
 //!
 //! [`analyze`] does what `faultline check` does, for a history file in any format or for a run
-//! directory. [`Settings`] has the model, the [`Consistency`] of transactions, the options of the
-//! checks and the [`Limits`].
+//! directory. [`Settings`] holds the model, the [`Consistency`] of transactions, the options of
+//! the checks and the [`Limits`].
 //!
 //! ```no_run
 //! use checker::{Consistency, Model, Settings, Verdict};
@@ -42,18 +43,18 @@
 //! settings.base.model = Some(Model::ListAppend);
 //! settings.base.consistency = Consistency::SnapshotIsolation;
 //! let analysis = checker::analyze("history.edn".as_ref(), &settings)?;
-//! // Unknown is not a pass: a limit was reached, or the history proves nothing.
+//! // Unknown is not a pass: a limit was reached, or the history has too little evidence.
 //! assert_eq!(analysis.judged.judgement.verdict, Verdict::Valid);
 //! # Ok::<(), checker::CheckError>(())
 //! ```
 //!
-//! With [`JudgeOptions::certify`], the result has a [`Certificate`]. [`Certificate::verify`] checks
-//! it with code that shares nothing with the search.
+//! With [`JudgeOptions::certify`], the result includes a [`Certificate`]. [`Certificate::verify`]
+//! checks it with code that is independent of the search.
 //!
 //! # Stability
 //!
 //! The items on this page are the API. The modules of the crate are public for the `faultline`
-//! program and hidden from the documentation; what was released of them keeps compiling.
+//! binary and hidden from the documentation. Code that uses their released items keeps compiling.
 #![warn(missing_docs)]
 
 #[doc(hidden)]

@@ -250,7 +250,7 @@ impl DescribedObject {
         let unknown = operations.find(|view| !is_known[view.operation().function as usize]);
         unknown.map_or(Ok(()), |view| {
             let (line, f, own) = (view.line(), name(view.f()), self.operations.join(", "));
-            Err(format!("line {line}: the file describes no operation `{f}`, but {own}"))
+            Err(format!("line {line}: the object file defines no operation `{f}`, only {own}"))
         })
     }
 }

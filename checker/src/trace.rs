@@ -112,7 +112,7 @@ fn fits(trace: &Trace, line: &TraceLine) -> Result<(), String> {
     let expected = trace.lines.len() as u64;
     if line.seq != expected {
         return Err(format!(
-            "sequence number {} where {expected} is due: lines are missing",
+            "sequence number {} where {expected} was expected: lines are missing",
             line.seq
         ));
     }

@@ -28,13 +28,13 @@ impl Verdict {
 /// The exit code of a command. All commands share this table (`docs/verdicts.md`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumMessage)]
 pub enum ExitCode {
-    /// Every check is valid.
+    /// Pass: every check holds.
     Valid = 0,
-    /// A violation was found.
+    /// Fail: a violation was found.
     Violation = 1,
-    /// Bad usage, an unreadable workload or a malformed recording.
+    /// Bad usage, an unreadable workload or a malformed history.
     Usage = 2,
-    /// Undecided, or nothing was proved.
+    /// Unknown: a limit was reached, or the history has too little evidence.
     Undecided = 3,
     /// The run itself failed.
     RunFailed = 4,

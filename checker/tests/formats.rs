@@ -95,7 +95,8 @@ fn json_arrays_of_events() {
         text,
         "\"ok\"",
         "\"yes\"",
-        "line 2: not a history event: `type` is invoke, ok, fail or info, not \"yes\" (column 2)",
+        "line 2: not a history event: `type` must be invoke, ok, fail or info, not \"yes\" (column \
+         2)",
     );
     check_spoilt(
         text,
@@ -107,7 +108,7 @@ fn json_arrays_of_events() {
         text,
         "}\n]",
         "}\n",
-        "line 4: not a history event: the text ends within the list of events (column 1)",
+        "line 4: not a history event: the input ends within the list of events (column 1)",
     );
     check_wrong(
         "[{\"type\":\"ok\"} {\"type\":\"ok\"}]",
@@ -172,7 +173,8 @@ fn fault_events_of_jepsen_may_have_any_value() {
 const WRONG_LINES: [(&str, &str); 13] = [
     (
         "{:process 1, :type :okay, :f :read}",
-        "line 2: not a history event: `type` is invoke, ok, fail or info, not \"okay\" (column 14)",
+        "line 2: not a history event: `type` must be invoke, ok, fail or info, not \"okay\" \
+         (column 14)",
     ),
     (
         "{:process x, :type :ok}",
@@ -185,15 +187,18 @@ const WRONG_LINES: [(&str, &str); 13] = [
     ("{:process 1, :f :read}", "line 2: not a history event: missing field `type` (column 1)"),
     (
         "{:process 1, :process 2}",
-        "line 2: not a history event: the key `process` stands twice in a map (column 14)",
+        "line 2: not a history event: the key `process` appears twice in a map (column 14)",
     ),
     (
         "{:process 1, :type :invoke, :f :read, :value 1x}",
         "line 2: not a history event: `1x` is not a number (column 46)",
     ),
-    ("  7", "line 2: not a history event: an event is a map (column 3)"),
+    ("  7", "line 2: not a history event: an event must be a map (column 3)"),
     ("{:process 1, :value [1}", "line 2: not a history event: unexpected `}` (column 23)"),
-    ("{:process 1, :key [1], :type :invoke, :f :read}", "line 2: a key is a text or a number"),
+    (
+        "{:process 1, :key [1], :type :invoke, :f :read}",
+        "line 2: a key must be a string or a number",
+    ),
     (
         "{:process 0, :type :invoke, :f :read}",
         "line 2: process 0 begins an operation while another is open (column 1)",
@@ -204,7 +209,7 @@ const WRONG_LINES: [(&str, &str); 13] = [
     ),
     (
         "{:process 0, :type :ok, :f :write}",
-        "line 2: process 0 completes another operation than it began",
+        "line 2: process 0 completes a different operation than it invoked",
     ),
     (
         "{:process 0, :type :info, :f :read}",
@@ -220,7 +225,7 @@ fn edn_errors_have_line_and_column() {
     }
     check_wrong(
         &format!("[{good}"),
-        "line 2: not a history event: the text ends within the list of events (column 1)",
+        "line 2: not a history event: the input ends within the list of events (column 1)",
     );
     check_wrong(
         &format!("[{good}] 3"),
@@ -228,7 +233,7 @@ fn edn_errors_have_line_and_column() {
     );
     check_wrong(
         &format!("{good}{{:process 1, :type\n"),
-        "line 3: not a history event: the text ends within a value (column 1)",
+        "line 3: not a history event: the input ends within a value (column 1)",
     );
     let numbered = "{:index 4 :process 0 :type :invoke :f :read}\n";
     check_wrong(
@@ -313,13 +318,14 @@ INFO  jepsen.util - :nemesis\t:info\t:start\tnil
         text,
         ":fail\t:cas",
         ":lost\t:cas",
-        "line 5: not a history event: `type` is invoke, ok, fail or info, not \"lost\" (column 23)",
+        "line 5: not a history event: `type` must be invoke, ok, fail or info, not \"lost\" \
+         (column 23)",
     );
     check_spoilt(
         text,
         "\t[0 1]\nINFO  jepsen.util - 4 ",
         "\t[0 1\nINFO  jepsen.util - 4 ",
-        "line 2: not a history event: the text ends within a list (column 40)",
+        "line 2: not a history event: the input ends within a list (column 40)",
     );
     check_wrong(
         &format!("{text}and so on\n"),
@@ -420,12 +426,12 @@ fn logs_refuse_operations_that_they_cannot_represent() {
     check_unfit(
         &store,
         Format::JepsenLog,
-        "line 1: the form `jepsen-log` cannot represent an operation on the key \"0\"",
+        "line 1: the format `jepsen-log` cannot represent an operation on the key \"0\"",
     );
     check_unfit(
         &register,
         Format::Porcupine,
-        "line 1: the form `porcupine` cannot represent an operation without",
+        "line 1: the format `porcupine` cannot represent an operation without",
     );
     let failed = read(b"INFO  jepsen.util - 3\t:invoke\t:cas\t[0 1]\nINFO  jepsen.util - 3\t:fail\t:cas\t[0 1]\t:mismatch\n").unwrap();
     assert_eq!(failed.view(0).error(), Some("mismatch"));
@@ -434,13 +440,13 @@ fn logs_refuse_operations_that_they_cannot_represent() {
     check_unfit(
         &lost,
         Format::Porcupine,
-        "line 1: the form `porcupine` cannot represent an operation that ended",
+        "line 1: the format `porcupine` cannot represent an operation that ended",
     );
     let mixed = read(JSON.as_bytes()).unwrap();
     check_unfit(
         &mixed,
         Format::Porcupine,
-        "line 1: the form `porcupine` cannot represent the operation write 3",
+        "line 1: the format `porcupine` cannot represent the operation write 3",
     );
 }
 
@@ -546,7 +552,7 @@ fn input_over_a_limit_is_refused_with_the_option_that_raises_it() {
     let blank = vec![b'\n'; 20 << 20];
     for compression in [Compression::Gzip, Compression::Zstd] {
         let bomb = pack(compression, &blank);
-        check(&bomb, &limits, "it unpacks to more than 10 times its size; --max-expansion");
+        check(&bomb, &limits, "it decompresses to more than 10 times its size; --max-expansion");
     }
     let small = InputLimits { bytes: 100, bytes_in_memory: 50, ..limits };
     check(JSON.as_bytes(), &small, "it has more than 100 bytes of text; --max-bytes");
@@ -568,7 +574,10 @@ fn packed_histories_are_read_from_frames_one_after_another_and_torn_ones_are_err
         let packed = [pack(first), pack(""), pack(second)].concat();
         assert_eq!(lines(&read(&packed).unwrap()), OPERATIONS);
         let torn = read(&packed[..packed.len() - 9]).unwrap_err().to_string();
-        assert!(torn.starts_with("cannot read history: the packed file is cut off"), "{torn}");
+        assert!(
+            torn.starts_with("cannot read history: the compressed file is truncated"),
+            "{torn}"
+        );
         let mut changed = pack(JSON);
         let place = changed.len() - 6;
         changed[place] ^= 1;

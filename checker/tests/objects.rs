@@ -225,7 +225,7 @@ fn wrong_text_is_explained_by_the_operations_that_contradict_it() {
         (
             append(0, r#""a""#) + &append(1, r#""b""#) + &get(r#""ba""#),
             "out of order",
-            r#""b" comes before "a" in the text"#,
+            r#""b" comes before "a" in the string"#,
         ),
         (
             r#"0 invoke append "a";"#.to_string()

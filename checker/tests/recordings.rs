@@ -115,7 +115,7 @@ fn recordings_in_almost_a_known_form_say_what_to_change() {
         "client,op,start_ms\n0,read,1\n",
         "no column for the end of each operation, such as `end_ms`",
     );
-    check_wrong("client,op,end_ms\n0,read,1\n", "no column for the begin of each operation");
+    check_wrong("client,op,end_ms\n0,read,1\n", "no column for the start of each operation");
     let operation = r#"{"op":"read","start":1,"end":2}"#;
     check_wrong(format!("{operation},\n{operation}\n"), "a comma follows the object");
     for list in [format!("[{operation}]"), format!("[\n{operation}\n]")] {
@@ -317,12 +317,12 @@ fn operation_whose_outcome_nobody_knows_stays_open() {
 #[test]
 fn files_that_cannot_be_read_say_what_to_do() {
     for (bytes, advice) in [
-        (b"\xfd7zXZ\0\0".as_slice(), "it is packed with xz: unpack it with `xz -d FILE`"),
-        (b"BZh91AY", "packed with bzip2"),
+        (b"\xfd7zXZ\0\0".as_slice(), "it is compressed with xz: decompress it with `xz -d FILE`"),
+        (b"BZh91AY", "compressed with bzip2"),
         (b"PK\x03\x04", "a zip archive or a spreadsheet"),
         (b"JEPSEN\0", "history.edn or history.txt"),
-        (b"a,b\n1,2\n", "readable are JSON"),
-        (b"[{\"type\":\"ok\"", "the text ends"),
+        (b"a,b\n1,2\n", "supported formats are JSON"),
+        (b"[{\"type\":\"ok\"", "the input ends"),
     ] {
         check_wrong(bytes, advice);
     }
@@ -360,7 +360,7 @@ fn change_that_is_answered_false_may_have_happened_or_not() {
 
 #[test]
 fn result_without_an_end_is_refused() {
-    let expected = "line 3: not a history event: it says how it ended, but not when";
+    let expected = "line 3: not a history event: it has a result or an outcome but no end time";
     let head = "op,value,start,end,outcome\nwrite,1,100,200,\n";
     check_wrong(format!("{head}read,1,500,,\n"), expected);
     check_wrong(format!("{head}write,2,500,,fail\n"), expected);
@@ -382,7 +382,7 @@ fn result_without_an_end_is_refused() {
         &[r#"0 txn - [["w",1,2],["r",1,null]] open 5 -"#],
     );
     let porcupine = r#"{"ClientId":1,"Input":{"op":"get","key":"x"},"Call":3,"Output":{"value":"b"},"Return":9223372036854775807}"#;
-    check_wrong(porcupine, "it says how it ended, but not when");
+    check_wrong(porcupine, "it has a result or an outcome but no end time");
     check(porcupine.replace("\"b\"", "\"\""), &["1 get x null open 3 -"]);
 }
 
@@ -444,7 +444,7 @@ fn outcomes_may_be_numbers() {
         "3 write - 4 info 7 -",
     ];
     check(table, &expected);
-    check_wrong(table.replace("503", "7"), "its outcome is ok, fail or info, not 7");
+    check_wrong(table.replace("503", "7"), "its outcome must be ok, fail or info, not 7");
     // The text `200` is what the read returned.
     check(r#"{"op":"get","output":"200","start":1,"end":2}"#, &[r#"0 get - "200" ok 1 2"#]);
 }

@@ -60,12 +60,12 @@ fn violations_are_named_by_their_cause() {
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n0 invoke write 2\n0 ok write 2\n1 invoke read null\n1 ok read 1",
         "stale read",
-        "It was certainly replaced by process 0 on n1: write 2",
+        "It was definitely overwritten by process 0 on n1: write 2",
     );
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n1 invoke read null\n1 ok read null",
         "stale read",
-        "replaced by process 0 on n1: write 1",
+        "overwritten by process 0 on n1: write 1",
     );
     check_invalid("0 invoke read null\n0 ok read 7", "value never written", "No operation wrote 7");
     check_invalid(
@@ -81,7 +81,7 @@ fn violations_are_named_by_their_cause() {
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n0 invoke cas [1,2]\n0 ok cas [1,2]\n1 invoke cas [1,3]\n1 ok cas [1,3]",
         "stale read",
-        "replaced by process 0 on n1: cas 1 -> 2",
+        "overwritten by process 0 on n1: cas 1 -> 2",
     );
     check_invalid(
         "0 invoke write 1\n0 ok write 1\n1 invoke cas [1,3]\n1 fail cas [1,3] mismatch",
@@ -97,7 +97,7 @@ fn stale_read_has_one_name_whether_or_not_the_new_value_was_read() {
     let hint = "No operation after the acknowledged `write 2` observed it: it may be lost.";
     check_invalid(&format!("{replaced}{old}{old}"), "stale read", hint);
     for text in [format!("{replaced}{old}{new}"), format!("{replaced}{new}{old}")] {
-        check_invalid(&text, "stale read", "replaced by process 0 on n1: write 2");
+        check_invalid(&text, "stale read", "overwritten by process 0 on n1: write 2");
         let judgement = judge(&history(&text), &Limits::default());
         let explanation = &judgement.checks[0].violations[0].explanation;
         assert!(!explanation.iter().any(|step| step.contains("may be lost")), "{explanation:?}");

@@ -12,7 +12,7 @@ use strum::{EnumCount, EnumMessage, IntoStaticStr, VariantArray};
 )]
 #[strum(serialize_all = "kebab-case")]
 pub enum Bug {
-    /// The leader answers reads from its own state without asking a majority whether it still leads
+    /// The leader serves reads from local state without confirming its leadership with a majority
     /// (Consul and etcd 0.4, 2014). A deposed leader serves stale values.
     LocalLeaderRead,
     /// The leader acknowledges a write as soon as it is in the leader's own log. The write is lost
@@ -32,16 +32,16 @@ pub enum Bug {
     /// The node's own clock decides whether a command is applied, as with expiry by local time. The
     /// same log leads to different states.
     ApplyNondeterminism,
-    /// What a majority has is committed even if it is of an earlier term (5.4.2, figure 8; logcabin
-    /// #44): it may still be replaced. Entries are sent one at a time.
+    /// An entry on a majority is committed even if it is from an earlier term (5.4.2, figure 8;
+    /// logcabin #44): it may still be replaced. Entries are sent one at a time.
     #[strum(serialize = "figure-8")]
     Figure8,
     /// A follower truncates its log after the previous entry of every append, without a conflict
     /// (akka-raft #66, old raft-rs #113). A delayed append removes acknowledged entries.
     StaleAppendTruncates,
-    /// The leader answers reads under a lease that counts from the answers and uses a clock that is
-    /// far too slow. The lease does not end when the leader loses its majority (TiKV #964, jraft
-    /// #34).
+    /// The leader serves reads under a lease that starts when the responses arrive and uses a clock
+    /// that is far too slow. The lease does not end when the leader loses its majority (TiKV #964,
+    /// jraft #34).
     LeaseDrift,
     /// Members are changed in one step, and before the leader has committed an entry of its term
     /// (Ongaro, 2015). Two majorities need not overlap then. Only workloads that change members
@@ -53,44 +53,44 @@ pub enum Bug {
     /// A node grants its vote without comparing logs (5.4.1; openraft a48a3282). A candidate that
     /// lacks committed entries can win.
     StaleLogWins,
-    /// A read that comes while others wait for their confirmation is answered with them, though the
-    /// question was out before it came (etcd #20418).
+    /// A read joins a pending read-index round, although that round started before the read arrived
+    /// (etcd #20418).
     ReadIndexReused,
     /// A leader that steps down reports its pending writes as failed (redisraft, TiDB). Its
     /// successor may still commit them.
     DefiniteFailureLie,
-    /// A snapshot is installed whatever the node has applied already (openraft #543, hashicorp/raft
-    /// #248): its state goes back in time.
+    /// A snapshot is installed regardless of the node's applied index (openraft #543,
+    /// hashicorp/raft #248): its state goes back in time.
     OldSnapshotInstalled,
     /// A candidate does not write its own vote to disk (nebula #3415): a restarted one votes for
     /// another in the same term.
     SelfVoteNotPersisted,
-    /// A term that is heard of is written to disk only with a vote or a leader to follow (nebula
-    /// #2405): a restart takes the node back to an earlier one.
+    /// A higher term is persisted only when the node votes or follows a leader (nebula #2405): a
+    /// restart takes the node back to an earlier one.
     TermRegresses,
     /// A pre-vote request of a lower term gets no reply (hashicorp/raft #605). The sender never
-    /// learns the term and asks for ever.
+    /// learns the term and retries forever.
     PrevoteDeadlock,
     /// Leader stickiness never expires: a node that has heard from a leader since it started
     /// refuses every candidate, even when that leader is dead (hashicorp/raft #235).
     EndlessStickiness,
-    /// Every election time-out has the same length (Raft paper, 9.3). On slow links, candidates
+    /// Every election timeout has the same length (Raft paper, 9.3). On slow links, candidates
     /// split the votes again and again.
     FixedElectionTimeout,
     /// A follower keeps its own entries where the leader has different ones (mofa #1151), and
-    /// appends the rest behind them.
+    /// appends the rest after them.
     ConflictTailKept,
     /// A follower accepts entries if it has any entry at the previous index, whatever its term
-    /// (classic). The leader's entries then follow others than on the leader.
+    /// (classic). Its log then diverges from the leader's.
     PrevLogUnchecked,
     /// The leader counts the acknowledgements of learners towards a majority of the voters
     /// (openraft beb0302b). What it commits may be missing on every other voter.
     LearnerCounts,
-    /// A new leader appends no entry of its own, and answers reads at the commit index that it
-    /// knows (redisraft #18, #19). That index may lack the last writes of its predecessor.
+    /// A new leader appends no no-op entry, and serves reads at its current commit index (redisraft
+    /// #18, #19). That index may lack the last writes of its predecessor.
     NoNoop,
-    /// A follower that gets no read index from the leader in time answers the read all the same
-    /// (etcd #13464), from a state that may be old.
+    /// A follower that gets no read index from the leader in time serves the read anyway (etcd
+    /// #13464), from a state that may be stale.
     FollowerReadOnTimeout,
     /// A snapshot is saved with the index of an entry that its state does not contain yet (etcd
     /// #13766). A restarted node never applies that entry.
@@ -107,10 +107,10 @@ pub enum Bug {
     /// Changes of the log are acknowledged at once, and synced once a second (NATS #7564, etcd
     /// #14370). The last ones are lost when the power fails.
     AckBeforeFsync,
-    /// Term and vote are written, but the answer does not wait for the sync. When the power fails,
-    /// the node forgets the vote that it gave.
+    /// Term and vote are written, but the response does not wait for the sync. When the power
+    /// fails, the node forgets the vote that it gave.
     VoteBeforeFsync,
-    /// A damaged log is believed: the node starts on what it can still read as if nothing were
+    /// Log corruption is ignored: the node starts from the readable entries as if nothing were
     /// missing (NATS #7549). It votes, and may win with a log that lacks acknowledged entries.
     BitFlipAccepted,
     /// A torn last record of the log stops the node at every start (yugabyte #3490, etcd #14098),
@@ -119,11 +119,11 @@ pub enum Bug {
     /// A failed fsync is ignored (fsyncgate, rostam #94). The node acknowledges what the disk has
     /// lost.
     FsyncErrorIgnored,
-    /// A half-written snapshot is loaded as if it were whole (RaftKeeper #240). The state lacks the
-    /// objects at its end.
+    /// A half-written snapshot is loaded as if it were complete (RaftKeeper #240). The state lacks
+    /// the objects at its end.
     PartialSnapshotLoaded,
-    /// Completions of log writes are processed out of order (openraft #1964): that of a slow write
-    /// after the next one. Entries are applied in the wrong order.
+    /// Completions of log writes are processed out of order (openraft #1964): a slow write
+    /// completes after the next one. Entries are applied in the wrong order.
     IoOutOfOrder,
 }
 

@@ -25,7 +25,7 @@ pub enum Error {
     #[error("snapshot: {0}")]
     Snapshot(#[from] kv::RestoreError),
     /// The metadata of its own snapshot cannot be decoded.
-    #[error("snapshot: what it stands for cannot be read: {0}")]
+    #[error("cannot decode the state in the snapshot: {0}")]
     SnapshotMeta(postcard::Error),
     /// Another error of the operating system.
     #[error(transparent)]

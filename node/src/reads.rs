@@ -48,7 +48,7 @@ impl FromStr for Reads {
 
     fn from_str(name: &str) -> Result<Self, String> {
         let known = Self::ALL.into_iter().find(|reads| reads.name() == name);
-        known.ok_or_else(|| format!("`{name}` is no way to read: expected read-index or lease"))
+        known.ok_or_else(|| format!("`{name}` is not a read mode: expected read-index or lease"))
     }
 }
 

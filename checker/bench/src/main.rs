@@ -47,9 +47,9 @@ struct Arguments {
 enum Command {
     /// Measure cases, all or those named, and print the table
     Table {
-        /// Names of cases, or beginnings of names
+        /// Names of cases, or prefixes of names
         names: Vec<String>,
-        /// Each is judged so often; the best counts
+        /// Runs per case; the fastest is reported
         #[arg(long, default_value_t = 3)]
         runs: usize,
         /// Leave the peer out
@@ -63,9 +63,9 @@ enum Command {
         new: PathBuf,
         /// The `faultline` of the build before
         old: PathBuf,
-        /// Names of cases, or beginnings of names
+        /// Names of cases, or prefixes of names
         names: Vec<String>,
-        /// Each build checks each file so often; the best counts
+        /// Runs per build and file; the fastest is reported
         #[arg(long, default_value_t = 3)]
         runs: usize,
     },
@@ -74,7 +74,7 @@ enum Command {
         /// The file to write
         output: PathBuf,
     },
-    /// Draw how often planted bugs are convicted, by what the recordings would have noticed
+    /// Plot the detection rate of planted bugs against the mutation score
     Notices {
         /// The campaign of `notices.yaml` with the correct node
         correct: PathBuf,
@@ -85,7 +85,7 @@ enum Command {
         #[arg(long)]
         output: PathBuf,
     },
-    /// Measure the online judge: events a second in memory, and how many clusters of values it
+    /// Measure the online checker: events per second in memory, and how many clusters of values it
     /// keeps at most
     Stream,
     /// Write the history of a case
@@ -95,7 +95,7 @@ enum Command {
         /// The file to write
         output: PathBuf,
     },
-    /// Judge one file and print the measurement as JSON (used by the others)
+    /// Check one file and print the measurement as JSON (used by the others)
     #[command(hide = true)]
     Judge {
         name: String,

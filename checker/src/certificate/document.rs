@@ -199,7 +199,7 @@ impl Certificate {
         let certificate: Self =
             serde_json::from_slice(&text).map_err(|error| malformed(error.to_string()))?;
         if certificate.format != FORMAT {
-            let reason = format!("format {} is not known here", certificate.format);
+            let reason = format!("unsupported format {}", certificate.format);
             return Err(malformed(reason));
         }
         certificate.model.parse::<Model>().map_err(malformed)?;
@@ -278,7 +278,7 @@ impl Certificate {
         if self.history == mark {
             return Ok(());
         }
-        let reason = "it is about another history, or the history was changed";
+        let reason = "it was issued for another history, or the history was changed";
         Err(Refusal::Unproved(reason.into()))
     }
 
@@ -304,7 +304,9 @@ impl Certificate {
 fn check_object(model: Model, consistency: &str, object: &DescribedObject) -> Result<(), Refusal> {
     let of_file = object.consistency.name();
     if (model, consistency) != (Model::Described, of_file) {
-        return Err(Refusal::Unproved(format!("the file asks whether the objects are {of_file}")));
+        return Err(Refusal::Unproved(format!(
+            "the object file requires the objects to be {of_file}"
+        )));
     }
     Ok(())
 }
@@ -312,7 +314,7 @@ fn check_object(model: Model, consistency: &str, object: &DescribedObject) -> Re
 /// Refuses another consistency model than the one by which an object is judged.
 fn check_consistency(model: Model, consistency: &str) -> Result<(), Refusal> {
     if model.family() == Family::Object && consistency != consistency_of(model) {
-        let reason = format!("of a {model} it cannot be said that it is {consistency}");
+        let reason = format!("the consistency model {consistency} does not apply to a {model}");
         return Err(Refusal::Unproved(reason));
     }
     Ok(())
@@ -375,7 +377,7 @@ fn places(deltas: &[i64]) -> Result<Vec<u32>, Refusal> {
         u32::try_from(place).ok()
     };
     let places: Option<_> = deltas.iter().map(next).collect();
-    places.ok_or_else(|| Refusal::Unproved("the order leads to operations that cannot be".into()))
+    places.ok_or_else(|| Refusal::Unproved("the order has an operation index out of range".into()))
 }
 
 /// Finds the key and the value of an edge in its two transactions.
@@ -395,7 +397,7 @@ fn edge_from_document(history: &History, edge: &EdgeDocument) -> Result<Edge, Re
                 pending.extend(elements);
             }
         }
-        let reason = format!("transactions {} and {} say nothing about {json}", edge.from, edge.to);
+        let reason = format!("transactions {} and {} do not contain {json}", edge.from, edge.to);
         Err(Refusal::Unproved(reason))
     };
     let (key, value) = (id(&edge.key)?, id(&edge.value)?);

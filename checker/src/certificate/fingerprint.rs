@@ -27,7 +27,7 @@ impl Fingerprint {
     pub fn of(path: &Path) -> io::Result<Self> {
         let path = &*located(path);
         if !std::fs::metadata(path)?.is_file() {
-            return Err(io::Error::other("only of a plain file can there be a certificate"));
+            return Err(io::Error::other("certificates require a regular file"));
         }
         let mut file = File::open(path)?;
         let mut hash = Sha256::new();

@@ -79,7 +79,7 @@ impl Task<'_> {
     fn run(&self, input: &Input<'_>, method: Method) -> Result<Output, Error> {
         if self.is_of_model() && input.history.lacks_operations {
             let reason =
-                "the file is cut off, and others may have seen the operations that it lacks";
+                "the file is truncated, and other clients may have observed the missing operations";
             return Ok(CheckReport::new(self.model.name(), Verdict::Unknown, reason).into());
         }
         let input = &input.of(self);

@@ -17,8 +17,8 @@ const MUTANT_STEPS: u64 = 4_096;
 const MUTANT_TIME: Duration = Duration::from_millis(50);
 
 const BROKER_ADVICE: &str = "If consumers acknowledge messages, the broker delivers the others \
-                             again, late and out of order. No such queue is linearizable: judge it \
-                             by `delivery`, in a workload by `kind: broker`.";
+                             again, late and out of order. No such queue is linearizable: check it \
+                             with the model `delivery`, or `kind: broker` in a workload.";
 
 /// Linearizability of the built-in objects.
 pub(super) struct Linearizable;
@@ -57,7 +57,7 @@ pub(super) struct Described;
 impl Described {
     fn search(input: &Input<'_>, with_proofs: bool) -> Output {
         let Some(object) = &input.settings.object else {
-            let reason = "the file that describes the objects is missing";
+            let reason = "the object file is missing";
             return CheckReport::new(linearizability::NAME, Verdict::Unknown, reason).into();
         };
         let (report, proofs) = linearizability::check_described(

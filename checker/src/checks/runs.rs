@@ -43,7 +43,7 @@ impl Check for Progress {
             None => Err("the run sets no limit for it".to_string()),
         };
         Ok(report.map(Output::from).unwrap_or_else(|reason| {
-            let remark = format!("{} was not judged: {reason}", progress::NAME);
+            let remark = format!("{} was not checked: {reason}", progress::NAME);
             Output { remark: Some((availability::NAME, remark)), ..Output::default() }
         }))
     }

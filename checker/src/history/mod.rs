@@ -140,7 +140,7 @@ pub(crate) mod tests {
     fn malformed_history_is_refused_with_its_line() {
         check("0 invoke read\n0 invoke read", 2, "while another is open");
         check("0 ok read 3", 1, "never began");
-        check("0 invoke read\n0 ok write 3", 2, "another operation");
+        check("0 invoke read\n0 ok write 3", 2, "a different operation");
         check("0 invoke write 1\n0 info write 1\n0 invoke read", 3, "used again");
         let backwards = try_history(&[(11, "0 invoke read"), (10, "0 ok read 3")]).unwrap_err();
         assert!(backwards.reason.contains("runs backwards"), "{backwards:?}");

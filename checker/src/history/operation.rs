@@ -313,7 +313,9 @@ impl History {
             false => is_unfinished.then(|| "the harness did not finish it".to_string()),
         };
         let cut_off = self.cut_off.map(|line| {
-            format!("line {line} is cut off, and was not judged; if it is whole, add a newline")
+            format!(
+                "line {line} is truncated and was not checked; if it is complete, add a newline"
+            )
         });
         let missing: Vec<_> = unfinished.into_iter().chain(cut_off).collect();
         (!missing.is_empty()).then(|| missing.join("; "))

@@ -109,7 +109,9 @@ impl Pairing {
         };
         let operation = &mut self.history.operations[place as usize];
         if (operation.function, operation.key) != (event.function, event.key) {
-            return Err(format!("process {process} completes another operation than it began"));
+            return Err(format!(
+                "process {process} completes a different operation than it invoked"
+            ));
         }
         operation.error = event.error;
         self.history.recorded[place as usize].response = event.value;
@@ -268,7 +270,7 @@ pub(super) fn process_number(process: u64) -> Result<u32, String> {
 /// Interns the names and values of a client's event.
 pub(super) fn numbered(event: &Event, tables: &mut Tables<'_>) -> Result<ClientEvent, String> {
     let Process::Client(process) = event.process else {
-        return Err("an event of the nemesis is not one of a client".into());
+        return Err("expected a client event, found a nemesis event".into());
     };
     let node = event.node.as_deref().map(|node| tables.nodes.id(node));
     let error = event.error.as_deref().map(|error| tables.errors.id_or_other(error));
@@ -290,6 +292,6 @@ fn key(event: &Event, tables: &mut Tables<'_>) -> Result<ValueId, String> {
         Some(key @ (Value::Null | Value::String(_) | Value::Number(_))) => {
             Ok(tables.values.of(key))
         }
-        Some(other) => Err(format!("a key is a text or a number, not {other}")),
+        Some(other) => Err(format!("a key must be a string or a number, not {other}")),
     }
 }

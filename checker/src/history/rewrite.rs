@@ -91,7 +91,7 @@ impl History {
     pub(crate) fn begin_with(&mut self, earlier: &[EarlierOperation]) -> Result<(), String> {
         let (count, events) = (earlier.len() as u32, 2 * earlier.len());
         if self.events() + events >= super::NEVER as usize {
-            return Err("the history is too long to begin with so many values".into());
+            return Err("the history is too long to add this many initial values".into());
         }
         let mut operations = Vec::with_capacity(self.operations.len() + earlier.len());
         for (place, first) in (0..).zip(earlier) {

@@ -37,8 +37,8 @@ pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Erro
             match check(history, path, &Choice::given(model, &settings.options), settings) {
                 Ok(other) if self::report(&other).verdict == Verdict::Valid => return Ok(other),
                 Ok(other) if self::report(&other).verdict == Verdict::Invalid => format!(
-                    "The history is not a valid {model}, and as {guessed} it is undecided ({}). Choose \
-                 --model {model} or --model {guessed}",
+                    "The history is not a valid {model}, and as {guessed} its verdict is unknown \
+                     ({}). Choose --model {model} or --model {guessed}",
                     report.detail
                 ),
                 _ => return Ok(analysis),

@@ -24,7 +24,8 @@ pub enum Error {
     },
     /// A certificate was requested for a check without proofs.
     #[error(
-        "no certificate: a check of {model} gives no proofs; without --certificate it is judged"
+        "no certificate: the checker for {model} produces no proofs; omit --certificate to check \
+         the history"
     )]
     NoProofs {
         /// What the history was to be judged as.

@@ -130,7 +130,7 @@ fn read_file(path: &Path) -> Result<RunFile, Error> {
         )));
     }
     let run: Run = serde_json::from_slice(&text)
-        .map_err(|error| wrong(format!("not the description of a run: {error}")))?;
+        .map_err(|error| wrong(format!("not a valid run description: {error}")))?;
     // Every other run has a program or a system file.
     let is_simulated =
         run.node_binary.as_object().is_some_and(Map::is_empty) && run.folder.is_null();

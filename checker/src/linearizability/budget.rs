@@ -49,7 +49,7 @@ pub(super) enum Exhausted {
         decided: usize,
     },
     /// The limit of steps of a search that is not worth more.
-    #[error("the search was given up")]
+    #[error("the search was abandoned")]
     Steps,
     /// The limit of operations that are open at once on one key.
     #[error("more than {limit} operations were open at once; linearizable up to event {decided}")]

@@ -106,7 +106,7 @@ fn unless_nothing_succeeded(
 ) -> (CheckReport, Vec<ObjectProof>) {
     let has_success = || history.operations().iter().any(|o| o.outcome == Outcome::Ok);
     if report.verdict == Verdict::Valid && !has_success() {
-        let detail = "no operation succeeded: nothing was proved";
+        let detail = "no operation succeeded, so the result is unknown";
         return (CheckReport::new(NAME, Verdict::Unknown, detail), vec![]);
     }
     (report, proofs)
@@ -172,14 +172,13 @@ fn summarise(
     let report = if !violations.is_empty() {
         let left = match undecided.len() {
             0 => String::new(),
-            left => format!(", {} undecided", counted(left, "key")),
+            left => format!(", {} unknown", counted(left, "key")),
         };
         let wrong = counted(violations.len(), "key");
         let detail = format!("{scope}; {wrong} not linearizable{left}");
         report(Verdict::Invalid, detail, violations)
     } else if let Some(first) = undecided.first() {
-        let detail =
-            format!("{scope}; {} undecided, first {first}", counted(undecided.len(), "key"));
+        let detail = format!("{scope}; {} unknown, first {first}", counted(undecided.len(), "key"));
         report(Verdict::Unknown, detail, vec![])
     } else {
         report(Verdict::Valid, scope, vec![])

@@ -226,8 +226,8 @@ fn contradiction(history: &History, place: usize, argument: ValueId) -> String {
     let end = operation.completed().map_or(line, |event| history.line(event));
     format!(
         "line {end}: this {f} began with {began} (line {line}) and ended ok with {ended}, so it is \
-         not known which of them took effect; the value of a completion repeats the argument or is \
-         null, whatever the server answered"
+         not known which of them took effect; the value of a completion must repeat the argument \
+         or be null, whatever the server returned"
     )
 }
 

@@ -42,7 +42,7 @@ impl InitialValues {
     /// else a text.
     pub fn add(&mut self, text: &str) -> Result<(), String> {
         let value = |text: &str| parse_value(text).unwrap_or_else(|| text.into());
-        let again = |what: &str| Err(format!("{what} begins with one value, and has two here"));
+        let again = |what: &str| Err(format!("{what} has more than one initial value"));
         match text.split_once('=').filter(|_| parse_value(text).is_none()) {
             Some((key, state)) => match self.keys.insert(key.into(), value(state)) {
                 None => Ok(()),
@@ -175,7 +175,7 @@ pub(super) fn operations(
             _ => Ok(vec![one("write", state)]),
         },
         Model::Kv if state.is_string() => Ok(vec![one("put", state)]),
-        Model::Kv => Err("a text"),
+        Model::Kv => Err("a string"),
         Model::Counter | Model::CounterBounds | Model::EventualCounter => match state.is_i64() {
             true => Ok(vec![one("add", state)]),
             false => Err("an integer"),
@@ -355,7 +355,7 @@ mod tests {
         };
         check(Model::Counter, "a", "an integer, not with \"a\"");
         check(Model::Set, "3", "a list of elements");
-        check(Model::Kv, "3", "a text");
+        check(Model::Kv, "3", "a string");
         check(Model::Mutex, "1", "held");
         check(Model::Latency, "1", "it has no values");
     }

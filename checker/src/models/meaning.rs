@@ -74,7 +74,7 @@ fn check_operations(history: &History, model: Model) -> Result<(), String> {
             && model != Model::Described
             && history.values().pair(operation.value).is_none()
         {
-            return Err(format!("line {}: a cas carries its value as [old, new]", line()));
+            return Err(format!("line {}: the value of a cas must be [old, new]", line()));
         }
     }
     Ok(())
@@ -88,10 +88,12 @@ fn no_such_operation(history: &History, model: Model, f: &str) -> String {
     let reads_all = |model: &Model| history.functions().all(|f| model.reads(f));
     let known: Vec<_> = Model::all().filter(reads_all).map(Model::name).collect();
     let hint = match known.as_slice() {
-        [] => "no model has all operations of the recording: describe the object in a file and give \
-               it by --model FILE (docs/objects.md), rename the operation in the recording, or leave \
-               its lines out if it neither changes nor reads the object"
-            .to_string(),
+        [] => {
+            "no model has all operations of the history: define a custom object and pass it with \
+             --model FILE (docs/objects.md), rename the operation in the history, or remove its \
+             lines if it neither changes nor reads the object"
+                .to_string()
+        }
         known => format!("try --model {}", known.join(" or ")),
     };
     let f = name(f);

@@ -39,7 +39,7 @@ pub(crate) use self::outputs::read_outputs;
 pub(crate) use self::unused::{unused_fields, unused_options};
 pub(crate) use self::user_defined::read_results;
 
-/// The model by which a history is judged.
+/// The model against which a history is checked.
 // New ones stand at the end, so that the numbers of the others stay the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, EnumMessage)]
 pub enum Model {
@@ -50,7 +50,7 @@ pub enum Model {
     /// Several registers that are read and written atomically, strictly serializable: `txn` of
     /// `["r", k, v]` and `["w", k, v]`.
     MultiRegister,
-    /// A text with `get`, `put` and `append`.
+    /// A string with `get`, `put` and `append`.
     Kv,
     /// A counter: `add` and `read`.
     Counter,
@@ -69,14 +69,14 @@ pub enum Model {
     /// Transactions that append to lists and read them: `txn` of `["append", k, v]` and
     /// `["r", k, [..]]`.
     ListAppend,
-    /// Transactions over registers, judged by their dependencies: `txn` of `["r", k, v]` and
+    /// Transactions over registers, checked by their dependencies: `txn` of `["r", k, v]` and
     /// `["w", k, v]`.
     RwRegister,
     /// A set that is read as a whole: lost, stale and unread elements.
     SetFull,
     /// A queue that is drained at the end: lost and unexpected elements.
     TotalQueue,
-    /// A counter whose reads must lie between what certainly was and what may have been added.
+    /// A counter whose reads must lie between the sums of acknowledged and attempted adds.
     CounterBounds,
     /// Transfers between accounts: the total must not change.
     Bank,
@@ -98,17 +98,17 @@ pub enum Model {
     Stream,
     /// A message broker with acknowledgements: lost, repeated and unexpected messages.
     Delivery,
-    /// A lock that expires: one client at a time may rely on it, and its fencing tokens grow.
+    /// A lock that expires: one client at a time may rely on it, and fencing tokens increase.
     Lease,
     /// Identifiers and timestamps: each is greater than those that were received before.
     MonotonicIds,
-    /// A register whose reads may be old, but not too old.
+    /// A register whose reads may be stale, within a bound.
     BoundedStaleness,
-    /// A counter whose reads may be old until the end. Then each node must return the sum.
+    /// A counter whose reads may be stale, but whose final reads must all return the sum.
     EventualCounter,
-    /// Messages that are sent back: `echo` returns what was sent.
+    /// An echo service: `echo` returns its argument.
     Echo,
-    /// An object that a file describes
+    /// A custom object, defined in a file
     /// ([`DescribedObject`](crate::specification::DescribedObject)).
     Described,
 }

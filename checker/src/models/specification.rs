@@ -149,7 +149,7 @@ impl<'a> Recorded<'a> {
     pub(crate) fn text(&self) -> Result<&'a str, Unreadable> {
         match self.value {
             ValueId::NIL => Ok(""),
-            value => self.values.as_text(value).ok_or(Unreadable("needs a text")),
+            value => self.values.as_text(value).ok_or(Unreadable("needs a string")),
         }
     }
 

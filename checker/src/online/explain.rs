@@ -129,8 +129,8 @@ impl Contradiction {
             ),
             _ => (
                 format!("process {process}{node} got ok for {words}"),
-                "The value was replaced so long ago that its write is no longer remembered, or it was \
-                 never written. The judge of the whole history can tell.",
+                "The value was replaced so long ago that its write is no longer remembered, or it \
+                 was never written. Check the complete history to find out which.",
             ),
         };
         let mut shown = self.operations.clone();

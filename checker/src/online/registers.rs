@@ -200,7 +200,10 @@ impl Registers {
         operation.completed_time = event.time;
         if operation.outcome == Outcome::Ok && !completes(&mut operation, event, &mut self.names) {
             let f = &event.f;
-            self.leave(object, format!("a {f} completed with another value than it began with"));
+            self.leave(
+                object,
+                format!("a {f} completed with a different value than it was invoked with"),
+            );
         }
         let violation = self.judge(object, &operation, ticket);
         if self.names.is_sweep_due() {
@@ -295,7 +298,7 @@ fn completes(operation: &mut Operation, event: &Event, names: &mut Interner) -> 
 }
 
 fn another(process: u64) -> String {
-    format!("process {process} completes another operation than it began")
+    format!("process {process} completes a different operation than it invoked")
 }
 
 /// Names a key.
@@ -370,7 +373,7 @@ mod tests {
         for (lines, reason) in [
             ("0 invoke read\n0 invoke read", "while another is open"),
             ("0 ok read 3", "never began"),
-            ("0 invoke read\n0 ok write 3", "another operation"),
+            ("0 invoke read\n0 ok write 3", "a different operation"),
             ("0 invoke write 1\n0 info write 1\n0 invoke read", "used again"),
         ] {
             let mut judge = Registers::new();
@@ -397,6 +400,9 @@ mod tests {
         assert_eq!(left(&judge), "key k: registers have no operation `add`");
         let mut judge = Registers::new();
         follow(&mut judge, "0 invoke write 1\n0 ok write 2\n0 invoke read\n0 ok read 3");
-        assert_eq!(left(&judge), "key k: a write completed with another value than it began with");
+        assert_eq!(
+            left(&judge),
+            "key k: a write completed with a different value than it was invoked with"
+        );
     }
 }

@@ -97,10 +97,10 @@ impl Lie {
     pub fn description(self) -> &'static str {
         match self {
             Self::LostWrite => "An acknowledged change has no effect.",
-            Self::LostAfterRead => "A change is lost after somebody has read it.",
-            Self::OldRead(1000) => "A read returns what clients knew 1 s before it began.",
-            Self::OldRead(100) => "A read returns what clients knew 100 ms before it began.",
-            Self::OldRead(_) => "A read returns what clients knew 10 ms before it began.",
+            Self::LostAfterRead => "A change is lost after a client has read it.",
+            Self::OldRead(1000) => "A stale read returns the state from 1 s before it began.",
+            Self::OldRead(100) => "A stale read returns the state from 100 ms before it began.",
+            Self::OldRead(_) => "A stale read returns the state from 10 ms before it began.",
             Self::MissedWrite => "A read misses the last change.",
             Self::AppliedTwice => "A change takes effect a second time, after the next one.",
             Self::FailedWrite => "A change that was refused takes effect.",
@@ -114,7 +114,7 @@ impl Lie {
             }
             Self::HalfTransfer => "A transfer gives money to one account, and takes it from none.",
             Self::DuplicateId => "A client gets the identifier that another one got before.",
-            Self::TwoHolders => "A lock is given to the next who asks while it is held.",
+            Self::TwoHolders => "A lock is granted to another client while it is held.",
             Self::DoubleVote => "A node votes for two candidates in one term.",
             Self::ChangedEntry => "A node changes an entry of its log after it was committed.",
         }
@@ -124,41 +124,41 @@ impl Lie {
     pub fn advice(self) -> &'static str {
         match self {
             Self::LostWrite | Self::AppliedTwice | Self::FailedWrite | Self::Reordered => {
-                "It shows if somebody reads the object before the next change hides it. Give \
+                "Detected if a client reads the object before the next change hides it. Give \
                  `workload` more `keys` and a `mix` with more reads, and set `read_after_write` in \
                  `clients`."
             }
             Self::LostAfterRead => {
-                "It shows if the object is read twice between two changes. Give `workload` more \
+                "Detected if the object is read twice between two changes. Give `workload` more \
                  `keys` and a `mix` with more reads."
             }
             Self::OldRead(_) => {
-                "It shows if the object changed in that time, and the change was acknowledged. \
+                "Detected if the object changed in that time, and the change was acknowledged. \
                  Raise the `rate` of `clients`, or give `workload` fewer `keys`."
             }
             Self::MissedWrite => {
-                "It shows if the change was acknowledged before the read began. Set \
+                "Detected if the change was acknowledged before the read began. Set \
                  `read_after_write` in `clients`, or give `workload` more `keys`, so that fewer \
                  operations overlap."
             }
             Self::TornSnapshot => {
-                "It shows if the keys changed in that time. Raise the `rate` of `clients`, give \
+                "Detected if the keys changed in that time. Raise the `rate` of `clients`, give \
                  `workload` fewer `keys`, and let transactions read several."
             }
             Self::LostUpdate => {
-                "It shows if transactions read the keys that they write. Give `workload` fewer \
+                "Detected if transactions read the keys that they write. Give `workload` fewer \
                  `keys` and longer transactions (`txn_length`). Weak consistency levels permit it."
             }
             Self::HalfTransfer => {
-                "It shows if somebody reads the accounts afterwards. Give the `mix` some reads."
+                "Detected if a client reads the accounts afterwards. Give the `mix` some reads."
             }
-            Self::DuplicateId => "It shows whenever both clients got their answers.",
+            Self::DuplicateId => "Detected whenever both clients received their responses.",
             Self::TwoHolders => {
-                "It shows if somebody asks for the lock while it is held. Give `clients` a higher \
+                "Detected if a client asks for the lock while it is held. Give `clients` a higher \
                  `count`, or `workload` fewer `keys`."
             }
             Self::DoubleVote | Self::ChangedEntry => {
-                "It shows in the traces of nodes. Keep the default `checks` of nodes."
+                "Detected in the traces of nodes. Keep the default `checks` of nodes."
             }
         }
     }
@@ -216,7 +216,7 @@ impl FromStr for Lie {
     fn from_str(name: &str) -> Result<Self, String> {
         Self::ALL.into_iter().find(|lie| lie.name() == name).ok_or_else(|| {
             let known = Self::ALL.map(Self::name).join(", ");
-            format!("unknown kind of mistake `{name}`; known are {known}")
+            format!("unknown kind of mutant `{name}`; known are {known}")
         })
     }
 }

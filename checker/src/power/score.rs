@@ -57,7 +57,7 @@ pub fn describe(scores: &BTreeMap<Mutation, Noticed>) -> String {
     let each = known.map(|(kind, score)| format!("{kind} {} %", score.whole_percent()));
     match each.collect::<Vec<_>>().as_slice() {
         [] => "nothing was measured".to_string(),
-        each => format!("would have noticed: {}", each.join(", ")),
+        each => format!("mutation score: {}", each.join(", ")),
     }
 }
 
@@ -115,11 +115,11 @@ impl Scores {
         }
         match score {
             Some(score) if score.told < MUTANTS_MIN => {
-                Some(format!("{name} could be tried only {} times", score.told))
+                Some(format!("{name} has only {} mutants", score.told))
             }
             Some(score) if score.percent() >= least - 1e-6 => None,
             Some(_) => Some(format!(
-                "{name} is expected in {} % (`faultline explain {name}` says what helps)",
+                "{name} is below the expected {} % (see `faultline explain {name}`)",
                 (least * 10.0).round() / 10.0
             )),
             None => Some(format!("{name} cannot be measured here")),
@@ -165,10 +165,14 @@ mod tests {
         let report = |name, percent| expecting(&lost_writes(24, 40), name, percent);
         let met = report("lost_write", 100.0 * 0.6);
         assert_eq!(met.verdict, Verdict::Valid);
-        assert_eq!(met.detail, "would have noticed: lost write 60 % (40 mutants)");
+        assert_eq!(met.detail, "mutation score: lost write 60 % (40 mutants)");
         let weak = report("lost_write", 95.0);
         assert_eq!(weak.verdict, Verdict::Unknown);
-        assert!(weak.detail.starts_with("lost_write is expected in 95 % (`"), "{}", weak.detail);
+        assert!(
+            weak.detail.starts_with("lost_write is below the expected 95 % (see `"),
+            "{}",
+            weak.detail
+        );
         assert_eq!(report("torn_snapshot", 1.0).verdict, Verdict::Unknown);
         assert_eq!(expecting(&lost_writes(9, 9), "lost_write", 1.0).verdict, Verdict::Unknown);
     }

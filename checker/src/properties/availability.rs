@@ -196,7 +196,7 @@ impl Gap {
         }
         if let Some(attempt) = attempt {
             steps.push(format!(
-                "After that {} asked for {}, {}.",
+                "After that {} invoked {}, {}.",
                 describe_process(attempt),
                 describe_operation(attempt),
                 describe_interval(attempt)
@@ -212,7 +212,7 @@ impl Gap {
                 )
             }
             None if self.to < end_time(history) => format!("No {name} succeeded until it gave up."),
-            None => format!("No {name} succeeded until the recording ended."),
+            None => format!("No {name} succeeded until the history ended."),
         });
         let (length, from, to) = (duration(self.length()), seconds(self.from), seconds(self.to));
         let limit = duration(limit);
@@ -354,7 +354,9 @@ impl<'a> Gaps<'a> {
     }
 
     fn describe(&self) -> String {
-        let Some(longest) = self.all.longest else { return "no client asked for anything".into() };
+        let Some(longest) = self.all.longest else {
+            return "no client invoked an operation".into();
+        };
         let (length, from) = (duration(longest.length()), seconds(longest.from));
         let mut text = format!("longest time without a success: {length}, from {from}");
         let each =
@@ -446,7 +448,7 @@ impl Recovery {
             Some(after) => Ok(after <= limit),
             None if !self.asked => Err(format!("no operation began after {id}")),
             None if end - self.ended <= limit => {
-                Err(format!("the recording ends {} after {id}", duration(end - self.ended)))
+                Err(format!("the history ends {} after {id}", duration(end - self.ended)))
             }
             None => Ok(false),
         }

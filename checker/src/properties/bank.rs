@@ -141,7 +141,7 @@ impl<'a> Banks<'a> {
                 None if is_other_number(self.history.values().shape(balance)) => {
                     whole = false;
                     let line = view.line();
-                    self.doubts.push(format!("a balance in line {line} is not a whole number"));
+                    self.doubts.push(format!("a balance in line {line} is not an integer"));
                 }
                 None => {
                     whole = false;

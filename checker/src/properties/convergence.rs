@@ -64,7 +64,7 @@ fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckRepor
     let Logs { leader, nodes, waited_ns, judged } = logs;
     let leads = leader.and_then(|leader| Some((nodes.get(&leader).copied().flatten()?, leader)));
     let Some((whole, leader)) = leads else {
-        return unknown("no leader said how far its log goes");
+        return unknown("no leader reported its last log index");
     };
     let whole = LogEnds { commit: whole.last, ..whole };
     let in_force = conditions_at(history, line.time).unwrap_or_default();
@@ -75,7 +75,7 @@ fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckRepor
         return converged(nodes.len(), &kept_behind);
     }
     if in_force.may_keep_from_committing(&leader) {
-        return unknown(&format!("faults that stay in force may keep {leader} from committing"));
+        return unknown(&format!("faults that are still active may keep {leader} from committing"));
     }
     let heal = history.phase("heal").map_or(line.time, |heal| heal.time);
     if let Some(why) = no_majority(history, heal) {
@@ -111,7 +111,7 @@ fn converged(members: usize, kept_behind: &[(&String, &Option<LogEnds>)]) -> Che
         return CheckReport::new(NAME, Verdict::Valid, detail);
     }
     let names: Vec<_> = kept_behind.iter().map(|(node, _)| node.as_str()).collect();
-    detail += &format!("; not judged, because a fault stays in force: {}", names.join(", "));
+    detail += &format!("; not checked, because a fault is still active: {}", names.join(", "));
     let verdict = if whole > 1 { Verdict::Valid } else { Verdict::Unknown };
     CheckReport::new(NAME, verdict, detail)
 }
@@ -136,7 +136,7 @@ fn describe(node: &str, log: Option<LogEnds>) -> String {
         Some(LogEnds { last, commit }) => {
             format!("The log of {node} goes up to index {last}, committed up to {commit}.")
         }
-        None => format!("{node} did not answer."),
+        None => format!("{node} did not respond."),
     }
 }
 
@@ -200,7 +200,7 @@ mod tests {
         for one_way in [r#"[["n1","n3"],["n2","n3"]]"#, r#"[["n3","n1"],["n3","n2"]]"#] {
             let report = impaired(one_way, &["n3"]);
             assert_eq!(report.verdict, Verdict::Valid, "{report:?}");
-            assert!(report.detail.ends_with("a fault stays in force: n3"), "{report:?}");
+            assert!(report.detail.ends_with("a fault is still active: n3"), "{report:?}");
             // No fault keeps n2 from the whole log.
             assert_eq!(impaired(one_way, &["n2", "n3"]).verdict, Verdict::Invalid);
         }

@@ -117,9 +117,8 @@ impl Counter {
             let is_add = Some(operation.function) == add;
             let Some(amount) = amount(history, operation, is_add) else {
                 let line = history.line(operation.invoked as usize);
-                self.doubt.get_or_insert_with(|| {
-                    format!("the value in line {line} is not a whole number")
-                });
+                self.doubt
+                    .get_or_insert_with(|| format!("the value in line {line} is not an integer"));
                 is_sum_known &= !is_add;
                 continue;
             };
@@ -195,7 +194,7 @@ fn outside(history: &History, object: &Object<'_>, bounds: &Bounds) -> Violation
             0 => "No other had begun before it ended.".into(),
             more => format!("Before it ended, {more} more had begun and may have taken effect."),
         },
-        format!("So every read of that time says {}.", interval(*lower, *upper)),
+        format!("So a read at that time must return {}.", interval(*lower, *upper)),
     ];
     let shown = if adds.len() <= LISTED_ADDS_MAX { adds } else { open_or_last(certain, open) };
     violation(read, &summary, steps, shown)

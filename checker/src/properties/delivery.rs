@@ -117,7 +117,7 @@ impl Rules {
         cumulative::apply(traffic, &mut replies);
         let mut totals = Totals { strays: replies.strays.len(), ..Totals::default() };
         for (queue, _) in (0..).zip(&traffic.queues).filter(|(_, queue)| queue.is_nameless) {
-            let doubt = "a `publish` does not say what it published";
+            let doubt = "a `publish` does not record its message";
             totals.doubts.push(at_queue(traffic, queue) + doubt);
         }
         messages.iter().for_each(|copies| totals.count(&copies, &replies.fates, self));
@@ -133,7 +133,7 @@ impl Rules {
         if totals.delivered == 0 {
             totals.doubts.insert(0, "no message was delivered".into());
         } else if totals.acknowledged == 0 {
-            totals.doubts.insert(0, "no message was certainly published".into());
+            totals.doubts.insert(0, "no message was definitely published".into());
         }
         totals.report(self.guarantee, traffic.queues.len())
     }
@@ -202,12 +202,12 @@ impl Totals {
         if guarantee == Guarantee::AtLeastOnce && self.after_ack > 0 {
             let messages = counted(self.after_ack, "message");
             scope += &format!(
-                "; {messages} came again after the ack, which at-least-once delivery allows"
+                "; {messages} redelivered after the ack, which at-least-once delivery allows"
             );
         }
         if self.missing > 0 {
             let messages = counted(self.missing, "message");
-            scope += &format!("; {messages} never came, which at-most-once delivery allows");
+            scope += &format!("; {messages} never delivered, which at-most-once delivery allows");
         }
         if self.strays > 0 {
             scope += &format!("; no delivery fits {}", counted(self.strays, "ack"));

@@ -61,7 +61,7 @@ fn violation(trace: &Trace, line: &Line) -> Violation {
         summary: format!("{node} lacks entries of its log, and no fault had damaged its disk"),
         time: Some(line.time),
         key: None,
-        explanation: vec![format!("{node}.{incarnation} said so when it started.")],
+        explanation: vec![format!("{node}.{incarnation} reported this at startup.")],
         operations: vec![],
         cycle: vec![],
     }

@@ -108,7 +108,7 @@ pub fn check(history: &History, expected: u64) -> CheckReport {
     }
     let mut doubts = Vec::new();
     if expected > 0 && writes.is_empty() {
-        doubts.push("no write of a number that can be recognised was acknowledged".to_string());
+        doubts.push("no acknowledged write has a value that can be recognised on disk".to_string());
     } else if f64::from(unproved) > UNPROVED_MAX * writes.len() as f64 {
         doubts.push(format!(
             "{unproved} of them were not found on enough disks, whose nodes may compress, encrypt \

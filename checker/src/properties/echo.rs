@@ -27,11 +27,11 @@ pub fn check(history: &History) -> CheckReport {
     let others = history.arguments().map(|(place, sent)| (place, sent, value(place)));
     for (place, sent, got) in silent.chain(others).filter(|(place, ..)| is_answered(place)) {
         if !is_echo(history.values(), sent, got) {
-            findings.add("wrong answer", || wrong(history, place, sent, got));
+            findings.add("wrong response", || wrong(history, place, sent, got));
         }
     }
-    let doubts = if answered == 0 { vec!["nothing was answered".into()] } else { vec![] };
-    let wrong = findings.count("wrong answer");
+    let doubts = if answered == 0 { vec!["no request got a response".into()] } else { vec![] };
+    let wrong = findings.count("wrong response");
     let figures = BTreeMap::from([
         ("answered".to_string(), json!(answered)),
         ("wrong".to_string(), json!(wrong)),
@@ -56,6 +56,6 @@ fn wrong(history: &History, place: usize, sent: ValueId, got: ValueId) -> Violat
     let [sent, got] = [sent, got].map(|value| describe_value(&history.values().json(value)));
     let summary = format!("{} sent {sent} and got {got}", describe_process(view));
     let step =
-        format!("The answer must be what was sent. The echo was {}.", describe_interval(view));
+        format!("The response must equal the request. The echo was {}.", describe_interval(view));
     violation(view, &summary, vec![step], vec![])
 }

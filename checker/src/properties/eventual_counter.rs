@@ -169,7 +169,7 @@ impl<'a> Counter<'a> {
         };
         if number.is_none() {
             let line = operation.line();
-            self.doubt = Some(format!("the value in line {line} is not a whole number"));
+            self.doubt = Some(format!("the value in line {line} is not an integer"));
         }
         number.map(i128::from)
     }

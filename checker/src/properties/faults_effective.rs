@@ -71,7 +71,7 @@ fn fault(plan: &Event, done: Option<&Event>, end: Option<&Event>) -> FaultReport
     };
     let error = end.and_then(|end| end.error.clone());
     let effect = match (end, error) {
-        (None, _) => "cut off: the recording ends before the fault does".to_string(),
+        (None, _) => "truncated: the history ends before the fault does".to_string(),
         (Some(_), Some(error)) => format!("not applied: {error}"),
         (Some(_), None) => text(end, "effect").unwrap_or_default(),
     };
@@ -126,7 +126,7 @@ pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> CheckReport 
         return CheckReport::new(
             NAME,
             Verdict::Unknown,
-            format!("nothing proved: {}", listed(doubts, "; ")),
+            format!("faults not confirmed: {}", listed(doubts, "; ")),
         );
     }
     let mut detail = match faults.len() {
@@ -191,8 +191,8 @@ fn healed(history: &History, count: usize) -> String {
     let stay = |event: &&Event| event.stage == Some(Stage::Done) && event.value["forever"] == true;
     match history.nemesis().iter().filter(stay).count() {
         0 => "all healed".into(),
-        forever if forever == count => "in force to the end of the run".into(),
-        forever => format!("{} healed, {forever} in force to the end of the run", count - forever),
+        forever if forever == count => "active until the end of the run".into(),
+        forever => format!("{} healed, {forever} active until the end of the run", count - forever),
     }
 }
 
@@ -242,11 +242,11 @@ impl Strikes {
     fn describe(&self, rule: &RuleExpectation) -> (u64, String) {
         let count = self.struck.get(&rule.rule).map_or(0, |occurrences| occurrences.len() as u64);
         let mut words = match rule.times {
-            Some(times) => format!("`{}` struck {count} of {times} times", rule.what),
-            None => format!("`{}` struck {count} times", rule.what),
+            Some(times) => format!("`{}` fired {count} of {times} times", rule.what),
+            None => format!("`{}` fired {count} times", rule.what),
         };
         for (counts, what) in [
-            (&self.skipped, "came while its own faults were in force"),
+            (&self.skipped, "skipped while its own faults were active"),
             (&self.withheld, "withheld by the fault budget"),
         ] {
             if let Some(count) = counts.get(&rule.rule) {
@@ -380,7 +380,7 @@ pub(crate) mod tests {
         let history = of_nemesis(twice);
         let report = check(&history, &[rule(6, 2)]);
         assert_eq!(report.verdict, Verdict::Valid, "{}", report.detail);
-        assert!(report.detail.contains("struck 2 of 6 times"), "{}", report.detail);
+        assert!(report.detail.contains("fired 2 of 6 times"), "{}", report.detail);
         let report = check(&history, &[rule(6, 3)]);
         assert_eq!(report.verdict, Verdict::Unknown);
         assert!(report.detail.contains("expected at least 3"), "{}", report.detail);
@@ -419,7 +419,7 @@ pub(crate) mod tests {
         let report = check(&of_nemesis(history), &[rule(6, 1)]);
         assert_eq!(report.verdict, Verdict::Valid);
         for words in [
-            "5 came while its own faults",
+            "5 skipped while its own faults",
             "1 withheld",
             "1 fault exceeded the fault budget",
             "f1 ended 2.9 s late",
@@ -435,7 +435,7 @@ pub(crate) mod tests {
         assert!(check(&of_nemesis(history.clone()), &[]).detail.contains("all healed"));
         history[1].value["forever"] = true.into();
         let detail = check(&of_nemesis(history), &[]).detail;
-        assert!(detail.contains("1 healed, 1 in force to the end"), "{detail}");
+        assert!(detail.contains("1 healed, 1 active until the end"), "{detail}");
     }
 
     #[test]

@@ -57,7 +57,7 @@ impl Findings {
                 0 => String::new(),
                 more => format!(" (and {} more)", counted(more, "doubt")),
             };
-            (Verdict::Unknown, format!("{scope}; undecided: {first}{more}"))
+            (Verdict::Unknown, format!("{scope}; unknown: {first}{more}"))
         } else {
             (Verdict::Valid, scope)
         };

@@ -14,7 +14,7 @@ pub fn check(history: &History, expected: u64) -> CheckReport {
     let served: Vec<_> = reports.filter_map(|event| event.value["followed"].as_u64()).collect();
     let (sum, nodes) = (served.iter().sum::<u64>(), served.iter().filter(|n| **n > 0).count());
     let detail = format!(
-        "followers on {} answered {sum} reads; at least {expected} expected",
+        "followers on {} served {sum} reads; at least {expected} expected",
         counted(nodes, "node")
     );
     let verdict = if sum >= expected { Verdict::Valid } else { Verdict::Unknown };
@@ -36,7 +36,7 @@ mod tests {
         let report = check(&history(&lines), 7);
         assert_eq!(report.verdict, Verdict::Valid);
         assert!(
-            report.detail.starts_with("followers on 2 nodes answered 7 reads"),
+            report.detail.starts_with("followers on 2 nodes served 7 reads"),
             "{}",
             report.detail
         );

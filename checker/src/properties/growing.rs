@@ -22,7 +22,7 @@ pub(super) struct Received<'a> {
 
 /// What values must be, so that all of them can be compared.
 pub(super) const COMPARABLE: &str =
-    "they must be integers, entries of a Redis stream (`ms-seq`), or texts of equal length";
+    "they must be integers, entries of a Redis stream (`ms-seq`), or strings of equal length";
 
 /// Ranks the values that some operations received. Returns nothing if they cannot all be compared.
 pub(super) fn ranked<'a>(

@@ -147,7 +147,7 @@ impl Host {
         let words = format!("{}; {} of {of} were slow", self.worst(), duration(slow));
         let (verdict, detail) = if !excused.is_empty() {
             let names = excused.join(" and ");
-            (Verdict::Unknown, format!("the host was too slow to judge {names}: {words}"))
+            (Verdict::Unknown, format!("the host was too slow to check {names}: {words}"))
         } else if slow == 0 {
             (Verdict::Valid, words)
         } else if is_violated {
@@ -165,7 +165,7 @@ impl Host {
         let waited = 100.0 * self.longest_waits();
         format!(
             "a thread woke at most {late} late, a sync took at most {synced}, threads waited for a \
-             processor for at most {waited:.0} % of a second"
+             CPU for at most {waited:.0} % of a second"
         )
     }
 
@@ -309,11 +309,11 @@ pub(super) mod tests {
         let late = &Excuse { slow: 1 }.report("recovery", "");
         for (host, checks, has_ended, verdict, words) in [
             (&slow, [valid, valid], true, Verdict::Valid, "no verdict depends on that"),
-            (&slow, [valid, unknown], true, Verdict::Unknown, "too slow to judge operations"),
+            (&slow, [valid, unknown], true, Verdict::Unknown, "too slow to check operations"),
             (&slow, [valid, unknown], false, Verdict::Valid, "19.000 s were slow"),
             (&slow, [broken, unknown], true, Verdict::Valid, "explains no violation"),
             (&quick, [valid, unknown], true, Verdict::Valid, "a thread woke at most 3"),
-            (&quick, [late, unknown], true, Verdict::Unknown, "too slow to judge recovery:"),
+            (&quick, [late, unknown], true, Verdict::Unknown, "too slow to check recovery:"),
         ] {
             let report = host.check(&checks, has_ended).unwrap();
             assert!(report.verdict == verdict && report.detail.contains(words), "{report:?}");

@@ -24,12 +24,11 @@ const WAITED: &str = "Nothing had changed for 5 s before. Nodes that may take lo
                                  must be read later; in a run, by a longer `recovers_within`.";
 
 /// The same for a read with the field `final`.
-const MARKED: &str = "The history marks it as final, so the node had its time to learn.";
+const MARKED: &str = "The history marks it as final, so the node had time to catch up.";
 
 /// Says why an early read proves no loss.
-pub(super) const MAY_LEARN: &str = "a node was behind in its last read, and may have learned the \
-                                    rest later: less than 5 s had passed since the last change, or \
-                                    the host was slow";
+pub(super) const MAY_LEARN: &str = "a node was behind in its last read, and may have caught up \
+     later: less than 5 s had passed since the last change, or the host was slow";
 
 /// The time from which on nothing changes any more.
 pub(super) struct QuietTime {

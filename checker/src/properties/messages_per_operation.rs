@@ -38,11 +38,11 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
         limit.map_or_else(String::new, |limit| format!(", of which at most {limit} are allowed"))
     );
     if each(servers) > STORM {
-        scope += "; do the nodes pass on the same messages without end?";
+        scope += "; do the nodes forward the same messages forever?";
     }
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     match limit {
-        Some(_) if counted.is_none() => doubts.push("nobody counted the messages".to_string()),
+        Some(_) if counted.is_none() => doubts.push("the messages were not counted".to_string()),
         Some(_) if operations == 0 => doubts.push("there were no operations".to_string()),
         Some(limit) if each(servers) > limit => {
             findings.add("too many messages", || too_many(servers, operations, limit));
@@ -108,7 +108,7 @@ mod tests {
         let is_storm = |count: u32| {
             let counted = format!(r#"nemesis info messages {{"nodes":{count}}}"#);
             let history = history(&[(1, "0 invoke read null"), (2, &counted)]);
-            check(&history, None).unwrap().detail.contains("without end")
+            check(&history, None).unwrap().detail.contains("forever")
         };
         assert_eq!([600, 15_000].map(is_storm), [false, true]);
     }

@@ -38,7 +38,7 @@ pub fn check(history: &History) -> CheckReport {
         }
     }
     if !is_ordered {
-        doubts.push("no identifier was asked for after another had been received".into());
+        doubts.push("no identifier was requested after another had been received".into());
     }
     let figures = BTreeMap::from([
         ("acknowledged".to_string(), json!(acknowledged)),

@@ -20,11 +20,11 @@ pub fn check(history: &History) -> Option<CheckReport> {
     let lines = counted(decisive.len(), "line");
     Some(match verdict {
         Verdict::Invalid => {
-            let detail = format!("nodes printed {lines} that convict them");
+            let detail = format!("nodes printed {lines} matching a failure pattern");
             CheckReport::invalid(NAME, detail, decisive.into_iter().map(violation).collect())
         }
         Verdict::Unknown => {
-            let detail = format!("{lines} about time-outs of nodes whose disk a fault made slow");
+            let detail = format!("{lines} about timeouts of nodes whose disk a fault made slow");
             CheckReport::new(NAME, verdict, detail)
         }
         Verdict::Valid => {

@@ -57,7 +57,7 @@ pub(crate) fn check_on(history: &History, host: &Host, are_ours: bool) -> CheckR
         CheckReport::invalid(NAME, details.join("; "), violations)
     } else if let Some(end) = doubtful.first() {
         let detail =
-            format!("{} terminated with a time-out on a disk that a fault had made slow", end.node);
+            format!("{} terminated with a timeout on a disk that a fault had made slow", end.node);
         CheckReport::new(NAME, Verdict::Unknown, detail)
     } else if let Some(refusal) = late.first() {
         refusal.is_late(host)

@@ -25,14 +25,14 @@ pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport
             NAME,
             Verdict::Unknown,
             format!(
-                "too few operations succeeded to prove anything: {}{}",
+                "too few operations succeeded for a verdict: {}{}",
                 missed.join("; "),
                 commonest_error(history)
             ),
         )
     } else if all == 0 {
         let error = commonest_error(history);
-        let detail = format!("no operation succeeded: nothing was proved{error}");
+        let detail = format!("no operation succeeded, so the result is unknown{error}");
         CheckReport::new(NAME, Verdict::Unknown, detail)
     } else {
         let each: Vec<_> = counts.iter().map(|(f, count)| format!("{f} {}", count.ok)).collect();
@@ -55,7 +55,7 @@ pub(crate) fn check_with_writes(
         return report;
     };
     let (tried, error) = (counted(count, "write"), commonest_error(history));
-    let detail = format!("no write succeeded ({tried} tried): nothing was proved{error}");
+    let detail = format!("no write succeeded ({tried} tried), so the result is unknown{error}");
     CheckReport::new(NAME, Verdict::Unknown, detail)
 }
 
@@ -67,7 +67,7 @@ fn commonest_error(history: &History) -> String {
     }
     counts.remove("");
     match counts.into_iter().max_by_key(|(_, count)| *count) {
-        Some((error, count)) => format!("; the commonest error, {count} times: {}", name(error)),
+        Some((error, count)) => format!("; the most common error, {count} times: {}", name(error)),
         None => String::new(),
     }
 }

@@ -47,7 +47,7 @@ pub(crate) fn check(
     let end = history.events().checked_sub(1).map_or(0, |last| history.time(last));
     let periods = periods(history);
     if periods.is_empty() {
-        return Err("the recording does not say which nodes and links were healthy".into());
+        return Err("the history does not record which nodes and links were healthy".into());
     }
     let mut stretches = healthy_stretches(&periods, premise, end);
     stretches.retain(|stretch| stretch.to - stretch.from > within);

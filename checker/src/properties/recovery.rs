@@ -58,7 +58,7 @@ fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> CheckReport {
     let not_asked: Vec<_> =
         waits.iter().filter(|wait| wait.asked.is_none()).filter_map(|wait| wait.kind).collect();
     if !not_asked.is_empty() {
-        detail += &format!("; nobody asked for {}", not_asked.join(", "));
+        detail += &format!("; no client attempted {}", not_asked.join(", "));
     }
     let not_awaited: Vec<_> = not_awaited.iter().filter_map(|wait| wait.kind).collect();
     if !not_awaited.is_empty() {
@@ -151,7 +151,7 @@ impl<'a> Wait<'a> {
             return unknown("the run was interrupted before an operation succeeded");
         }
         if self.served.is_none() && self.length() <= within {
-            return unknown("the recording ends too soon after the heal");
+            return unknown("the history ends too soon after the heal");
         }
         let no_majority = no_majority(history, self.heal);
         if let Some(why) = no_majority.or_else(|| no_healthy_majority(history, self.heal)) {
@@ -194,11 +194,11 @@ pub(super) fn no_majority(history: &History, heal: u64) -> Option<String> {
         return None;
     }
     if let Some(fault) = beyond_budget(history, heal) {
-        return Some(format!("{fault} stays in force and leaves no majority"));
+        return Some(format!("{fault} is still active and leaves no majority"));
     }
     // A membership change can do that, although no single fault exceeds the budget.
     let is_none_left = conditions.is_some_and(|conditions| conditions.leaves_no_leader());
-    is_none_left.then(|| "no majority of the voters runs after the heal".to_string())
+    is_none_left.then(|| "no majority of the voters is running after the heal".to_string())
 }
 
 /// Says so if faults that stay in force touch every majority or a node that may lead. Whether a
@@ -207,7 +207,7 @@ fn no_healthy_majority(history: &History, heal: u64) -> Option<String> {
     let faults = not_healed(history, heal);
     let is_touched = conditions_at(history, heal)?.leaves_no_healthy_majority();
     (is_touched && !faults.is_empty())
-        .then(|| format!("no majority is healthy while {} stays in force", faults.join(", ")))
+        .then(|| format!("no majority is healthy while {} is still active", faults.join(", ")))
 }
 
 /// The faults that stay in force after the heal.

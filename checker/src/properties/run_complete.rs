@@ -15,7 +15,7 @@ pub fn check(history: &History) -> CheckReport {
 /// Like [`check`]. `missing` names what the run directory lacks.
 pub fn check_files(history: &History, missing: Vec<String>) -> CheckReport {
     let unfinished = |missing: &str| {
-        CheckReport::new(NAME, Verdict::Unknown, format!("the recording is incomplete: {missing}"))
+        CheckReport::new(NAME, Verdict::Unknown, format!("the history is incomplete: {missing}"))
     };
     if history.is_interrupted() && history.cut_off().is_none() {
         return CheckReport::new(NAME, Verdict::Unknown, "the run was interrupted");

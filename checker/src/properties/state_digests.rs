@@ -42,7 +42,8 @@ pub fn check(history: &History, traces: &[Trace]) -> CheckReport {
         match read(event) {
             Some(digest) => digests.push(digest),
             None => doubts.push(format!(
-                "the state-digest line at {} lacks a node or a digest, or its index is no number",
+                "the state-digest line at {} lacks a node or a digest, or its index is not a \
+                 number",
                 seconds(event.time)
             )),
         }
@@ -71,7 +72,7 @@ pub fn check(history: &History, traces: &[Trace]) -> CheckReport {
     }
     if !touched.is_empty() {
         let names: Vec<_> = touched.iter().map(String::as_str).collect();
-        scope += &format!("; not compared, because a fault stays in force: {}", names.join(", "));
+        scope += &format!("; not compared, because a fault is still active: {}", names.join(", "));
     }
     let figures = BTreeMap::from([
         ("digests".to_string(), json!(digests.len())),

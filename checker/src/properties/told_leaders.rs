@@ -26,11 +26,11 @@ pub fn check(history: &History) -> CheckReport {
         return CheckReport::invalid(name, first.summary.clone(), violations);
     }
     if pairs == 0 {
-        let detail = "no node said that it led a term";
+        let detail = "no node reported leading a term";
         return CheckReport::new(name, Verdict::Unknown, detail);
     }
     let detail = format!(
-        "one leader in each of {}, by what nodes reported ({} of term and leader)",
+        "one leader in each of {}, as reported by the nodes ({} of term and leader)",
         counted(terms.len(), "term"),
         counted(pairs, "pair")
     );
@@ -45,7 +45,7 @@ fn several(term: u64, leaders: &BTreeMap<&str, &Event>) -> Option<Violation> {
     let names = names.into_iter().collect::<Vec<_>>().join(" and ");
     let cite = |(node, event): (&&str, &&Event)| {
         let source = event.value["source"].as_str().unwrap_or("its status");
-        format!("{node} said so by {source}: line {} of the history.", event.index + 1)
+        format!("{node} reported this in {source}: line {} of the history.", event.index + 1)
     };
     Some(Violation {
         summary: format!("{names} led term {term}"),
@@ -85,7 +85,7 @@ mod tests {
         let report = check(&of_nemesis(leaders));
         assert_eq!(report.verdict, Verdict::Invalid);
         assert_eq!(report.violations[0].summary, "n1 and n3 led term 7");
-        assert!(report.violations[0].explanation[0].starts_with("n1 said so by log: line "));
+        assert!(report.violations[0].explanation[0].starts_with("n1 reported this in log: line "));
     }
 
     #[test]

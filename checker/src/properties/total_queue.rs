@@ -374,7 +374,8 @@ impl Totals {
         );
         if let Some(first) = &self.duplicated {
             scope += &format!(
-                "; {} out more often than in, which at-least-once delivery allows: {first}",
+                "; {} dequeued more often than enqueued, which at-least-once delivery allows: \
+                 {first}",
                 counted(self.duplicates, "time")
             );
         }

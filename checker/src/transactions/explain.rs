@@ -211,7 +211,7 @@ impl Explanation<'_> {
             Dependency::RealTime => {
                 let over = self.view(edge.from).completed_time().map(seconds).unwrap_or_default();
                 let began = seconds(self.view(edge.to).invoked_time());
-                format!("T{from} was over at {over}, and T{to} began only at {began}")
+                format!("T{from} completed at {over}, and T{to} began only at {began}")
             }
         }
     }
@@ -226,11 +226,16 @@ impl Explanation<'_> {
             Anomaly::DuplicateElements => format!("T1 read {value} twice in key {key}, though it was appended once."),
             Anomaly::CyclicVersions => format!("By the reads and writes of these transactions a version of key {key} comes both before and after another."),
             Anomaly::G1a => format!("T1 read {value} of key {key}, which T2 wrote; but T2 failed, so no transaction may see its writes."),
-            Anomaly::G1b => format!("T1 read {value} of key {key} as the last version, but T2 wrote that key again later: T1 saw T2 half done."),
+            Anomaly::G1b => format!(
+                "T1 read {value} of key {key} as the last version, but T2 wrote that key again \
+                 later: T1 saw an intermediate state of T2."),
             Anomaly::FutureRead => format!("T1 read {value} of key {key} before it wrote that value itself."),
             Anomaly::DirtyUpdate => format!("T2 failed, yet T1 wrote key {key} after T2's {value}, and T3 saw both."),
-            Anomaly::IncompatibleOrder => format!("T1 and T2 read key {key}, and neither read is the beginning of the other."),
-            Anomaly::ReorderedAppends => format!("T1 appended {value} to key {key} after other elements of its own, yet it stands before them."),
+            Anomaly::IncompatibleOrder => format!(
+                "T1 and T2 read key {key}, and neither read is a prefix of the other."),
+            Anomaly::ReorderedAppends => format!(
+                "T1 appended {value} to key {key} after other elements of its own, yet it appears \
+                 before them."),
             Anomaly::Internal => format!("T1's read of key {key} that ends with {value} contradicts its own earlier reads and writes."),
             Anomaly::MissedOwnWrite => format!("T1 read key {key} after it had written it, but did not see its own last write."),
             Anomaly::LostUpdate if found.value == ValueId::NIL => format!("All of them read the initial state of key {key} and then wrote the key: only one of them can have overwritten that state."),

@@ -237,7 +237,7 @@ impl<'a> Reader<'a> {
         let steps = match (operation.value, values.list(operation.value)) {
             (ValueId::NIL, _) => &[],
             (_, Some(steps)) => steps,
-            _ => return Err("a txn carries a list of micro-operations".into()),
+            _ => return Err("the value of a txn must be a list of micro-operations".into()),
         };
         steps.iter().try_for_each(|step| self.step(*step, operation.outcome))
     }

@@ -87,7 +87,7 @@ pub fn check_assuming(
     if (0..case.transactions.len() as u32)
         .all(|place| case.transactions.outcome(place) != Outcome::Ok)
     {
-        return Ok(case.undecided("no transaction succeeded: nothing was proved".into()));
+        return Ok(case.undecided("no transaction succeeded, so the result is unknown".into()));
     }
     Ok(case.check(assumptions, limits).unwrap_or_else(|twice| {
         // A violation among the other keys is certain all the same.

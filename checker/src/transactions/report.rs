@@ -76,7 +76,7 @@ impl Case<'_> {
             return (Verdict::Unknown, format!("{scope}; {limit}"));
         }
         if !search.any_dependency {
-            let detail = format!("{scope}; none depends on another: nothing was proved");
+            let detail = format!("{scope}; none depends on another, so the result is unknown");
             return (Verdict::Unknown, detail);
         }
         let holds = matches!(search.level, Some(LevelAnswer::Holds));
@@ -152,7 +152,7 @@ fn facts(search: &Search, ruled_out: &RuledOut) -> String {
     let anomalies = list(search.anomalies.iter().map(|found| found.anomaly.name()).collect());
     let not = list(ruled_out.not().map(Consistency::name).collect());
     let left = match list(ruled_out.strongest_left().map(Consistency::name).collect()) {
-        left if left.is_empty() => "no model is left".to_string(),
+        left if left.is_empty() => "every consistency model is ruled out".to_string(),
         left => format!("at most {left}"),
     };
     format!("found {anomalies}: not {not}; {left}")

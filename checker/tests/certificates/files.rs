@@ -48,7 +48,7 @@ fn certificate_is_valid_only_for_its_history() {
         assert!(matches!(verified(), Err(Refusal::Unproved(_))), "{:?}", verified());
         wrong = Certificate { consistency: "serializable".into(), ..certificate.clone() };
         wrong.write(&file).unwrap();
-        assert!(verified().unwrap_err().to_string().contains("it cannot be said"));
+        assert!(verified().unwrap_err().to_string().contains("does not apply to"));
         wrong = certificate;
         wrong.objects[0].key = "other".into();
         wrong.write(&file).unwrap();
@@ -111,7 +111,7 @@ fn no_certificate_proves_a_cut_off_history_valid() {
                 _ => {
                     let refusal = verified.unwrap_err();
                     assert!(matches!(refusal, Refusal::Undecided(_)), "{form}: {refusal}");
-                    assert!(refusal.to_string().contains("is cut off"), "{form}: {refusal}");
+                    assert!(refusal.to_string().contains("is truncated"), "{form}: {refusal}");
                 }
             }
         }
@@ -161,7 +161,7 @@ fn malformed_certificate_is_refused() {
         assert!(error.contains(words), "{error}");
     };
     check("{", "[", "not a certificate");
-    check("\"format\":1", "\"format\":2", "format 2 is not known");
+    check("\"format\":1", "\"format\":2", "unsupported format 2");
     check("\"model\":\"register\"", "\"model\":\"rgister\"", "unknown model `rgister`");
     check("\"proof\":\"none\"", "\"proof\":\"trust me\"", "trust me");
     check("\"proof\":\"none\"", "\"proof\":{\"order\":[\"a\"]}", "invalid type");

@@ -93,7 +93,7 @@ fn an_order_must_be_complete_and_keep_to_real_time() {
     check(&[0, 4, 5], "operation 1 (line 3, read 1, ok) is missing");
     check(&[0, 1, 5], "operation 4 (line 9, cas [7,8], fail) is missing");
     check(&[0, 1, 1, 4, 5], "named twice");
-    check(&[0, 1, 3, 4, 5], "certainly did not happen");
+    check(&[0, 1, 3, 4, 5], "definitely did not happen");
     check(&[0, 1, 4, 5, 6], "no operation 6");
 }
 
@@ -101,8 +101,8 @@ fn an_order_must_be_complete_and_keep_to_real_time() {
 fn null_elements_are_refused_and_transaction_keys_are_read_from_steps() {
     let history = sequential("enqueue null\nenqueue 1\npeek null");
     for proof in [core(&[1, 2]), order(&[0, 1, 2])] {
-        refuse(&history, Model::Queue, proof, "null, which is what an empty one answers");
+        refuse(&history, Model::Queue, proof, "null, which is reserved");
     }
     let history = sequential("write 5");
-    refuse(&history, Model::MultiRegister, order(&[0]), "no list of steps");
+    refuse(&history, Model::MultiRegister, order(&[0]), "not a list of steps");
 }

@@ -26,7 +26,7 @@ fn serial_order_must_keep_the_time_order_of_its_level() {
     accept(&history, Model::ListAppend, order(&[0, 1, 2, 3]));
     refuse(&history, Model::ListAppend, order(&[1, 0, 2]), "operation 1 (line 3");
     refuse(&history, Model::ListAppend, order(&[0, 1]), "operation 2 (line 5");
-    refuse(&history, Model::ListAppend, order(&[0, 1, 2, 4]), "certainly did not happen");
+    refuse(&history, Model::ListAppend, order(&[0, 1, 2, 4]), "definitely did not happen");
     // The reader comes first in the order, but completed later.
     let late = self::history(
         "0 invoke txn [[\"w\",1,5]]\n0 ok txn [[\"w\",1,5]]\n1 invoke txn [[\"r\",1,null]]\n1 ok txn [[\"r\",1,null]]\n",

@@ -69,7 +69,7 @@ fn proof_without_its_specification_is_rejected() {
         &sequential("cas [null,1] fail mismatch"),
         Model::Described,
         core(&[0]),
-        "lacks the file",
+        "lacks the object file",
     );
 }
 

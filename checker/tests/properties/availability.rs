@@ -95,7 +95,7 @@ fn without_a_success_nothing_is_proved() {
     let asked = cut.clone() + "3 invoke read; 3 fail read";
     assert_eq!(judge(&asked).verdict, Verdict::Invalid);
     let report = judge(&(cut + "3 invoke read"));
-    assert!(report.detail.contains("the recording ends 1.00 ms after f1"), "{}", report.detail);
+    assert!(report.detail.contains("the history ends 1.00 ms after f1"), "{}", report.detail);
 }
 
 #[test]

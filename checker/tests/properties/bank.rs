@@ -69,5 +69,5 @@ fn without_a_read_nothing_is_proved() {
 #[test]
 fn balance_that_is_another_kind_of_number_proves_nothing() {
     let text = read(1, r#"{"a":5,"b":5}"#) + &read(1, r#"{"a":2.5,"b":7.5}"#);
-    check_unknown(Model::Bank, &text, "a balance in line 3 is not a whole number");
+    check_unknown(Model::Bank, &text, "a balance in line 3 is not an integer");
 }

@@ -48,11 +48,11 @@ fn without_reads_or_adds_nothing_is_proved() {
     check_unknown(Model::CounterBounds, &add(1, 3), "no read succeeded");
     check_unknown(Model::CounterBounds, &read(1, "0"), "nothing was added");
     let text = add(1, 3) + &read(2, "\"x\"");
-    check_unknown(Model::CounterBounds, &text, "the value in line 3 is not a whole number");
+    check_unknown(Model::CounterBounds, &text, "the value in line 3 is not an integer");
 }
 
 #[test]
 fn reads_after_an_amount_that_is_no_integer_prove_nothing() {
     let text = add(1, 1) + &done(1, "add", "2.5", "2.5", "").repeat(2) + &read(2, "6");
-    check_unknown(Model::CounterBounds, &text, "not a whole number");
+    check_unknown(Model::CounterBounds, &text, "not an integer");
 }

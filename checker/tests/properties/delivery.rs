@@ -55,7 +55,7 @@ fn message_that_never_comes_is_lost() {
     check_invalid(Model::Delivery, &lost, "message 8 is lost", &culprits);
     // A consumer that died may hold it, but not for ever.
     let held = text + "4 invoke receive; 4 info receive;" + &receive(3, "null");
-    check_unknown(Model::Delivery, &held, "say by `redelivers_within`");
+    check_unknown(Model::Delivery, &held, "set `redelivers_within`");
     let early = judge(Guarantee::AtLeastOnce, &(held.clone() + &receive(3, "null")));
     assert_eq!(early.verdict, Verdict::Unknown);
     assert!(early.detail.contains("was watched for 0.001 s"), "{}", early.detail);
@@ -64,7 +64,7 @@ fn message_that_never_comes_is_lost() {
     // At most once is never, too.
     let allowed = judge(Guarantee::AtMostOnce, &lost);
     assert_eq!(allowed.verdict, Verdict::Valid, "{allowed:#?}");
-    assert!(allowed.detail.contains("1 message never came"), "{}", allowed.detail);
+    assert!(allowed.detail.contains("1 message never delivered"), "{}", allowed.detail);
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn message_that_nobody_acknowledged_must_come_again() {
     let text = publish(1, "7") + &receive(2, "[1,7]");
     let gone = text.clone() + &receive(3, "null").repeat(4);
     let culprits = ["1 publish 7 ok", "2 receive -> [1,7] ok", "3 receive -> empty ok"];
-    let words = "Nobody acknowledged it, and it was not delivered again.";
+    let words = "No consumer acknowledged it, and it was not delivered again.";
     is_invalid(&judge(Guarantee::AtLeastOnce, &gone), words, &culprits);
     is_invalid(&judge(Guarantee::ExactlyOnce, &gone), words, &culprits);
     assert_eq!(judge(Guarantee::AtMostOnce, &gone).verdict, Verdict::Valid);
@@ -98,7 +98,7 @@ fn message_after_its_ack_convicts_only_who_promises_more_than_at_least_once() {
     let text = publish(1, "7") + &receive(2, "[1,7]") + &ack(2, "1") + &receive(3, "[2,7]");
     let allowed = judge(Guarantee::AtLeastOnce, &text);
     assert_eq!(allowed.verdict, Verdict::Valid);
-    assert!(allowed.detail.contains("1 message came again after the ack"), "{}", allowed.detail);
+    assert!(allowed.detail.contains("1 message redelivered after the ack"), "{}", allowed.detail);
     let culprits = ["1 publish 7 ok", "2 ack 1 ok", "3 receive -> [2,7] ok"];
     let again = judge(Guarantee::ExactlyOnce, &text);
     is_invalid(&again, "message 7 was delivered again after its ack", &culprits);
@@ -175,7 +175,7 @@ fn consumers_may_name_a_delivery_in_other_ways() {
 #[test]
 fn broker_that_confirmed_nothing_is_not_judged() {
     let text = "1 invoke publish 7; 1 info publish 7;".to_string() + &receive(2, "[1,7]");
-    check_unknown(Model::Delivery, &text, "no message was certainly published");
+    check_unknown(Model::Delivery, &text, "no message was definitely published");
     let nameless = publish(1, "null") + &receive(2, "[1,7]") + &receive(2, "null");
     check_unknown(Model::Delivery, &nameless, "no message was delivered");
 }

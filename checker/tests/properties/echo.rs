@@ -30,5 +30,5 @@ fn another_answer_convicts() {
 
 #[test]
 fn without_an_answer_nothing_is_proved() {
-    check_unknown(Model::Echo, "1 invoke echo 8; 1 info echo 8;", "nothing was answered");
+    check_unknown(Model::Echo, "1 invoke echo 8; 1 info echo 8;", "no request got a response");
 }

@@ -19,7 +19,7 @@ fn lost(process: u64, amount: i64) -> String {
 fn reads_may_be_old_until_the_end() {
     let text = add(1, 3) + &read(2, "0") + &add(1, -1) + &read(2, "3") + &read(1, "2");
     check_valid(Model::EventualCounter, &(text.clone() + &read(2, "2")));
-    check_unknown(Model::EventualCounter, &text, "may have learned the rest later");
+    check_unknown(Model::EventualCounter, &text, "may have caught up later");
     check_invalid(
         Model::EventualCounter,
         &(text + "later;" + &read(2, "3")),
@@ -65,7 +65,7 @@ fn in_a_run_only_reads_after_the_heal_are_the_last() {
 fn node_that_still_learns_proves_no_loss() {
     let text = add(1, 9) + "later;" + &read(2, "3") + "later;";
     let still_learning = text.clone() + &read(2, "6");
-    check_unknown(Model::EventualCounter, &still_learning, "may have learned the rest later");
+    check_unknown(Model::EventualCounter, &still_learning, "may have caught up later");
     let stuck = still_learning + "later;" + &read(2, "6");
     assert_eq!(judge(Model::EventualCounter, &stuck).verdict, Verdict::Invalid);
 }
@@ -93,5 +93,5 @@ fn without_a_last_read_nothing_is_proved() {
     let failed = add(1, 3) + &read(1, "3") + "2 invoke read; 2 info read;";
     check_unknown(Model::EventualCounter, &failed, "the last read of n2 failed");
     let odd = add(1, 3) + &done(2, "add", "\"x\"", "\"x\"", "") + &read(1, "3");
-    check_unknown(Model::EventualCounter, &odd, "the value in line 3 is not a whole number");
+    check_unknown(Model::EventualCounter, &odd, "the value in line 3 is not an integer");
 }

@@ -45,7 +45,7 @@ fn violation_of_a_queue_that_redelivery_explains_names_the_check_for_brokers() {
         std::fs::write(file.path(), text).unwrap();
         let check = judge_as(file.path(), Model::Queue).unwrap().judgement.checks.remove(0);
         assert_eq!(check.verdict, Verdict::Invalid);
-        check.violations[0].explanation.join(" ").contains("judge it by `delivery`")
+        check.violations[0].explanation.join(" ").contains("check it with the model `delivery`")
     };
     assert!(judge([2, 1, 1]), "late and twice");
     assert!(!judge([1, 2, 3]), "nobody enqueued 3");
@@ -139,9 +139,9 @@ fn what_cannot_be_judged_or_proved_is_refused() {
     let cas = r#"{"index":0,"time":0,"process":1,"type":"invoke","f":"cas","value":3}"#;
     std::fs::write(file.path(), format!("{cas}\n")).unwrap();
     let wrong = judge_as(file.path(), Model::CasRegister).unwrap_err().to_string();
-    assert!(wrong.ends_with("line 1: a cas carries its value as [old, new]"), "{wrong}");
+    assert!(wrong.ends_with("line 1: the value of a cas must be [old, new]"), "{wrong}");
     std::fs::write(file.path(), BANK).unwrap();
     let question = JudgeOptions { model: Some(Model::Bank), certify: true, ..Default::default() };
     let wrong = judge(file.path(), &question).unwrap_err().to_string();
-    assert!(wrong.contains("a check of bank gives no proofs"), "{wrong}");
+    assert!(wrong.contains("the checker for bank produces no proofs"), "{wrong}");
 }

@@ -346,7 +346,7 @@ fn token_that_no_response_has_may_be_that_of_a_lost_one() {
         let renewals = done(3, "renew", "2", "2", "").repeat(2);
         judge(10, &(first + &lost + &renewals + &wait(20) + &acquire(4, "c", "3")))
     };
-    assert!(check("info").detail.contains("undecided: line 7: no response has this token"));
+    assert!(check("info").detail.contains("unknown: line 7: no response has this token"));
     assert_eq!(check("fail").verdict, Verdict::Invalid);
 }
 

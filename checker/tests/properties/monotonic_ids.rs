@@ -59,7 +59,7 @@ fn without_an_order_nothing_is_proved() {
     let mixed = generate(1, "7") + &generate(2, r#""x""#);
     check_unknown(model, &mixed, "the identifiers cannot be compared");
     let lengths = generate(1, r#""ab""#) + &generate(2, r#""abc""#);
-    check_unknown(model, &lengths, "texts of equal length");
+    check_unknown(model, &lengths, "strings of equal length");
 }
 
 #[test]

@@ -147,7 +147,7 @@ fn without_a_healthy_majority_nothing_is_expected_and_that_is_said() {
         let judged = judge_run(lines, expect, never);
         assert!(progress(&judged).is_none(), "{judged:#?}");
         let detail = &availability(&judged).detail;
-        assert!(detail.ends_with(&format!("; progress was not judged: {reason}")), "{detail}");
+        assert!(detail.ends_with(&format!("; progress was not checked: {reason}")), "{detail}");
     };
     let no_majority = "no majority was healthy for more than 5.000 s";
     not_judged(&[(0.0, conditions(&["n1", "n2"], &[], &[]))], MAJORITY, no_majority);
@@ -161,7 +161,7 @@ fn without_a_healthy_majority_nothing_is_expected_and_that_is_said() {
     );
     let unknown = nemesis("conditions", json!({ "voters": null }));
     not_judged(&[(0.0, unknown)], MAJORITY, no_majority);
-    let silent = "the recording does not say which nodes and links were healthy";
+    let silent = "the history does not record which nodes and links were healthy";
     not_judged(&[], MAJORITY, silent);
     not_judged(&killed(), "{}", "the run sets no limit for it");
 }

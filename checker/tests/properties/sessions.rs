@@ -104,7 +104,7 @@ fn without_known_versions_nothing_is_proved() {
         let twice = write(1, 1) + &write(1, 1) + &read(2, "1") + &read(2, "1");
         check_unknown(model, &twice, "its value was written several times");
         let nobody = write(1, 1) + &read(2, "7") + &read(2, "1");
-        check_unknown(model, &nobody, "written by nobody");
+        check_unknown(model, &nobody, "not written by any operation");
         let forked = append(1, 1) + &append(2, 2) + &read(3, "[1]") + &read(3, "[2,1]");
         check_unknown(model, &forked, "do not agree on an order");
     }

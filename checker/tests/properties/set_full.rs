@@ -73,7 +73,7 @@ fn eventually_every_node_has_every_element() {
     for early in [told.clone(), told + "later;" + &read(3, "[]")] {
         let report = check(&early, eventual());
         assert_eq!(report.verdict, Verdict::Unknown, "{report:#?}");
-        assert!(report.detail.contains("may have learned the rest later"), "{report:#?}");
+        assert!(report.detail.contains("may have caught up later"), "{report:#?}");
     }
     let healed = text.clone() + &read(3, "[7,8]");
     let report = check(&healed, eventual());

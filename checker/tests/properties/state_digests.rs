@@ -63,7 +63,7 @@ fn a_node_that_a_fault_cuts_off_for_good_may_be_behind() {
     };
     let around_n3 = r#"[["n1","n3"],["n2","n3"]]"#;
     let report = check_valid(Model::StateDigests, &judged(around_n3, "aa"));
-    assert!(report.detail.ends_with("a fault stays in force: n3"), "{}", report.detail);
+    assert!(report.detail.ends_with("a fault is still active: n3"), "{}", report.detail);
     let words = "n1 and n2 have different states";
     check_invalid(Model::StateDigests, &judged(around_n3, "cc"), words, &[]);
     check_invalid(Model::StateDigests, &judged("[]", "aa"), "n1 and n3 have different states", &[]);

@@ -72,7 +72,7 @@ fn entry_that_nobody_looked_for_is_undecided() {
     check_unknown(Model::Stream, "", "no entry was polled");
     check_unknown(Model::Stream, &both(), "no entry was polled");
     let strange = both() + &poll(3, "0", "[[3,10],[5,11]]") + &poll(3, "6", "[7]");
-    check_unknown(Model::Stream, &strange, "the poll in line 7 returned something else");
+    check_unknown(Model::Stream, &strange, "the poll in line 7 returned something other");
 }
 
 #[test]

@@ -207,7 +207,7 @@ fn every_level_agrees_with_every_choice_of_sources() {
         for (level, holds) in LEVELS.into_iter().zip(with_any_sources(&mut all, (0, 0))) {
             let report = verified(&history, level).report;
             let agrees = match report.verdict {
-                Unknown => report.detail.contains("nothing was proved"),
+                Unknown => report.detail.contains("the result is unknown"),
                 verdict => holds == (verdict == Valid),
             };
             assert!(agrees, "{level}: {report:?}, but {holds}\n{}", lines(&history));

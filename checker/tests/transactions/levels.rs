@@ -128,7 +128,7 @@ fn check_level(model: Model, history: &History, level: Consistency, holds: bool)
     let agrees = match report.verdict {
         Verdict::Valid => holds,
         Verdict::Invalid => !holds,
-        Verdict::Unknown => report.detail.contains("nothing was proved"),
+        Verdict::Unknown => report.detail.contains("the result is unknown"),
     };
     let lines = || -> Vec<_> {
         let views = history.views();

@@ -52,7 +52,8 @@ fn a_stale_read_is_explained_and_drawn() {
             r#"Let T1 = [["r","x",[]]] (line 3, process 1, from 0.000 s to 0.000 s)."#,
             r#"Let T2 = [["append","x",1]] (line 1, process 0, from 0.000 s to 0.000 s)."#,
             "T1 must come before T2, because T1 read key x without 1, which T2 wrote.",
-            "However, T2 must come before T1, because T2 was over at 0.000 s, and T1 began only at 0.000 s: a contradiction.",
+            "However, T2 must come before T1, because T2 completed at 0.000 s, and T1 began only \
+             at 0.000 s: a contradiction.",
         ]
     );
     let drawn = drawings(&history(STALE), ListAppend, &found);

@@ -48,8 +48,10 @@ fn reads_that_fit_neither_order_of_two_blind_writes_are_explained() {
             r#"Let T2 = [["w",1,12]] (line 2, process 1, from 0.000 s to 0.000 s)."#,
             r#"Let T3 = [["r",1,11]] (line 5, process 2, from 0.000 s to 0.000 s)."#,
             r#"Let T4 = [["r",1,12]] (line 7, process 3, from 0.000 s to 0.000 s)."#,
-            "If T1 wrote before T2, these contradict each other: T2 was over at 0.000 s, and T3 began only at 0.000 s, and T3 read key 1 without 12, which T2 wrote.",
-            "If T2 wrote before T1, these contradict each other: T1 was over at 0.000 s, and T4 began only at 0.000 s, and T4 read key 1 without 11, which T1 wrote.",
+            "If T1 wrote before T2, these contradict each other: T2 completed at 0.000 s, and T3 \
+             began only at 0.000 s, and T3 read key 1 without 12, which T2 wrote.",
+            "If T2 wrote before T1, these contradict each other: T1 completed at 0.000 s, and T4 \
+             began only at 0.000 s, and T4 read key 1 without 11, which T1 wrote.",
             "Every order of these transactions has such a contradiction.",
         ]
     );

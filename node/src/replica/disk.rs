@@ -36,7 +36,7 @@ impl Replica {
     /// it. The node behaves as if isolated: another leader is elected, and clients get an error.
     pub(super) fn wait_for_space(&mut self) {
         if self.disk_space == DiskSpace::Available {
-            tracing::error!("the disk is full: nothing is taken on until there is room");
+            tracing::error!("the disk is full: accepting no new work until space is available");
         }
         self.disk_space = DiskSpace::Exhausted;
         // Messages may be lost. Queued ones would pile up and arrive too late.
@@ -52,7 +52,7 @@ impl Replica {
         match self.storage.end_repair() {
             Err(storage::Error::NoSpace { .. }) => Ok(()), // Retried later.
             ended => {
-                tracing::info!("the log is whole again");
+                tracing::info!("log repair is complete");
                 Ok(ended?)
             }
         }

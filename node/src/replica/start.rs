@@ -23,17 +23,20 @@ pub(crate) fn open_storage(
     let (storage, recovered) = if *repair {
         let (storage, recovered, repair) = Storage::open_or_repair(dir, *id, settings)?;
         if let Some(Repair { damage, set_aside }) = repair {
-            tracing::error!(%damage, set_aside = %set_aside.display(), "set the damaged data directory aside");
+            tracing::error!(%damage, set_aside = %set_aside.display(),
+                "moved the damaged data directory aside");
         }
         (storage, recovered)
     } else {
         Storage::open_with(dir, *id, settings)?
     };
     if let Some(TornTail { path, offset, bytes }) = &recovered.torn_tail {
-        tracing::warn!(path = %path.display(), offset, bytes, "cut off a write that a crash had interrupted");
+        tracing::warn!(path = %path.display(), offset, bytes,
+            "truncated a torn write left by a crash");
     }
     if let Some(up_to) = recovered.repairing {
-        tracing::warn!(%up_to, "the log is incomplete: no votes until it has everything up to there again");
+        tracing::warn!(%up_to,
+            "the log is incomplete: not voting until it is repaired up to this position");
     }
     Ok((storage, recovered))
 }

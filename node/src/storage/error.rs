@@ -48,7 +48,8 @@ pub enum Error {
     /// Acknowledged entries may be lost, and without a watermark no repair could know when it is
     /// complete.
     #[error(
-        "{0}; without a watermark nobody knows how much is lost: remove the node from its cluster, and let one with another name take its place"
+        "{0}; without a watermark the extent of the data loss is unknown: remove the node from its \
+         cluster and replace it with a node of another name"
     )]
     Irreparable(Damage),
     /// The directory belongs to another node.

@@ -215,7 +215,7 @@ impl<'a> Reader<'a> {
         let damage = |reason| Err(Damage { path: path.to_path_buf(), offset: 0, reason });
         let found = &mut self.found;
         if header.segment != number {
-            return damage("it is another segment than its name says");
+            return damage("the segment does not match its file name");
         }
         if found.node.is_none() {
             found.node = Some(header.node);
@@ -226,10 +226,10 @@ impl<'a> Reader<'a> {
             return Err(Damage { path, offset: 0, reason: "the segment is missing" });
         } else if header.previous != found.chain || header.first_index != found.structure.next() {
             let path = self.dir.numbered(found.end.segment, segment::EXTENSION);
-            let reason = "its end is not where the next segment goes on";
+            let reason = "it does not end where the next segment starts";
             return Err(Damage { path, offset: found.end.offset, reason });
         } else if Some(header.node) != found.node {
-            return damage("it is another node's");
+            return damage("it belongs to another node");
         }
         found.structure.begin_segment(number);
         found.end = Position { segment: number, offset: HEADER_BYTES as u64 };
@@ -244,10 +244,10 @@ impl<'a> Reader<'a> {
         let mut at = HEADER_BYTES;
         while let Some(frame) = Frame::decode(&bytes[at..]) {
             if frame.previous() != self.found.chain {
-                return Err((at, "a frame does not belong behind the one before it"));
+                return Err((at, "a frame is out of sequence"));
             }
             let Some(record) = frame.record() else {
-                return Err((at, "a frame holds what this version cannot read"));
+                return Err((at, "a frame holds records that this version cannot read"));
             };
             self.found.structure.apply(&record).map_err(|reason| (at, reason))?;
             summary.count(frame.bytes(), &record);
@@ -332,7 +332,7 @@ impl<'a> Reader<'a> {
         let known = self.found.structure.snapshot == Some(mark);
         let record = self.found.structure.snapshot_record(mark);
         let applied = match self.found.segments.first() {
-            None => Err("there is no log beside it"),
+            None => Err("the directory has no log"),
             Some(_) if known => Ok(()),
             Some(_) => self.found.structure.clone().apply(&record),
         };

@@ -58,14 +58,14 @@ impl Header {
 
     /// Decodes the header at the start of a file.
     pub(super) fn decode(file: &[u8]) -> Result<Self, &'static str> {
-        let header: &[u8; HEADER_BYTES] = file.first_chunk().ok_or("the header is cut off")?;
+        let header: &[u8; HEADER_BYTES] = file.first_chunk().ok_or("the header is truncated")?;
         let half = |at: usize| u32::from_le_bytes(*header[at..].first_chunk().expect("within 40"));
         let word = |at: usize| u64::from_le_bytes(*header[at..].first_chunk().expect("within 40"));
         if !header.starts_with(&MAGIC) || crc32fast::hash(&header[..36]) != half(36) {
             return Err("the header is unreadable");
         }
         if half(8) != VERSION {
-            return Err("it was written by a version of another format");
+            return Err("it has an unsupported format version");
         }
         Ok(Self {
             node: NodeId(half(12)),

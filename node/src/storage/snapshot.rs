@@ -158,20 +158,20 @@ fn decode(bytes: &[u8], index: u64) -> Result<StoredSnapshot, (u64, &'static str
     let data = reader.part(data_bytes)?;
     let at = reader.at as u64;
     if bytes[reader.at..] != hash(&bytes[..HEADER_BYTES], &metadata, &data) {
-        return Err((at, "the hash of the whole is not that of what is there"));
+        return Err((at, "its hash does not match its content"));
     }
     Ok(StoredSnapshot { index: mark.index, term: mark.term, metadata, data })
 }
 
 fn decode_header(bytes: &[u8]) -> Result<(SnapshotMark, u64, u64), &'static str> {
-    let header: &[u8; HEADER_BYTES] = bytes.first_chunk().ok_or("the header is cut off")?;
+    let header: &[u8; HEADER_BYTES] = bytes.first_chunk().ok_or("the header is truncated")?;
     let half = |at: usize| u32::from_le_bytes(*header[at..].first_chunk().expect("within 48"));
     let word = |at: usize| u64::from_le_bytes(*header[at..].first_chunk().expect("within 48"));
     if !header.starts_with(&MAGIC) || crc32fast::hash(&header[..44]) != half(44) {
         return Err("the header is unreadable");
     }
     if half(8) != VERSION {
-        return Err("it was written by a version of another format");
+        return Err("it has an unsupported format version");
     }
     let mark = SnapshotMark { index: LogIndex(word(12)), term: Term(word(20)) };
     Ok((mark, word(28), word(36)))
@@ -199,7 +199,8 @@ impl ChunkReader<'_> {
     }
 
     fn chunk(&self, content_bytes: usize) -> Result<&[u8], &'static str> {
-        let chunk = self.bytes.get(self.at..self.at + 4 + content_bytes).ok_or("it is cut off")?;
+        let chunk =
+            self.bytes.get(self.at..self.at + 4 + content_bytes).ok_or("it is truncated")?;
         let (expected, content) = chunk.split_at(4);
         if checksum(self.number, content).to_le_bytes() != expected {
             return Err("a chunk is unreadable");

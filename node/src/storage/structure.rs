@@ -129,7 +129,7 @@ impl LogStructure {
             return Err("a snapshot does not follow the one before it");
         }
         if !replaces_log && self.lacks(mark) {
-            return Err("a snapshot is of another log");
+            return Err("a snapshot belongs to another log");
         }
         self.snapshot = Some(mark);
         if replaces_log {

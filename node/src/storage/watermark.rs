@@ -154,9 +154,9 @@ fn encode(sequence: u64, watermark: &Watermark) -> [u8; CONTENT_BYTES] {
 
 /// Decodes the sequence number and the watermark of a slot.
 fn decode(slot: &[u8]) -> Result<(u64, Watermark), &'static str> {
-    let (content, rest) = slot.split_at_checked(CONTENT_BYTES - 4).ok_or("it is cut off")?;
+    let (content, rest) = slot.split_at_checked(CONTENT_BYTES - 4).ok_or("it is truncated")?;
     if !content.starts_with(&MAGIC) {
-        return Err("it does not begin as a watermark does");
+        return Err("it has no watermark header");
     }
     if crc32fast::hash(content).to_le_bytes() != rest[..4] {
         return Err("its checksum does not match its content");

@@ -103,7 +103,7 @@ fn read(path: &Path) -> Result<String, Error> {
         .and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text))
         .map_err(|error| unusable(path, &error))?;
     if text.len() as u64 > FILE_BYTES_MAX {
-        return Err(unusable(path, &"longer than 1 MiB: this is no certificate"));
+        return Err(unusable(path, &"longer than 1 MiB: not a certificate"));
     }
     Ok(text)
 }

@@ -104,7 +104,7 @@ fn conclude(history: &History, verdict: Verdict, accepted: Accepted) -> Result<A
     let any = history.operations().iter().any(|operation| operation.outcome == Outcome::Ok);
     match verdict {
         Verdict::Valid if !any => {
-            refuse("no operation of the history succeeded: nothing is proved".into())
+            refuse("no operation of the history succeeded, so there is nothing to certify".into())
         }
         Verdict::Valid if accepted.invalid > 0 => {
             refuse(format!("it claims valid, but {} is violated", objects(accepted.invalid)))
@@ -119,7 +119,7 @@ fn conclude(history: &History, verdict: Verdict, accepted: Accepted) -> Result<A
         // What is missing can violate the model, and cannot mend a violation.
         Verdict::Valid => match history.missing_end() {
             Some(missing) => Err(Refusal::Undecided(format!(
-                "it proves only the recorded part valid, and the recording is incomplete: {missing}"
+                "it proves only the recorded part valid, and the history is incomplete: {missing}"
             ))),
             None => Ok(accepted),
         },
@@ -144,7 +144,7 @@ pub fn verify_all(
 fn verify_each(mut verifier: Verifier<'_>, proofs: &[ObjectProof]) -> Result<Accepted, Refusal> {
     let history = verifier.history;
     if verifier.model == Model::Described && verifier.described.is_none() {
-        return refuse("it lacks the file that describes the objects".into());
+        return refuse("it lacks the object file".into());
     }
     let mut violated: HashMap<ValueId, bool, FxBuildHasher> = HashMap::default();
     for ObjectProof { key, proof } in proofs {

@@ -43,7 +43,7 @@ impl Verifier<'_> {
                     ));
                 }
                 None if operation.outcome == Outcome::Fail => {
-                    return refuse(format!("{} certainly did not happen", self.describe(*place)));
+                    return refuse(format!("{} definitely did not happen", self.describe(*place)));
                 }
                 Some(_) | None => {}
             }

@@ -308,7 +308,7 @@ impl<'a> ActionReader<'a> {
 
     fn single(&mut self, f: &str, value: ValueId, certain: bool) -> Result<Action, &'static str> {
         let values = self.history.values();
-        let integer = || values.as_integer(value).ok_or("is no integer that fits");
+        let integer = || values.as_integer(value).ok_or("is not an integer in the supported range");
         Ok(match (self.model, f) {
             (Model::Register | Model::CasRegister, "read") => Action::See(self.value(value)),
             (Model::Register | Model::CasRegister, "write") => Action::Write(self.value(value)),
@@ -321,7 +321,7 @@ impl<'a> ActionReader<'a> {
             (Model::Set, "add" | "remove" | "contains") => self.member(f, value, certain)?,
             (Model::Set | Model::List, "read") => Action::All(self.elements(value)?),
             (Model::Queue, "enqueue") | (Model::Stack, "push") if value == ValueId::NIL => {
-                return Err("is null, which is what an empty one answers");
+                return Err("is null, which is reserved for the result of an empty queue or stack");
             }
             (Model::Queue, "enqueue") | (Model::Stack, "push") | (Model::List, "append") => {
                 Action::Insert(self.value(value))
@@ -331,7 +331,7 @@ impl<'a> ActionReader<'a> {
             (Model::Lock, "acquire") => Action::Acquire(Some(integer()?)),
             (Model::Mutex, "acquire") => Action::Acquire(None),
             (Model::Lock | Model::Mutex, "release") => Action::Release,
-            _ => return Err("is of no operation that the model has"),
+            _ => return Err("belongs to an operation that the model does not have"),
         })
     }
 
@@ -347,12 +347,12 @@ impl<'a> ActionReader<'a> {
         Ok(match f {
             "add" => Action::Add(element, answer.filter(|_| certain)),
             "remove" => Action::Remove(element, answer.filter(|_| certain)),
-            _ => Action::Contains(element, answer.ok_or("is no pair [element, answer]")?),
+            _ => Action::Contains(element, answer.ok_or("is not a pair [element, result]")?),
         })
     }
 
     fn cas(&mut self, value: ValueId, outcome: Outcome) -> Result<Option<Action>, &'static str> {
-        let (old, new) = self.history.values().pair(value).ok_or("is no pair [old, new]")?;
+        let (old, new) = self.history.values().pair(value).ok_or("is not a pair [old, new]")?;
         let (old, new) = (self.value(old), self.value(new));
         Ok(match outcome {
             Outcome::Fail => Some(Action::SeeNot(old)),
@@ -382,7 +382,7 @@ impl<'a> ActionReader<'a> {
     pub(super) fn elements(&mut self, value: ValueId) -> Result<Vec<ValueId>, &'static str> {
         let elements = match value {
             ValueId::NIL => &[],
-            list => self.history.values().list(list).ok_or("is no list of elements")?,
+            list => self.history.values().list(list).ok_or("is not a list of elements")?,
         };
         Ok(elements.iter().map(|element| self.value(*element)).collect())
     }
@@ -418,7 +418,7 @@ pub(super) fn micro_operations<'a>(
     operation: &Operation,
 ) -> Result<Vec<MicroOperation<'a>>, &'static str> {
     let values = history.values();
-    let steps = values.list(operation.value).ok_or("is no list of steps")?;
+    let steps = values.list(operation.value).ok_or("is not a list of steps")?;
     let step = |step: &ValueId| match values.list(*step) {
         Some([f, key, rest @ ..]) => {
             let f = values.as_text(*f).ok_or("has a step without a name")?;

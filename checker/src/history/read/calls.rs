@@ -110,7 +110,7 @@ impl<'a> Calls<'a> {
             record.describe(events.layout());
             self.complete(record, (id, status::of_word(word)), time, place)?
         } else {
-            return Err(format!("its `{}` is call or return, not {kind}", self.kind));
+            return Err(format!("its `{}` must be call or return, not {kind}", self.kind));
         };
         events.push_call(line);
         Ok(())
@@ -175,7 +175,7 @@ impl<'a> Calls<'a> {
         if f.as_str().is_some_and(|f| f != call.f)
             || (!key.is_null() && Some(&key) != call.key.as_ref())
         {
-            return Err(format!("return {id} has another operation or key than its call"));
+            return Err(format!("return {id} has a different operation or key than its call"));
         }
         let mut outcome = record.outcome()?.or(outcome);
         let value = match (record.take(Role::Output), record.take(Role::Input)) {
@@ -208,7 +208,7 @@ impl<'a> Calls<'a> {
         let own = open.iter().position(|(other, _)| other == client);
         let place = own.or_else(|| (open.len() == 1 && !id.is_null()).then_some(0));
         let place = place.ok_or_else(|| {
-            format!("return {id} fits no single call: give each call its own `id`")
+            format!("return {id} matches no single call: give each call its own `id`")
         })?;
         let (_, call) = open.swap_remove(place);
         if open.is_empty() {

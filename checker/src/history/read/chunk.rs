@@ -298,7 +298,7 @@ impl Renumbering {
         let errors = tables.errors.all().map(|name| history.errors.id_or_other(name));
         let values = history.values.absorb(&tables.values);
         Ok(Self {
-            values: values.ok_or("texts and lists of a history must fit into 2 GiB")?,
+            values: values.ok_or("strings and lists of a history must fit into 2 GiB")?,
             functions: functions.ok_or_else(|| full("operations"))?,
             nodes: nodes.ok_or_else(|| full("nodes"))?,
             errors: std::iter::once(0).chain(errors).collect(),

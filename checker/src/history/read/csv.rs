@@ -61,7 +61,8 @@ impl Head {
             )
         } else {
             Some(
-                "the begin of each operation, such as `start_ms` (`--field start_ms=NAME` names another)",
+                "the start of each operation, such as `start_ms` (`--field start_ms=NAME` names \
+                 another)",
             )
         }
     }
@@ -130,8 +131,8 @@ pub(super) fn read(
         let within = row.as_slice().matches('\n').count() as u64;
         let line = rows.position().line() - u64::from(!is_cut_off) - within;
         if let Some(line) = seen.unclosed(end).or_else(|| open.filter(|_| within > 0)) {
-            let reason = "a quoted cell begins on this line, and no quote ends it: add the quote. \
-                          If the file is cut off, remove the line";
+            let reason = "a quoted cell begins on this line, and is never closed: add the closing \
+                          quote, or remove the line if the file is truncated";
             return Err(events.no_event(Place::row(line), reason));
         }
         if line <= head.line || row.iter().all(|cell| cell.trim().is_empty()) {
@@ -210,8 +211,8 @@ impl Spellings {
             let first = known.get_or_insert_with(|| cell.to_string());
             if first != cell {
                 return Err(format!(
-                    "`{cell}` and, above, `{first}` may be one value or two: write one value in \
-                     one way, and quote a text as `\"\"\"{cell}\"\"\"`"
+                    "`{cell}` and, above, `{first}` may be one value or two: spell each value \
+                     consistently, and quote a string as `\"\"\"{cell}\"\"\"`"
                 ));
             }
         }

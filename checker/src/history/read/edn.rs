@@ -35,7 +35,7 @@ impl<'a> Cursor<'a> {
     }
 
     fn ended<T>(&self, what: &str) -> Read<T> {
-        let reason = format!("the text ends within {what}");
+        let reason = format!("the input ends within {what}");
         Err(SyntaxError { at: self.bytes.len(), reason, is_end: true })
     }
 
@@ -273,7 +273,7 @@ impl<'a> Cursor<'a> {
         loop {
             let rest = &self.bytes[self.at..];
             let Some(length) = memchr::memchr2(b'"', b'\\', rest) else {
-                return self.ended("a text");
+                return self.ended("a string");
             };
             text.extend_from_slice(&rest[..length]);
             self.at += length;
@@ -293,7 +293,7 @@ impl<'a> Cursor<'a> {
 
     /// Reads an escape within a text, with its backslash.
     fn escape(&mut self) -> Read<char> {
-        let Some(escaped) = self.bytes.get(self.at + 1) else { return self.ended("a text") };
+        let Some(escaped) = self.bytes.get(self.at + 1) else { return self.ended("a string") };
         let escaped = match escaped {
             b'n' => '\n',
             b't' => '\t',
@@ -311,7 +311,7 @@ impl<'a> Cursor<'a> {
     /// Reads `\u` and four digits, or a surrogate pair of them.
     fn unicode(&mut self) -> Read<char> {
         if self.at + 6 > self.bytes.len() {
-            return self.ended("a text");
+            return self.ended("a string");
         }
         let Some(high) = self.unit(self.at) else {
             return self.wrong("four hexadecimal digits must follow `\\u`");
@@ -321,11 +321,11 @@ impl<'a> Cursor<'a> {
             return Ok(whole);
         }
         if self.at + 12 > self.bytes.len() {
-            return self.ended("a text");
+            return self.ended("a string");
         }
         let low = self.unit(self.at + 6);
         let pair = low.and_then(|low| char::decode_utf16([high, low]).next()?.ok());
-        let Some(whole) = pair else { return self.wrong("half a character") };
+        let Some(whole) = pair else { return self.wrong("unpaired UTF-16 surrogate") };
         self.at += 12;
         Ok(whole)
     }
@@ -404,7 +404,7 @@ pub(super) fn duplicate(
     value: Value,
 ) -> Option<String> {
     if entries.contains_key(&key) {
-        return Some(format!("the key `{key}` stands twice in a map"));
+        return Some(format!("the key `{key}` appears twice in a map"));
     }
     entries.insert(key, value);
     None
@@ -481,11 +481,11 @@ mod tests {
         check_wrong("[1 2", 4, "ends within a list");
         check_wrong("{:a 1", 5, "ends within a map");
         check_wrong("{:a}", 3, "unexpected `}`");
-        check_wrong("{:a 1 \"a\" 2}", 6, "`a` stands twice");
+        check_wrong("{:a 1 \"a\" 2}", 6, "`a` appears twice");
         check_wrong("[1 2)", 4, "unexpected `)`");
         check_wrong("[12x]", 1, "`12x` is not a number");
         check_wrong(r#""\q""#, 1, "unknown escape");
-        check_wrong(r#""\ud83d\u0041""#, 1, "half a character");
+        check_wrong(r#""\ud83d\u0041""#, 1, "unpaired UTF-16 surrogate");
         check_wrong(r"\wrong", 1, "not a character");
         check_wrong("#<Object>", 1, "not a tag");
         check_wrong(&"[".repeat(100_000), 129, "more than 128 deep");

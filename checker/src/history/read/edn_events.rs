@@ -79,11 +79,11 @@ fn fields(cursor: &mut Cursor<'_>, map: &FieldMap, place: Place) -> Result<Named
         cursor.skip_blanks()?;
     }
     if cursor.peek().is_none() {
-        let reason = "the text ends within a tag".into();
+        let reason = "the input ends within a tag".into();
         return Err(SyntaxError { at: cursor.at, reason, is_end: true });
     }
     if !cursor.take(b'{')? {
-        return cursor.wrong("an event is a map");
+        return cursor.wrong("an event must be a map");
     }
     let mut names = Map::new();
     loop {
@@ -95,7 +95,9 @@ fn fields(cursor: &mut Cursor<'_>, map: &FieldMap, place: Place) -> Result<Named
         }
         let name = match cursor.value(0)? {
             Value::String(name) => name,
-            other => return Err(SyntaxError::new(at, format!("a field has a name, not {other}"))),
+            other => {
+                return Err(SyntaxError::new(at, format!("expected a field name, not {other}")));
+            }
         };
         cursor.skip_blanks()?;
         event.is_tuple |= map.in_event(&name) == Some("value") && is_tagged_tuple(cursor)?;

@@ -72,8 +72,8 @@ impl<'a> Entries<'a> {
             .find(|(_, value)| !has_type && value.get(0).is_some_and(Value::is_object));
         if let Some((name, _)) = list {
             return Err(format!(
-                "the field `{name}` holds a list of objects: write the list alone, `[{{…}}, {{…}}]`, \
-                 or one object a line"
+                "the field `{name}` holds a list of objects: write the list alone, `[{{…}}, \
+                 {{…}}]`, or one object per line"
             ));
         }
         let mut event = PartialEvent::new(place);

@@ -37,8 +37,9 @@ pub enum Error {
 }
 
 /// The readable forms, for messages.
-const READABLE: &str = "readable are JSON (lines or an array), Jepsen's EDN, \
-     history.txt and logs, and CSV with the begin and end of each operation: docs/recordings.md";
+const READABLE: &str = "supported formats are JSON (lines or an array), Jepsen's EDN, history.txt \
+                        and logs, and CSV with the start and end of each operation: \
+                        docs/recordings.md";
 
 impl Error {
     /// Adds what can be read to the error for a file that looks like none of it.

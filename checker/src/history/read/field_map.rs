@@ -16,7 +16,7 @@ impl FieldMap {
             text.split_once('=').filter(|(meaning, name)| !meaning.is_empty() && !name.is_empty());
         let (meaning, name) = entry.ok_or("write MEANING=NAME, such as op=verb")?;
         if self.entries.iter().any(|entry| entry.0 == meaning || entry.1 == name) {
-            return Err("a field has one meaning, and a meaning one field".into());
+            return Err("each field and each meaning may be mapped only once".into());
         }
         self.entries.push((meaning.into(), name.into()));
         Ok(())

@@ -41,7 +41,7 @@ fn is_end(text: &mut Text<'_>, is_list: bool, is_first: bool) -> Result<bool, Er
     skip_blanks(text)?;
     let next = text.peek()?;
     if !is_list && next == Some(b',') {
-        let reason = "a comma follows the object: write one object a line without commas between \
+        let reason = "a comma follows the object: write one object per line without commas between \
                       them, or all in an array, `[{…}, {…}]`";
         return Err(text.error(&SyntaxError::new(0, reason)));
     }
@@ -82,7 +82,7 @@ fn object(bytes: &[u8]) -> Result<(Map<String, Value>, usize), SyntaxError> {
     let fields = match values.next() {
         Some(fields) => fields.map_err(|error| wrong(&error))?,
         None => {
-            let reason = "the text ends where an event should begin".into();
+            let reason = "the input ends where an event should begin".into();
             return Err(SyntaxError { at: 0, reason, is_end: true });
         }
     };

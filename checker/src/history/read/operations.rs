@@ -47,8 +47,8 @@ impl Operations {
             if has_timed_out && outcome == Some(EventType::Info) { Value::Null } else { output };
         let error = record.text(Role::Error);
         if end.is_none() && says_how_it_ended(&invocation, outcome, &output, error.is_some()) {
-            let reason = "it says how it ended, but not when: give it an end, or leave out its \
-                          result and its outcome";
+            let reason = "it has a result or an outcome but no end time: add the end time, or omit \
+                          the result and the outcome";
             return Err(reason.into());
         }
         if let Some(factor) = self.times.correction() {

@@ -177,7 +177,7 @@ fn whole(name: &str, value: &Value) -> Result<Option<u64>, String> {
         (Value::Null, _) => Ok(None),
         _ if value.as_f64() == Some(-1.0) => Ok(None),
         (_, Some(number)) => Ok(Some(number)),
-        (other, None) => Err(format!("`{name}` is a whole number, not {other}")),
+        (other, None) => Err(format!("`{name}` must be an integer, not {other}")),
     }
 }
 
@@ -187,7 +187,7 @@ fn process(value: &Value) -> Result<Option<Process>, String> {
         Value::String(name) if name == "nemesis" => Ok(Some(Process::Nemesis)),
         _ => match number::natural(value) {
             Some(number) => Ok(Some(Process::Client(number))),
-            None => Err(format!("`process` is a number or the nemesis, not {value}")),
+            None => Err(format!("`process` must be a number or the nemesis, not {value}")),
         },
     }
 }
@@ -198,7 +198,7 @@ fn event_type(value: &Value) -> Result<EventType, String> {
         Some("ok") => Ok(EventType::Ok),
         Some("fail") => Ok(EventType::Fail),
         Some("info") => Ok(EventType::Info),
-        _ => Err(format!("`type` is invoke, ok, fail or info, not {value}")),
+        _ => Err(format!("`type` must be invoke, ok, fail or info, not {value}")),
     }
 }
 

@@ -42,8 +42,14 @@ impl Record {
     pub(super) fn invocation(&mut self, time: u64, process: u64) -> Result<Event, String> {
         let f = match self.take(Role::Function) {
             Value::String(name) => name,
-            Value::Null => return Err("it has no function: a field `op` says `read`, `write` …, or `--field op=NAME` names another".into()),
-            other => return Err(format!("its function is {other}: write its name, such as `read`")),
+            Value::Null => return Err(
+                "it has no function: add a field `op` (`read`, `write` …), or name another field \
+                 with `--field op=NAME`"
+                    .into(),
+            ),
+            other => {
+                return Err(format!("its function is {other}: write its name, such as `read`"));
+            }
         };
         Ok(Event {
             index: 0,
@@ -155,8 +161,8 @@ impl Clients {
         let kind = discriminant(&client);
         if *self.kind.get_or_insert(kind) != kind {
             return Err(format!(
-                "its client is {client}, and those above are of another kind: give each operation a \
-                 number or a name"
+                "its client is {client}, but earlier clients have a different type: give each \
+                 operation a number or a name"
             ));
         }
         match client {

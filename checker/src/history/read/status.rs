@@ -17,7 +17,7 @@ pub(super) fn outcome(outcome: &Value) -> Result<EventType, String> {
     };
     of_word(&word)
         .or_else(|| word.parse().ok().and_then(of_number))
-        .ok_or_else(|| format!("its outcome is ok, fail or info, not {outcome}"))
+        .ok_or_else(|| format!("its outcome must be ok, fail or info, not {outcome}"))
 }
 
 /// Reads the word for an outcome. Only *fail* says that an operation certainly had no effect: any

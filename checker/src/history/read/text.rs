@@ -163,8 +163,8 @@ impl<'a> Text<'a> {
     pub(super) fn cut_off_list(&self) -> Error {
         let Place { line, column } = self.place;
         let reason = format!(
-            "the text ends within the list of events (column {column}): the file is cut off. To \
-             judge what is there, close the list behind its last whole event"
+            "the input ends within the list of events (column {column}): the file is truncated. To \
+             check the events it has, close the list after the last complete one"
         );
         Error::Line { path: self.path.into(), line: line as usize, reason }
     }

@@ -33,9 +33,9 @@ impl Thousands {
     pub(super) fn finish(self) -> Option<(Place, String)> {
         let ((place, time), other) = self.doubtful.zip(self.other)?;
         let reason = format!(
-            "the time `{time}` may have a decimal point or a sign between thousands, as others are \
-             written like `{other}`: write all times without signs between thousands, and with \
-             equally many decimals"
+            "the time `{time}` may have a decimal point or a thousands separator, as others are \
+             written like `{other}`: write all times without thousands separators and with the \
+             same number of decimals"
         );
         Some((place, reason))
     }

@@ -42,7 +42,7 @@ impl Times {
         let time = |(role, value): &(Role, Value)| {
             moment::nanoseconds(value, unit(fields, *role).unwrap_or(unnamed))
         };
-        let begin = time(&values[0])?.ok_or("it has no begin")?;
+        let begin = time(&values[0])?.ok_or("it has no start time")?;
         let end = match time(&values[1])? {
             None => time(&values[2])?.map(|duration| begin.saturating_add(duration)),
             end => end,
@@ -79,8 +79,8 @@ impl Times {
         let are_both = moments.largest > 0 && durations.largest > 0;
         if are_both && moments.has_point != durations.has_point {
             return Err(
-                "begins and durations have no unit, and only some are whole numbers: write \
-                        the units into the names of the fields, such as `start_s` and `duration_ms`"
+                "start times and durations have no unit, and only some are integers: put the units \
+                 in the field names, such as `start_s` and `duration_ms`"
                     .into(),
             );
         }
@@ -117,8 +117,8 @@ impl Times {
         let is_ambiguous = self.has_known && largest > 0;
         if is_ambiguous || (self.are_seconds() && largest.saturating_mul(SECOND) >= NEVER) {
             return Err(format!(
-                "the unit of `{text}` in `{name}` is not clear beside the other times: write the \
-                 unit into the name of each field with times, such as `{}`",
+                "the unit of `{text}` in `{name}` is ambiguous given the other times: put the unit \
+                 in the name of each time field, such as `{}`",
                 if unit.is_some() { "start_ms".into() } else { format!("{name}_ms") }
             ));
         }

@@ -146,7 +146,8 @@ impl<R: Read> Read for Expansion<R> {
         let packed_bytes = self.packed_bytes.load(Ordering::Relaxed);
         let bytes_max = packed_bytes.saturating_mul(self.expansion_max).max(EXPANSION_FREE_BYTES);
         if self.bytes > bytes_max {
-            let what = format!("it unpacks to more than {} times its size", self.expansion_max);
+            let what =
+                format!("it decompresses to more than {} times its size", self.expansion_max);
             return Err(input::exceeded(&what, "--max-expansion"));
         }
         Ok(length)
@@ -161,7 +162,8 @@ fn cut_off(error: io::Error) -> io::Error {
     if !is_early {
         return error;
     }
-    let advice = "the packed file is cut off: `gzip -dc` or `zstd -dc` unpacks what is there";
+    let advice =
+        "the compressed file is truncated: recover the readable part with `gzip -dc` or `zstd -dc`";
     io::Error::new(io::ErrorKind::UnexpectedEof, advice)
 }
 

@@ -40,9 +40,7 @@ pub(super) fn porcupine(event: &Event, out: &mut dyn Write) -> Result<(), EventE
     let key = match &event.key {
         Some(Value::String(key)) => quoted(key),
         _ => {
-            return Err(EventError::Unsupported(
-                "an operation without a key that is a text".into(),
-            ));
+            return Err(EventError::Unsupported("an operation without a string key".into()));
         }
     };
     let value = match (event.f.as_str(), &event.value) {

@@ -59,7 +59,7 @@ impl FromStr for Format {
         let format = FORMATS.iter().find(|(_, known)| *known == name);
         format.map(|(format, _)| *format).ok_or_else(|| {
             let known: Vec<_> = FORMATS.iter().map(|(_, name)| *name).collect();
-            format!("unknown form `{name}`; known are {}", known.join(", "))
+            format!("unknown format `{name}`; known are {}", known.join(", "))
         })
     }
 }
@@ -71,7 +71,7 @@ pub enum WriteError {
     #[error("cannot write")]
     Io(#[from] io::Error),
     /// The form cannot represent an event.
-    #[error("line {line}: the form `{format}` cannot represent {reason}")]
+    #[error("line {line}: the format `{format}` cannot represent {reason}")]
     Unsupported {
         /// The line of the history that was read, from 1.
         line: usize,

@@ -162,7 +162,7 @@ impl<'a> Explainer<'a> {
             reason.shown.extend(shown);
             return reason;
         };
-        steps.push(format!("It was certainly replaced by {}.", describe(later)));
+        steps.push(format!("It was definitely overwritten by {}.", describe(later)));
         shown.push(later);
         if proof != later {
             steps.push(format!("The new value was read by {}.", describe(proof)));

@@ -14,8 +14,8 @@ pub(super) const LOST: Kind = Kind {
     needs_end: true,
     mutants: lost,
     description: "A broker never delivers a message whose `publish` it acknowledged.",
-    advice: "It shows if the queue is found empty after the last fault, and for longer than \
-             `redelivers_within`. At-most-once delivery permits it.",
+    advice: "Detected if the queue is found empty after the last fault, and for longer than \
+         `redelivers_within`. At-most-once delivery permits it.",
 };
 
 pub(super) const DUPLICATED: Kind = Kind {
@@ -31,7 +31,7 @@ pub(super) const INVENTED: Kind = Kind {
     name: "invented_message",
     mutants: |history, count| from_empty_queue(history, count, invented),
     description: "A broker delivers a message that no client published.",
-    advice: "It shows if every `publish` records its message.",
+    advice: "Detected if every `publish` records its message.",
     ..DUPLICATED
 };
 

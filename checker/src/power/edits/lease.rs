@@ -13,16 +13,16 @@ pub(super) const GRANT_WHILE_HELD: Kind = Kind {
     needs_end: false,
     mutants: grant_while_held,
     description: "A lease is granted to a client that was rejected because another held it.",
-    advice: "It shows if the holder could still rely on the lease when the response arrived. Let \
-             clients hold their leases for longer, and renew them.",
+    advice: "Detected if the holder could still rely on the lease when the response arrived. Let \
+         clients hold their leases for longer, and renew them.",
 };
 
 pub(super) const REUSED_TOKEN: Kind = Kind {
     name: "reused_token",
     mutants: reused_token,
     description: "A lease is granted with the fencing token of the grant before it.",
-    advice: "It shows if the earlier token had arrived before the request. Give `clients` a lower \
-             `count`, or `workload` more `keys`, so that fewer requests overlap.",
+    advice: "Detected if the earlier token had arrived before the request. Give `clients` a lower \
+         `count`, or `workload` more `keys`, so that fewer requests overlap.",
     ..GRANT_WHILE_HELD
 };
 

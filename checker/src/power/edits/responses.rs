@@ -14,7 +14,7 @@ pub(super) const STALE: Kind = Kind {
     needs_end: false,
     mutants: stale,
     description: "An operation gets the last different response to the same request.",
-    advice: "It shows if the change in between had completed before the request. Give `workload` \
+    advice: "Detected if the change in between had completed before the request. Give `workload` \
              more `keys`, so that fewer operations overlap.",
 };
 
@@ -22,7 +22,7 @@ pub(super) const CHANGED: Kind = Kind {
     name: "changed_response",
     mutants: changed,
     description: "One value in the response of an operation is changed.",
-    advice: "It shows if the file of the object says what the operation returns.",
+    advice: "Detected if the object file specifies the result of the operation.",
     ..STALE
 };
 

@@ -14,15 +14,15 @@ pub(super) const LOST: Kind = Kind {
     needs_end: false,
     mutants: lost,
     description: "No consumer gets an entry of a stream.",
-    advice: "It shows if its `send` was acknowledged with an offset, and a consumer got past it.",
+    advice: "Detected if its `send` was acknowledged with an offset, and a consumer got past it.",
 };
 
 pub(super) const SKIPPED: Kind = Kind {
     name: "skipped_entry",
     mutants: |history, count| in_one_poll(history, count, 1, |list, at| drop(list.remove(at))),
-    description: "One poll passes over an entry of a stream.",
-    advice: "It shows if the consumer's position is known before and after. Let consumers go on \
-             where they were, and poll more often.",
+    description: "One poll skips an entry of a stream.",
+    advice: "Detected if the consumer's position is known before and after. Let consumers resume \
+             from their last position, and poll more often.",
     ..LOST
 };
 
@@ -32,7 +32,7 @@ pub(super) const DUPLICATED: Kind = Kind {
         in_one_poll(history, count, 1, |list, at| list.insert(at, list[at].clone()))
     },
     description: "A poll returns an entry of a stream twice.",
-    advice: "It shows in every poll, unless the stream may repeat entries.",
+    advice: "Detected in every poll, unless the stream may repeat entries.",
     ..LOST
 };
 
@@ -50,7 +50,7 @@ pub(super) const INVENTED: Kind = Kind {
         in_one_poll(history, count, 1, |list, at| list[at][1] = invented(list[at][1].take()))
     },
     description: "A poll returns a value that no producer sent.",
-    advice: "It shows if the history has the sends of the producers.",
+    advice: "Detected if the history has the sends of the producers.",
     ..LOST
 };
 

@@ -85,7 +85,7 @@ impl Totals {
         };
         let is_unwritten = !is_too_old && register.is_unwritten(found);
         if is_unwritten {
-            self.findings.add("value that nobody wrote", || register.unwritten(found.read));
+            self.findings.add("value never written", || register.unwritten(found.read));
         }
         self.wrong_reads += usize::from(is_too_old || is_unwritten);
     }
@@ -179,7 +179,7 @@ impl Totals {
         let Some((age, missed)) = self.possible else {
             let reason = match self.reads {
                 0 => "no read succeeded",
-                _ => "no write had certainly taken effect before the last read began",
+                _ => "no write had definitely taken effect before the last read began",
             };
             return Some(reason.into());
         };

@@ -263,8 +263,8 @@ impl<'a> Register<'a> {
                 None => "The value was there before the first write.".into(),
                 Some(_) => self.written("The value was written by", found.source, &mut shown),
             },
-            self.written("It was certainly replaced by", found.replaced_by, &mut shown),
-            format!("That was over {} before the read began.", duration(found.age)),
+            self.written("It was definitely overwritten by", found.replaced_by, &mut shown),
+            format!("That had completed {} before the read began.", duration(found.age)),
         ];
         violation(read, summary, steps, shown)
     }

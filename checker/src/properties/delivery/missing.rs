@@ -142,9 +142,11 @@ impl Doubt {
     ) -> String {
         match (self, replies.strays.first()) {
             (Self::NotDrained, _) => "and the queue was not found empty after that".into(),
-            (Self::NoLimit, _) => "which consumers may hold; say by `redelivers_within` how soon \
-                                   the broker delivers them again"
-                .into(),
+            (Self::NoLimit, _) => {
+                "which consumers may hold; set `redelivers_within` to the time within which the \
+                 broker redelivers them"
+                    .into()
+            }
             (Self::TooEarly, _) => format!(
                 "which consumers may hold; the empty queue was watched for {}, and the broker has \
                  {} to deliver them again",

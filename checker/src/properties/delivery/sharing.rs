@@ -24,8 +24,8 @@ pub(super) fn doubts(messages: &ByMessage<'_>, replies: &Replies) -> Vec<String>
     };
     let describe = |copies: Copies<'_>| {
         format!(
-            "{}message {} was published {} times, and one of them seems to have come after its \
-             ack, or not to have come again; publish distinct messages to find out which",
+            "{}message {} was published {} times, and one of them seems to have been delivered \
+             after its ack, or never redelivered; publish distinct messages to find out which",
             at_queue(copies.traffic, copies.message.queue),
             copies.words(),
             copies.publishes.len()

@@ -36,10 +36,10 @@ impl<'a> Copies<'a> {
         let (words, last) = (self.words(), self.receive(delivery));
         let again = match is_contested {
             true => {
-                "It was not delivered again. The acks that may be about it are too few for all \
-                     the messages that they may be about."
+                "It was not delivered again. There are too few matching acks to cover it and the \
+                 other messages they may refer to."
             }
-            false => "Nobody acknowledged it, and it was not delivered again.",
+            false => "No consumer acknowledged it, and it was not delivered again.",
         };
         let steps = vec![received(last, &words), again.into(), self.empty(drain, looks)];
         let summary = format!("message {words} was not delivered again");
@@ -105,7 +105,7 @@ impl<'a> Copies<'a> {
     /// A doubt: a message came again after an ack that fits several deliveries.
     pub(super) fn maybe_again(&self, ack: u32) -> String {
         format!(
-            "{}message {} came again after the ack in line {}, which may be about another \
+            "{}message {} was redelivered after the ack in line {}, which may refer to another \
              delivery; record the tag in each ack",
             at_queue(self.traffic, self.message.queue),
             self.words(),

@@ -62,13 +62,13 @@ impl<'a> Explainer<'a> {
     ) -> Violation {
         let step = |Call { request, .. }: &Call| match request.effect.grants() {
             true if request.expiry > self.history.time(request.invoked as usize) => {
-                format!("{} It is good until {}.", self.sentence(request), seconds(request.expiry))
+                format!("{} It is valid until {}.", self.sentence(request), seconds(request.expiry))
             }
             _ => self.sentence(request),
         };
         let last = &calls[calls.len().saturating_sub(SENTENCES_MAX)..];
         let mut steps: Vec<_> = last.iter().map(step).collect();
-        steps.push("A correct server gives these responses in no order of the requests.".into());
+        steps.push("No order of the requests leads a correct server to these responses.".into());
         let mut shown: Vec<_> = calls.iter().map(|call| self.view(call.request.place)).collect();
         if let Some(own) =
             self.other_acquisition(culprit).filter(|it| !shown.contains(&self.view(it.place)))

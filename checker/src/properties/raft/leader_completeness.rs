@@ -207,7 +207,7 @@ mod tests {
             (report.verdict, report.detail.as_str()),
             (
                 crate::verdict::Verdict::Unknown,
-                "the traces do not show the log of 1 leader: nothing was proved"
+                "the traces do not show the log of 1 leader, so the result is unknown"
             )
         );
         // Nor does another one that had everything speak for it.

@@ -31,7 +31,7 @@ pub fn check(traces: &[Trace]) -> CheckReport {
             }
         }
     }
-    let good = format!("{} adopted or taken back in time", counted(judged, "configuration"));
+    let good = format!("{} adopted or rolled back in time", counted(judged, "configuration"));
     conclude(NAME, judged, "no node had to adopt a configuration", good, violations)
 }
 
@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn members_are_adopted_and_taken_back() {
-        let good = |count: &str| format!("{count} adopted or taken back in time");
+        let good = |count: &str| format!("{count} adopted or rolled back in time");
         let adopted = LEADER.to_string() + FOLLOWER + "n2.1 1 members n1,n2,n3,n4\n";
         valid(check, &adopted, &good("1 configuration"));
         let back = adopted.clone() + "n2.1 2 truncate 2\nn2.1 2 members n1,n2,n3";
@@ -214,7 +214,7 @@ mod tests {
         valid(
             check,
             &restart("2@1 a,b\nn1.2 1 members n1,n2,n3,n4"),
-            "1 configuration adopted or taken back in time",
+            "1 configuration adopted or rolled back in time",
         );
         let who = "n1.2 does not use the members n1, n2, n3, n4, though it restarted with a log that has them";
         refuted(check, &restart("2@1 a,b\nn1.2 1 members n1,n2,n3"), who, &["line 1 of its trace"]);

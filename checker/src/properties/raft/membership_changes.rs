@@ -150,7 +150,7 @@ fn unfinished(joint: Place<'_>, commit: Place<'_>) -> Violation {
         vec![
             joint.cite("had committed the joint configuration"),
             commit.cite(format_args!("still used it more than {UNFINISHED_MAX} entries later")),
-            "Until the final configuration is in force, the old voters are needed, too.".into(),
+            "Until the final configuration takes effect, the old voters are needed, too.".into(),
         ],
     )
 }

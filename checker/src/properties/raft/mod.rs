@@ -99,7 +99,7 @@ fn conclude(
         violations.truncate(VIOLATIONS_MAX);
         CheckReport::invalid(name, detail, violations)
     } else if judged == 0 {
-        CheckReport::new(name, Verdict::Unknown, format!("{nothing}: nothing was proved"))
+        CheckReport::new(name, Verdict::Unknown, format!("{nothing}, so the result is unknown"))
     } else {
         CheckReport::new(name, Verdict::Valid, good)
     }

@@ -21,7 +21,7 @@ pub(crate) fn check(name: &str, wire: &[Trace], history: &History) -> Option<Che
         term_monotone::NAME => check_terms(wire, history),
         _ => super::check(name, wire)?,
     };
-    Some(CheckReport { detail: format!("{}, by what the nodes sent", report.detail), ..report })
+    Some(CheckReport { detail: format!("{} (observed on the wire)", report.detail), ..report })
 }
 
 /// A node that lost its disk may return as a new member at the same address, and begin anew.

@@ -99,7 +99,7 @@ fn every_kind_of_operation_must_be_served_again() {
     assert_eq!(refused("unreachable"), Verdict::Invalid);
     let not_asked = judged(&served[..2]);
     assert_eq!(not_asked.verdict, Verdict::Valid);
-    assert!(not_asked.detail.ends_with("nobody asked for cas"), "{}", not_asked.detail);
+    assert!(not_asked.detail.ends_with("no client attempted cas"), "{}", not_asked.detail);
 }
 
 #[test]

@@ -271,7 +271,7 @@ impl Sessions<'_> {
             .guarantees
             .iter()
             .map(|guarantee| match count(guarantee) {
-                0 => format!("{} not judged", guarantee.name()),
+                0 => format!("{} not checked", guarantee.name()),
                 count => format!("{} {count} times", guarantee.name()),
             })
             .collect();

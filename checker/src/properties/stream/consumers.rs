@@ -68,7 +68,7 @@ impl<'a> Analysis<'a> {
             Position::Anywhere => None,
             Position::Beginning => Some("It had sought to the beginning of the log.".into()),
             Position::At(from) => Offset::of(self.history.values(), from)
-                .map(|from| format!("It had to go on from offset {from}.")),
+                .map(|from| format!("It had to resume from offset {from}.")),
             Position::After(last) => Some(format!("It had got offset {} before.", offset(last))),
             Position::Before(next) => Some(format!("It got offset {} later.", offset(next))),
         }

@@ -394,7 +394,7 @@ impl<'a> Reader<'a> {
     fn doubt(&mut self, call: Call<'a>) {
         if call.is_ok() {
             let line = self.history.view(call.place as usize).line();
-            let reason = "returned something else than a list of [offset, value]";
+            let reason = "returned something other than a list of [offset, value]";
             self.doubts.push(format!("the poll in line {line} {reason}"));
         }
     }

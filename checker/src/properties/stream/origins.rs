@@ -168,7 +168,7 @@ impl Analysis<'_> {
         findings.add(kind, || {
             let source = match send {
                 Some((send, how)) => self.step(send, &format!("sent it, {how}")),
-                None => "Nobody sent it.".into(),
+                None => "No producer sent it.".into(),
             };
             let (poll, summary) = (self.witness(entry), format!("{kind}: {}", self.entry(entry)));
             let shown: Vec<_> = send.iter().map(|(send, _)| *send).collect();

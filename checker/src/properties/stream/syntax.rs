@@ -23,7 +23,8 @@ pub(crate) const SYNTAX: Syntax = Syntax {
     complete,
 };
 
-const OFFSETS: &str = "an offset is a whole number, also as a string, or an ID such as \"1700-0\"";
+const OFFSETS: &str =
+    "an offset must be an integer (possibly in a string) or an ID such as \"1700-0\"";
 
 fn validate(history: &History, options: &CheckOptions) -> Result<(), String> {
     let objection = unreadable(history)
@@ -99,7 +100,7 @@ fn unreadable_step(values: &Values, call: Call<'_>, step: Step) -> Option<String
             ))
         }
         Step::Poll { from, .. } if start(values, from).is_none() => Some(format!(
-            "this poll begins at {}; {OFFSETS}, or null to continue behind the last poll",
+            "this poll begins at {}; {OFFSETS}, or null to continue after the last poll",
             shown(from)
         )),
         _ => None,

@@ -81,11 +81,11 @@ fn describe_parts(values: &Values, side: usize, value: ValueId) -> String {
     match side {
         SENT => format!(
             "no poll returned {value}, but one returned a part of it; record a batch as one send \
-             for each entry, and each value in the same form in sends and polls"
+             for each entry, and each value in the same format in sends and polls"
         ),
         _ => format!(
-            "no send has {value}, but one has a part of it; record each value in the same form in \
-             sends and polls"
+            "no send has {value}, but one has a part of it; record each value in the same format \
+             in sends and polls"
         ),
     }
 }

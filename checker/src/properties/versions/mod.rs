@@ -401,9 +401,11 @@ impl<'a> Versions<'a> {
             Order::RealTime => match self.written[self.slots[number] as usize] {
                 Written { again: true, .. } => Err("was written several times"),
                 Written { writer: NONE, .. } if access.value == ValueId::NIL => Ok(Version::at(0)),
-                Written { writer: NONE, .. } => Err("was written by nobody who may have succeeded"),
+                Written { writer: NONE, .. } => {
+                    Err("was not written by any operation that may have succeeded")
+                }
                 Written { version, .. } if version.is_older_than(version) => {
-                    Err("was read before anybody began to write it")
+                    Err("was read before any write of it began")
                 }
                 written => Ok(written.version),
             },

@@ -277,7 +277,7 @@ fn differ(model: Consistency, promise: Promise, first_seed: u64) {
             Verdict::Invalid => invalid += 1,
             Verdict::Unknown => {
                 // Nothing is proved if no transaction depends on another, or none succeeded.
-                assert!(detail.contains("nothing was proved") && is_explained, "{}", shown());
+                assert!(detail.contains("the result is unknown") && is_explained, "{}", shown());
                 undecided += 1;
                 continue;
             }

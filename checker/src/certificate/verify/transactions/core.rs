@@ -32,14 +32,14 @@ impl Verifier<'_> {
         for place in core {
             self.name(ValueId::NIL, *place)?;
             if facts.transactions[*place as usize].outcome == Outcome::Fail {
-                return refuse(format!("{} certainly did not happen", self.describe(*place)));
+                return refuse(format!("{} definitely did not happen", self.describe(*place)));
             }
         }
         let mut search = Search::new(facts, core, time, allows_snapshots(level));
         match search.finds_order(self.steps_max) {
             Some(false) => Ok(()),
             Some(true) => refuse("an order explains all transactions of the core".into()),
-            None => Err(Refusal::Undecided("to try every order of the core is too much".into())),
+            None => Err(Refusal::Undecided("the core has too many orders to try them all".into())),
         }
     }
 }

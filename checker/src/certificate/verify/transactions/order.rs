@@ -42,7 +42,7 @@ impl Verifier<'_> {
                     let transaction = &facts.transactions[*place as usize];
                     if transaction.outcome == Outcome::Fail {
                         return refuse(format!(
-                            "{} certainly did not happen",
+                            "{} definitely did not happen",
                             self.describe(*place)
                         ));
                     }

@@ -153,8 +153,8 @@ impl<'a> Explainer<'a> {
         let failed = writers.iter().find(|change| !change.may_have_happened());
         let later = writers.iter().find(|change| !self.has_begun(change));
         let place = match written {
-            0 => "The beginning of the text".into(),
-            _ => format!("The text after its first {}", counted(written, "byte")),
+            0 => "The beginning of the string".into(),
+            _ => format!("The string after its first {}", counted(written, "byte")),
         };
         match (failed, later) {
             (Some(failed), _) => self.reason(
@@ -220,7 +220,7 @@ impl<'a> Explainer<'a> {
         })?;
         let put = put.view;
         let sentence =
-            format!("The text does not begin with the last put before it: {}.", describe(put));
+            format!("The string does not begin with the last put before it: {}.", describe(put));
         self.reason("stale read", sentence, &[put])
     }
 
@@ -244,7 +244,7 @@ impl<'a> Explainer<'a> {
             self.changes.iter().filter(|change| change.text.contains(&later.text)).count() == 1
         };
         let later = later.filter(is_from);
-        let missing = format!("The text lacks an acknowledged append: {}", describe(append));
+        let missing = format!("The string lacks an acknowledged append: {}", describe(append));
         match later {
             Some(later) => self.reason(
                 "lost append",
@@ -263,7 +263,7 @@ impl<'a> Explainer<'a> {
                 && !self.may_be_replaced(**get)
         })?;
         let sentence = format!(
-            "The text does not begin with the result of an earlier get, although no put can have \
+            "The string does not begin with the result of an earlier get, although no put can have \
              replaced it since: {}.",
             describe(*earlier)
         );
@@ -282,7 +282,7 @@ impl<'a> Explainer<'a> {
         for change in found {
             if let Some(first) = latest.filter(|first| precedes(change.view, first.view)) {
                 let sentence = format!(
-                    "{} comes before {} in the text, but was written after it: {}; {}.",
+                    "{} comes before {} in the string, but was written after it: {}; {}.",
                     shown(&first.text),
                     shown(&change.text),
                     describe(change.view),

@@ -91,7 +91,7 @@ trait System: Sized {
             }
             tokio::time::sleep(POLL).await;
         }
-        anyhow::bail!("no node leads")
+        anyhow::bail!("there is no leader")
     }
 
     /// Restarts a node and waits until it has caught up.
@@ -107,7 +107,7 @@ trait System: Sized {
             }
             tokio::time::sleep(POLL).await;
         }
-        anyhow::bail!("the node at place {place} did not catch up")
+        anyhow::bail!("the node at index {place} did not catch up")
     }
 }
 

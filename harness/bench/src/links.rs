@@ -59,7 +59,7 @@ impl Route {
             Self::Direct => "direct",
             Self::Bare => "bare forwarder",
             Self::Relay => "packet relay",
-            Self::Judging => "packet relay, every datagram judged",
+            Self::Judging => "packet relay, every datagram inspected",
         }
     }
 }
@@ -316,7 +316,7 @@ impl fmt::Display for LinksTable {
         if !self.pinned {
             writeln!(
                 f,
-                "The system does not let us stay on one core: round trips hold wake-ups of others.\n"
+                "Cannot pin threads to one core: round trips include cross-core wake-ups.\n"
             )?;
         }
         writeln!(

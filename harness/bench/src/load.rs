@@ -37,7 +37,7 @@ impl fmt::Display for LoadResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "{:.0}/s, p50 {:.2} ms, p99 {:.2} ms, {:.0} µs CPU an operation, {:.0} MB",
+            "{:.0}/s, p50 {:.2} ms, p99 {:.2} ms, {:.0} µs CPU per operation, {:.0} MB",
             self.per_second,
             self.p50.as_secs_f64() * 1e3,
             self.p99.as_secs_f64() * 1e3,

@@ -56,7 +56,8 @@ impl System for Cluster {
             format!("{}={at}", node_at(peer))
         });
         let peers: Vec<_> = peers.collect();
-        let ourselves = std::env::current_exe().context("who am I")?;
+        let ourselves =
+            std::env::current_exe().context("cannot find the path of this executable")?;
         let mut command = guarded(&ourselves, vec!["node".into()]);
         command.args(["--id", &name, "--listen", &self.addresses[place].to_string()]);
         command.args(["--peers", &peers.join(",")]).arg("--certs").arg(&self.dir);
@@ -144,7 +145,7 @@ impl Cluster {
     }
 
     fn network(&self) -> &PacketRelays {
-        self.network.as_ref().expect("only a cluster behind links is cut")
+        self.network.as_ref().expect("only a cluster behind relays can be partitioned")
     }
 }
 

@@ -31,26 +31,26 @@ pub(super) async fn measure(plan: &Plan) -> anyhow::Result<Vec<(String, Vec<Dura
     let mut outages = Vec::new();
     if plan.kills > 0 {
         let dir = scratch()?;
-        let what = "from the heal of a partition of each from each to the first acknowledged write";
+        let what = "from healing a full partition to the first acknowledged write";
         let took =
             measure_heals(dir.path(), plan.kills).await.map_err(|error| keep_logs(error, dir))?;
         outages.push((what.to_string(), took));
         let dir = scratch()?;
-        let what = "from the heal of a partition of the leader from the others until a write was acknowledged and that node had everything";
+        let what = "from healing the leader's isolation until a write was acknowledged and that node \
+             had caught up";
         let took =
             measure_rejoins(dir.path(), plan.kills).await.map_err(|error| keep_logs(error, dir))?;
         outages.push((what.to_string(), took));
     }
     if plan.restart_entries > 0 {
         let uncut = ["--snapshot-entries".to_string(), (2 * plan.restart_entries).to_string()];
-        for (options, how) in [(&[][..], "snapshots as by default"), (&uncut, "none in a snapshot")]
-        {
+        for (options, how) in [(&[][..], "default snapshots"), (&uncut, "no snapshots")] {
             let dir = scratch()?;
             let restarted = measure_restarts(dir.path(), plan.restart_entries, options).await;
             let took = restarted.map_err(|error| keep_logs(error, dir))?;
             let entries = plan.restart_entries;
             let what = format!(
-                "from a restart after {entries} entries ({how}) to the first answered read"
+                "from a restart after {entries} entries ({how}) to the first successful read"
             );
             outages.push((what, took));
         }
@@ -104,9 +104,9 @@ async fn rejoin(system: &Cluster) -> anyhow::Result<Duration> {
     for place in (0..NODES).filter(|place| *place != isolated) {
         newest = newest.max(index(system, place).await?);
     }
-    ensure!(missed_after < newest, "the leader was not cut off");
+    ensure!(missed_after < newest, "the leader was not isolated");
     while index(system, isolated).await? < newest {
-        ensure!(healed.elapsed() < RESTART_MAX, "the node that was cut off does not catch up");
+        ensure!(healed.elapsed() < RESTART_MAX, "the isolated node does not catch up");
         tokio::time::sleep(RESTART_POLL).await;
     }
     Ok(healed.elapsed())
@@ -115,7 +115,7 @@ async fn rejoin(system: &Cluster) -> anyhow::Result<Duration> {
 /// Returns the commit index of a node.
 async fn index(system: &Cluster, place: usize) -> anyhow::Result<u64> {
     let state = system.state(place).await;
-    Ok(state.with_context(|| format!("the node at place {place} does not answer"))?.index)
+    Ok(state.with_context(|| format!("the node at index {place} does not respond"))?.index)
 }
 
 async fn measure_restarts(

@@ -144,7 +144,7 @@ impl NullSystem {
                 Ok(cpu_time().saturating_sub(begin))
             })
         });
-        let address = address.recv().context("the system that does nothing did not start")?;
+        let address = address.recv().context("the no-op system did not start")?;
         Ok(Self { address, thread, stop })
     }
 
@@ -157,7 +157,7 @@ impl NullSystem {
     ) -> anyhow::Result<Recording> {
         let _ = self.stop.send(());
         let used = self.thread.join();
-        let used = used.map_err(|_| anyhow!("the system that does nothing panicked"))??;
+        let used = used.map_err(|_| anyhow!("the no-op system panicked"))??;
         let null_system = used.as_secs_f64() / duration.as_secs_f64();
         Ok(Recording { protocol, rate, null_system })
     }
@@ -187,7 +187,8 @@ impl fmt::Display for Recording {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "clients and recorder over {}: {:.0} recorded operations/s against a system that does nothing (which took {:.0} % of a core)",
+            "clients and recorder over {}: {:.0} recorded operations/s against a no-op system \
+             (which took {:.0} % of a core)",
             self.protocol,
             self.rate,
             self.null_system * 100.0

@@ -40,7 +40,7 @@ impl Path {
         match self {
             Self::Bridge => "kernel bridge",
             Self::Switch => "switch",
-            Self::Judging => "switch, every packet judged",
+            Self::Judging => "switch, every packet inspected",
         }
     }
 }
@@ -69,7 +69,7 @@ pub fn bench_switch(plan: &LinksPlan) -> anyhow::Result<SwitchTable> {
     let plan = *plan;
     // The thread takes its network namespace and its choice of core with it.
     let thread = std::thread::spawn(move || {
-        enter_network_namespace().context("cannot make a network namespace")?;
+        enter_network_namespace().context("cannot create a network namespace")?;
         measure(&plan)
     });
     thread.join().map_err(|_| anyhow!("the measurement panicked"))?
@@ -231,7 +231,7 @@ fn cpu_time_of_ports() -> anyhow::Result<Duration> {
         if name.starts_with("port ") {
             let times = std::fs::read_to_string(thread.join("schedstat"))?;
             let running = times.split(' ').next().and_then(|time| time.parse::<u64>().ok());
-            total += running.context("the kernel does not tell the CPU time of threads")?;
+            total += running.context("the kernel does not report the CPU time of threads")?;
         }
     }
     Ok(Duration::from_nanos(total))

@@ -55,7 +55,7 @@ impl Group {
             Self::Operations => "Operations",
             Self::Bugs => "Planted bugs",
             Self::Systems => "Systems",
-            Self::Mistakes => "Mistakes that a run would notice",
+            Self::Mistakes => "Mutants (mutation testing by `notices`)",
             Self::ExitCodes => "Exit codes",
         }
     }
@@ -103,36 +103,44 @@ impl Entry {
 
 /// The checks that every run has, as far as they apply, and that no workload names.
 const STANDING_CHECKS: [(&str, &str); 18] = [
-    (operations::NAME, "Each operation of the mix succeeded often enough to prove something."),
-    (faults_effective::NAME, "Each fault had an effect that was measured."),
+    (
+        operations::NAME,
+        "Each operation in the mix succeeded often enough for the checks to be meaningful.",
+    ),
+    (faults_effective::NAME, "Each fault had a measurable effect."),
     (final_reads::NAME, "Every object was read after the last fault had healed."),
     (
         power::NAME,
-        "What a pass is worth: how many mistakes the checks would have noticed, had the system \
-         made them. `faultline explain lost_write` says how a workload notices more of a kind.",
+        "Mutation testing: injects anomalies into the valid history and counts how many the \
+         checkers detect. `faultline explain lost_write` shows how to raise the score for one \
+         kind.",
     ),
-    (run_complete::NAME, "The run came to its end, and its recording is whole."),
-    (nodes_alive::NAME, "No node ended by itself, and each one was ready again after its faults."),
-    (node_logs::NAME, "No node printed a line that convicts the system, by its system file."),
+    (run_complete::NAME, "The run finished, and its history is complete."),
     (
-        disk_repairs::NAME,
-        "Nodes lacked entries of their logs only where a fault had damaged the disk.",
+        nodes_alive::NAME,
+        "No node crashed on its own, and each one became ready again after its faults.",
     ),
-    (wire_leaders::NAME, "The messages between nodes show one leader a term, like the traces."),
+    (node_logs::NAME, "No node logged a line that its system file defines as a violation."),
+    (disk_repairs::NAME, "Nodes lost log entries only where a fault had damaged the disk."),
+    (
+        wire_leaders::NAME,
+        "The messages between nodes show at most one leader per term, like the traces.",
+    ),
     (
         durable_copies::NAME,
-        "On how many disks a write was when it was acknowledged (`expect: { copies: majority }`).",
+        "How many disks held each write when it was acknowledged (`expect: { copies: majority \
+         }`).",
     ),
-    (recovery::NAME, "The cluster served again soon after the last fault (`recovers_within`)."),
+    (recovery::NAME, "The cluster recovered soon after the last fault (`recovers_within`)."),
     (convergence::NAME, "In the end, every member has the whole log."),
     (progress::NAME, "Operations succeeded while a majority was healthy."),
-    (host::NAME, "The machine was fast enough to blame lateness on the system."),
-    (split_votes::NAME, "Elections were split as often as the workload expects."),
+    (host::NAME, "The host was fast enough that delays can be attributed to the system."),
+    (split_votes::NAME, "Split votes occurred as often as the workload expects."),
     (
         messages_per_operation::NAME,
-        "How many messages the nodes of a program for Maelstrom sent for each operation.",
+        "Messages per operation sent by the nodes of a Maelstrom program.",
     ),
-    (follower_reads::NAME, "Followers answered as many reads as the workload expects."),
+    (follower_reads::NAME, "Followers served as many reads as the workload expects."),
     (skipped_checks::NAME, "The results of checks that `checks` leaves out. They do not count."),
 ];
 
@@ -147,30 +155,30 @@ const OPERATIONS: [(&str, &str); 30] = [
     ("enqueue", "Appends an element to a queue."),
     ("dequeue", "Removes the first element of a queue and returns it."),
     ("drain", "Removes all elements of a queue and returns them."),
-    ("publish", "Gives a message to a queue of a broker."),
-    ("receive", "Gets a message from a queue of a broker. [delivery, message]"),
-    ("ack", "Acknowledges a delivery, so that the message does not come again."),
-    ("nack", "Gives a delivery back, so that the message comes again."),
-    ("acquire", "Takes a lock or a lease; returns its fencing token."),
-    ("release", "Gives a lock back."),
+    ("publish", "Publishes a message to a broker's queue."),
+    ("receive", "Receives a message from a broker's queue. [delivery, message]"),
+    ("ack", "Acknowledges a delivery, so that the message is not redelivered."),
+    ("nack", "Rejects a delivery, so that the message is redelivered."),
+    ("acquire", "Acquires a lock or a lease; returns its fencing token."),
+    ("release", "Releases a lock."),
     ("renew", "Extends a lease by its time to live."),
-    ("txn", "A transaction of several steps, which take effect together or not at all."),
+    ("txn", "An atomic transaction of several steps."),
     ("append", "Appends an element to a list; also a step of a transaction."),
     ("transfer", "Moves an amount between two accounts of a bank."),
-    ("generate", "Returns an identifier that nobody else ever gets."),
-    ("echo", "Sends a message that must come back."),
-    ("send", "Appends an entry to a log, a change to what others watch; returns its offset."),
+    ("generate", "Returns a globally unique identifier."),
+    ("echo", "Sends a message that must be echoed."),
+    ("send", "Appends an entry to a log, or a change to a watched stream; returns its offset."),
     (
         "poll",
         "Returns the next entries of a log, or the next changes of a watch. [[offset, value]]",
     ),
-    ("assign", "Gives logs to a consumer, which may then begin anywhere."),
-    ("subscribe", "Lets the system give logs to a consumer, and take them back at any time."),
-    ("commit", "Says that a consumer has processed a log up to an offset."),
+    ("assign", "Assigns logs to a consumer, which may then start at any offset."),
+    ("subscribe", "Lets the system assign logs to a consumer, and revoke them at any time."),
+    ("commit", "Commits the offset up to which a consumer has processed a log."),
     ("committed", "Returns the committed offset of a log; `null` if there is none."),
-    ("push", "Puts an element on a stack."),
+    ("push", "Pushes an element onto a stack."),
     ("pop", "Removes the top element of a stack and returns it."),
-    ("peek", "Returns the next element of a queue or a stack, and leaves it there."),
+    ("peek", "Returns the next element of a queue or a stack without removing it."),
 ];
 
 fn operation((name, text): (&str, &str)) -> Entry {
@@ -220,7 +228,7 @@ fn checks() -> Vec<Entry> {
 
 fn systems() -> Vec<Entry> {
     let example = |name| Some(format!("system: {{ kind: {name}, nodes: 3 }}"));
-    let raft = "The reference system: a key-value store on Raft, which is part of this program.";
+    let raft = "The reference system: a Raft key-value store built into Faultline.";
     let ready_made = READY_MADE.iter();
     let ready_made = ready_made
         .map(|system| Entry::new(system.name, leading_comment(system.text), example(system.name)));

@@ -122,11 +122,11 @@ impl Detection {
         let p = lower_bound(generic.found, generic.trials);
         // Rounded up, because it is a bound.
         let missed = ((1.0 - p).powf(clean_trials as f64) * 100.0).ceil() / 100.0;
-        let trials = if clean_trials == 1 { "trial" } else { "trials" };
+        let trials = if clean_trials == 1 { "run" } else { "runs" };
         format!(
-            "{clean_trials} clean {trials}: a bug of a class that we detect with probability {p:.2} \
-             per trial would have been missed with probability ≤ {missed:.2} (trials assumed \
-             independent; {} of {} trials found their planted bug, lower 95 % bound)",
+            "{clean_trials} clean {trials}: a bug of a class that we detect with probability \
+             {p:.2} per run would have been missed with probability ≤ {missed:.2} (runs assumed \
+             independent; {} of {} runs found their planted bug, lower 95 % bound)",
             generic.found, generic.trials
         )
     }
@@ -178,7 +178,7 @@ mod tests {
         let sets = ByKind { generic: tally, ..ByKind::default() };
         let detection = Detection { bugs: [("one".into(), sets)].into(), ..Detection::default() };
         let one = detection.worth(Kind::Generic, 1);
-        assert!(one.contains("probability 0.86 per trial") && one.contains("≤ 0.14"), "{one}");
+        assert!(one.contains("probability 0.86 per run") && one.contains("≤ 0.14"), "{one}");
         let two = detection.worth(Kind::Generic, 2);
         assert!(two.contains("≤ 0.02"), "{two}");
     }

@@ -99,7 +99,7 @@ impl Capability {
             }
             Self::ParentDeath => "allow prctl(PR_SET_PDEATHSIG) (seccomp profile of the container)",
             Self::Proc => "mount /proc, so that own processes are seen: mount -t proc proc /proc",
-            Self::Sync => "put --out on a file system with room that this user may write to",
+            Self::Sync => "put --out on a writable file system with free space",
             Self::Ecn => "use a kernel that passes ECN marks on loopback (sandboxes may not)",
             Self::Refusal => "let ICMP pass on loopback (sandboxes and packet filters may not)",
             Self::Limits => "allow prlimit(2) of own processes (seccomp profile of the container)",
@@ -107,10 +107,10 @@ impl Capability {
                 "allow ptrace(2) of own children: sysctl -w kernel.yama.ptrace_scope=1 or 0, in Docker \
                  --cap-add SYS_PTRACE; needs Linux on x86-64"
             }
-            Self::UdpBatches => "nothing needs it: without it relays make a call for each datagram",
-            Self::Wake => "use a quieter machine, or one with more processors",
+            Self::UdpBatches => "optional: without it, relays make one system call per datagram",
+            Self::Wake => "use a less loaded machine, or one with more CPUs",
             Self::PidNamespace => {
-                "nothing needs it; to have it, allow user namespaces (sysctl user.max_user_namespaces)"
+                "optional; to enable it, allow user namespaces (sysctl user.max_user_namespaces)"
             }
             Self::FileCalls => {
                 "use Linux 5.8 or newer, and allow seccomp(2) and pidfd_getfd(2) (seccomp profile of \

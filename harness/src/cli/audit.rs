@@ -26,33 +26,34 @@ const WORTH_TRIALS: u64 = 100;
 /// Arguments of an audit.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 every recipe found its bug, every broken harness was found out, and \
-the correct program was never convicted; 1 one of these failed; 2 bad usage; 3 interrupted, or a trial of the correct program was undecided; 4 the audit itself failed"
+    after_help = "Exit codes: 0 every recipe detected its bug, every harness mutant was detected, \
+        and there was no false positive; 1 one of these failed; 2 bad usage; 3 interrupted, or a \
+        run of the correct binary was unknown; 4 the audit itself failed"
 )]
 pub(super) struct AuditArguments {
-    /// The list of bugs, such as workloads/audit.yaml (docs/detection.md). Without it, show the
-    /// audit of this version
+    /// The list of bugs, such as workloads/audit.yaml (docs/detection.md). If omitted, show the
+    /// recorded audit of this version
     #[arg(value_name = "LIST")]
     list: Option<PathBuf>,
-    /// Audit these bugs only, and no broken harness
+    /// Audit only these bugs, and no harness mutants
     #[arg(long, value_name = "BUG,…", value_delimiter = ',')]
     bugs: Vec<String>,
     /// Run only this kind of workload
     #[arg(long, value_enum)]
     kind: Option<Kind>,
-    /// General workloads instead of those of the list; repeatable
+    /// Swarm (random) workloads to use instead of those in the list; repeatable
     #[arg(long, value_name = "FILE")]
     generic: Vec<PathBuf>,
-    /// The seeds of each workload, both ends included
+    /// Range of seeds for each workload, inclusive
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds, default_value = "1..5")]
     seeds: RangeInclusive<u64>,
-    /// Go on to the next bug as soon as one is found. The correct program runs with one seed only
+    /// Move to the next bug as soon as one is detected. The correct binary runs with one seed only
     #[arg(long)]
     until_found: bool,
-    /// How many trials run at a time
+    /// Number of parallel runs
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: u16,
-    /// Where the results go. The same audit continues there
+    /// Output directory. Repeating the same audit resumes it
     #[arg(long, value_name = "DIR", default_value = "audit")]
     out: PathBuf,
 }
@@ -207,14 +208,14 @@ fn inputs(list: &AuditList, generic: &[PathBuf]) -> Result<String, ExitCode> {
 /// Returns the result of a trial in one line.
 fn line(series: &Series, trial: &Trial, outcome: &Outcome) -> String {
     let subject = match &series.subject {
-        Subject::Correct => "correct program".into(),
+        Subject::Correct => "correct binary".into(),
         Subject::Bug(bug) => bug.clone(),
         Subject::Mutant(mutant) => format!("harness with {}", mutant.name()),
     };
     let word = match (series.found(outcome), &series.subject) {
-        (true, Subject::Correct) => "FALSE ALARM",
+        (true, Subject::Correct) => "FALSE POSITIVE",
         (true, _) => "found",
-        (false, _) if !outcome.decided => "undecided",
+        (false, _) if !outcome.decided => "unknown",
         (false, Subject::Correct) => "clean",
         (false, _) => "missed",
     };
@@ -222,7 +223,7 @@ fn line(series: &Series, trial: &Trial, outcome: &Outcome) -> String {
     let why = trial.error.clone().unwrap_or_else(|| checks.join(", "));
     let (name, seed) = (trial.plan.name(), trial.plan.seed);
     let line =
-        format!("{word:<9}  {subject}: {name}, seed {seed}, {:.0} s  {why}", outcome.seconds);
+        format!("{word:<14}  {subject}: {name}, seed {seed}, {:.0} s  {why}", outcome.seconds);
     sanitize::line(&line.trim_end())
 }
 

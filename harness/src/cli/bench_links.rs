@@ -14,7 +14,7 @@ use faultline_os::processes::namespace::own_user_namespace;
 #[derive(Debug, Args)]
 #[command(after_help = EXIT_CODES)]
 pub(super) struct BenchLinksArguments {
-    /// Round trips over each route, in each of five turns
+    /// Round trips per route, in each of five rounds
     #[arg(long, value_name = "N", default_value_t = 4_000, value_parser = clap::value_parser!(u32).range(100..))]
     pings: u32,
     /// How long to flood each route
@@ -22,7 +22,7 @@ pub(super) struct BenchLinksArguments {
     flood: Duration,
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 measured, 2 bad usage, 4 it could not be measured";
+const EXIT_CODES: &str = "Exit codes: 0 measured, 2 bad usage, 4 the benchmark failed";
 
 pub(super) fn bench_links(arguments: &BenchLinksArguments) -> ExitCode {
     // The switch needs network namespaces, and this works only before any thread starts.

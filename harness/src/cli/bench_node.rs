@@ -21,16 +21,15 @@ pub(super) struct BenchNodeArguments {
     /// Duration of each load
     #[arg(long, default_value = "5s", value_parser = super::check::duration)]
     duration: Duration,
-    /// How often to kill the leader, to cut and heal all links, and to isolate the leader
+    /// How many times to kill the leader, partition and heal all links, and isolate the leader
     #[arg(long, default_value_t = 7)]
     kills: usize,
-    /// Entries in the log of a node that is restarted; 0 restarts none
+    /// Log entries of the node in the restart benchmark; 0 skips that benchmark
     #[arg(long, value_name = "N", default_value_t = 1_000_000)]
     restart_entries: u64,
 }
 
-const EXIT_CODES: &str =
-    "Exit codes: 0 measured, 2 bad usage, 4 a node or the other system did not do what it should";
+const EXIT_CODES: &str = "Exit codes: 0 measured, 2 bad usage, 4 a node or the other system failed";
 
 /// A system for comparison.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

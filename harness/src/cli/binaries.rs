@@ -11,10 +11,10 @@ use faultline_spec::workload::{Workload, is_node_name};
 /// Arguments that name binaries.
 #[derive(Clone, Debug, Default, Args)]
 pub(super) struct BinaryArguments {
-    /// Another program for all nodes or, as n2=PATH, for one (docs/node.md); repeatable
+    /// Binary to run on all nodes or, as n2=PATH, on one (docs/node.md); repeatable
     #[arg(long, value_name = "[NODE=]PATH", value_parser = node_binary)]
     node_bin: Vec<(Option<String>, PathBuf)>,
-    /// The program to which the fault `upgrade` leads
+    /// Binary that the `upgrade` fault switches to
     #[arg(long, value_name = "PATH")]
     next_bin: Option<PathBuf>,
 }
@@ -47,7 +47,7 @@ impl BinaryArguments {
         for workload in workloads {
             if workload.needs_next_binary() && next.is_none() {
                 let name = &workload.name;
-                return Err(format!("{name} upgrades nodes: say with --next-bin to which binary"));
+                return Err(format!("{name} upgrades nodes: name the new binary with --next-bin"));
             }
             let names = workload.system.node_names();
             if let Some(stranger) = single.keys().find(|node| !names.contains(node)) {
@@ -81,7 +81,7 @@ impl BinaryArguments {
             }
             is_other_build |= !is_same;
         }
-        let note = "the run had another build of faultline; this one stands in for it";
+        let note = "the run used another build of faultline; using this build instead";
         Ok(is_other_build.then(|| note.to_string()))
     }
 
@@ -90,7 +90,7 @@ impl BinaryArguments {
         match (self.node_bin.as_slice(), &self.next_bin) {
             ([], None) => Ok(None),
             ([(None, _)], None) => Ok(Some(self.programs([])?.all)),
-            _ => Err("only a run with one program for all nodes can be made smaller".into()),
+            _ => Err("only a run with the same binary on all nodes can be shrunk".into()),
         }
     }
 
@@ -118,8 +118,8 @@ fn unnamed(flag: &str, binary: &BTreeMap<String, String>) -> String {
     let known = |name: &str| binary.get(name).map_or("unknown", String::as_str);
     let flag = if flag.ends_with('=') { flag.to_string() } else { format!("{} ", flag.trim_end()) };
     format!(
-        "run.json: the run had another program than this faultline: {} (SHA-256 {}). A recording \
-         alone starts no program; if you trust it, name it with {flag}PATH",
+        "run.json: the run used a binary other than this faultline: {} (SHA-256 {}). Binaries \
+         named in a run directory are not started automatically; if you trust it, pass {flag}PATH",
         known("path"),
         known("sha256")
     )

@@ -28,35 +28,34 @@ use super::shrink::folder_for_runs;
 /// Arguments of a bundle.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 written, 2 bad usage or a run without a violation, 3 written, but the \
-                  violation came back in no run, 4 it could not be written"
+    after_help = "Exit codes: 0 written, 2 bad usage or a run without a violation, 3 written, but \
+        the violation did not reproduce, 4 it could not be written"
 )]
 pub(super) struct BundleArguments {
     /// The directory of a run with a violation
     #[arg(value_name = "RUN_DIR")]
     run: PathBuf,
-    /// Where the bundle goes [default: WORKLOAD-SEED.tar.gz]
+    /// Output file [default: WORKLOAD-SEED.tar.gz]
     #[arg(long, short = 'o', value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Run the workload of the bundle N times, to say how often the violation comes back. With 0,
+    /// Run the bundled workload N times to measure how often the violation reproduces. With 0,
     /// nothing is started
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u32).range(..=1000))]
     tries: u32,
-    /// Keep the workload of the run
+    /// Do not shrink the workload
     #[arg(long)]
     no_shrink: bool,
-    /// How long to look for a smaller workload
+    /// Time limit for shrinking
     #[arg(long, value_name = "TIME", default_value = "5m", value_parser = humantime::parse_duration)]
     time: Duration,
-    /// The check whose violation to tell of [default: the first one of the report]
+    /// The check whose violation to report [default: the first one in the report]
     #[arg(long, value_name = "CHECK")]
     violation: Option<String>,
     #[command(flatten)]
     printed: OutputArguments,
     #[command(flatten)]
     binaries: BinaryArguments,
-    /// Start the programs that the recording's system file names. Only for recordings that you
-    /// trust
+    /// Start the executables named in the run's system file. Use only with runs that you trust
     #[arg(long)]
     trust: bool,
     #[command(flatten)]
@@ -106,16 +105,16 @@ impl<'a> Request<'a> {
         let is_known = arguments.trust || recording.workload.system.is_reference();
         if !is_known && arguments.tries > 0 {
             err!(
-                "faultline: nothing is started, because the run had a system file, which names \
-                 programs. If you trust it, add --trust: then the workload becomes smaller, and the \
-                 bundle says how often the violation comes back"
+                "faultline: not running anything, because the run's system file names \
+                 executables. If you trust it, add --trust to shrink the workload and measure \
+                 how often the violation reproduces"
             );
         }
         let exists_once = recording.workload.system.runs_already();
         if exists_once && is_known && arguments.tries > 0 {
             err!(
-                "faultline: nothing is started, because a search runs workloads side by side, and the \
-                 nodes of this run exist once"
+                "faultline: not running anything, because shrinking runs workloads in parallel, \
+                 which an existing cluster does not allow"
             );
         }
         let may_run = is_known && arguments.tries > 0 && !exists_once;
@@ -217,7 +216,7 @@ impl<'a> Request<'a> {
         journal.close();
         let found = best.filter(|found| found.rate.hits > 0);
         if found.is_none() {
-            err!("faultline: the violation came back in none of {}", journal.runs());
+            err!("faultline: the violation reproduced in none of {}", journal.runs());
         }
         let none = Rate { hits: 0, runs: u32::try_from(journal.count()).unwrap_or(u32::MAX) };
         Ok((found.as_ref().map_or(none, |found| found.rate), found))
@@ -322,14 +321,14 @@ impl<'a> Request<'a> {
                 let what = sanitize::line(&one.what);
                 out!("replaced     {what} by `{}`, {} times", one.by, one.times);
             }
-            out!("left out     data: what the nodes had on disk");
+            out!("left out     data: the nodes' data directories");
         }
         left_out.iter().for_each(|file| out!("left out     {}", sanitize::line(file)));
         for binary in bundle.binaries().iter().map(|binary| sanitize::line(binary)) {
-            out!("unchanged    {binary}: a binary, which may have paths of this machine");
+            out!("unchanged    {binary}: a binary, which may contain paths of this machine");
         }
         if let Some(rate) = evidence.rate {
-            out!("came back    {rate}");
+            out!("reproduced   {rate}");
         }
         out!("bundle       {} ({} KiB)", sanitize::line(&file.display()), bytes.div_ceil(1024));
     }
@@ -342,7 +341,7 @@ fn versions(info: &RunInfo) -> Vec<(String, String)> {
     let kernel = info.host.get("os").and_then(|os| os.as_str()).unwrap_or("unknown");
     let faultline = format!("{}{commit}", info.faultline);
     let rest = [("faultline", faultline), ("kernel", kernel.into())];
-    let program = hash.map(|hash| ("program of the nodes", hash));
+    let program = hash.map(|hash| ("node binary", hash));
     program.into_iter().chain(rest).map(|(name, version)| (name.into(), version)).collect()
 }
 

@@ -33,23 +33,23 @@ const OVERTIME: Duration = Duration::from_secs(10);
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct CampaignArguments {
-    /// A campaign file (docs/campaigns.md), or workload files, folders of them, or patterns such as
+    /// A campaign file (docs/campaigns.md), or workload files, directories, or patterns such as
     /// 'workloads/**/*.yaml'
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Seeds of each workload, both ends included [default: 1..10, or as many as --time allows]
+    /// Range of seeds for each workload, inclusive [default: 1..10, or as many as --time allows]
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
     seeds: Option<RangeInclusive<u64>>,
-    /// Start no trial after this time, as in 30m, and interrupt those that take 10s longer
+    /// Start no run after this time, such as 30m; runs still active 10s later are interrupted
     #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
     time: Option<Duration>,
-    /// The most trials at a time [default: the number of CPUs]
+    /// Maximum number of parallel runs [default: the number of CPUs]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
-    /// Where the results go
+    /// Output directory
     #[arg(long, value_name = "DIR", default_value = "campaign")]
     out: PathBuf,
-    /// Continue the campaign in this directory, without the trials that have a result there
+    /// Resume the campaign in this directory, skipping runs that already have a result
     #[arg(long, value_name = "DIR", conflicts_with = "out")]
     resume: Option<PathBuf>,
     /// Stop at the first violation that is not known
@@ -60,22 +60,23 @@ pub(super) struct CampaignArguments {
     stop_after: Option<u64>,
     #[command(flatten)]
     known: KnownArguments,
-    /// Run one of N equal parts, as in 2/8; `auto` asks Kubernetes, Slurm, GitLab or Buildkite
+    /// Run one of N equal shards, such as 2/8; `auto` reads it from Kubernetes, Slurm, GitLab or
+    /// Buildkite
     #[arg(long, value_name = "I/N", value_parser = |text: &str| text.parse::<Shard>())]
     shard: Option<Shard>,
-    /// Replace a value of every workload, as in clients.rate=500/s or faults.0.for=2s; repeatable
+    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
     settings: Vec<Setting>,
-    /// Make every node behave wrongly in this one way (docs/planted-bugs.md)
+    /// Plant this bug in every node (docs/planted-bugs.md)
     #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,
-    /// Another program for the nodes (docs/node.md)
+    /// Binary to run on the nodes (docs/node.md)
     #[arg(long, value_name = "PATH")]
     node_bin: Option<PathBuf>,
-    /// Simulate the trials instead of starting nodes (docs/simulation.md)
+    /// Use deterministic simulation instead of real nodes (docs/simulation.md)
     #[arg(long, conflicts_with = "node_bin")]
     simulate: bool,
-    /// Break clusters that Faultline did not start, without a question
+    /// Inject faults into existing clusters without asking for confirmation
     #[arg(long)]
     trust: bool,
     #[command(flatten)]
@@ -85,7 +86,7 @@ pub(super) struct CampaignArguments {
 /// Arguments that name accepted failures.
 #[derive(Debug, Args)]
 pub(super) struct KnownArguments {
-    /// Accept the violations that this file lists, one fingerprint a line
+    /// Tolerate the violations listed in this file, one fingerprint per line
     #[arg(long, value_name = "FILE")]
     allow_known: Option<PathBuf>,
 }
@@ -174,7 +175,7 @@ impl Campaign {
         }
         if interrupt.is_cancelled() {
             let folder = arguments.folder().display();
-            err!("faultline: interrupted; the same command with --resume {folder} goes on");
+            err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
         }
         if interrupt.is_cancelled() || is_incomplete {
             return Ok(summary.exit_code().merge(ExitCode::Undecided));
@@ -190,7 +191,7 @@ impl Campaign {
         let untested: Vec<_> =
             interrupted.into_iter().filter(|plan| known.insert(Case::of(plan))).collect();
         for plan in &untested {
-            err!("faultline: no trial of {} ended within --time", sanitize::line(&plan.title()));
+            err!("faultline: no run of {} finished within --time", sanitize::line(&plan.title()));
             let (cases, first_seed) = (vec![Case::of(plan)], plan.seed);
             self.archive.add_plan(CampaignPlan {
                 cases,
@@ -213,7 +214,7 @@ impl Campaign {
 /// Interrupts the trials that are still under way at a moment.
 async fn stop_at(moment: Instant, stop: CancellationToken) {
     tokio::time::sleep_until(moment.into()).await;
-    err!("faultline: --time is over: trials that are under way are interrupted, and do not count");
+    err!("faultline: --time has expired: runs in progress are interrupted and do not count");
     stop.cancel();
 }
 

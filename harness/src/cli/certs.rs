@@ -16,7 +16,7 @@ const SECONDS_A_DAY: u64 = 24 * 60 * 60;
 #[derive(Debug, Args)]
 #[command(after_help = EXIT_CODES)]
 pub(super) struct CertsArguments {
-    /// Directory of the certificates; an authority or a certificate that exists there is kept
+    /// Certificate directory; an existing CA or certificate is kept
     dir: PathBuf,
     /// Names for the certificates: n1, n2, … for nodes, anything else for clients
     #[arg(required = true)]
@@ -26,17 +26,18 @@ pub(super) struct CertsArguments {
     days: u64,
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 every name has its certificate, 2 bad usage, or files that cannot be read or written";
+const EXIT_CODES: &str = "Exit codes: 0 every name has a certificate, 2 bad usage, or files that \
+    cannot be read or written";
 
 pub(super) fn certs(arguments: &CertsArguments) -> ExitCode {
     match sign(arguments) {
         Ok(made) if made.is_empty() => {
-            out!("every name has its certificate in {} already", arguments.dir.display());
+            out!("every name already has a certificate in {}", arguments.dir.display());
             ExitCode::Valid
         }
         Ok(made) => {
             let (dir, names) = (arguments.dir.display(), made.join(", "));
-            out!("{dir}: {names}, valid for {} days; keep ca.key to yourself", arguments.days);
+            out!("{dir}: {names}, valid for {} days; keep ca.key secret", arguments.days);
             ExitCode::Valid
         }
         Err(error) => super::fail(ExitCode::Usage, &error),
@@ -49,10 +50,12 @@ fn sign(arguments: &CertsArguments) -> anyhow::Result<Vec<String>> {
     for name in names {
         let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
         if !is_plain || name.is_empty() || name == "ca" {
-            bail!("`{name}` is not a name: letters, digits and hyphens, and not `ca`");
+            bail!(
+                "`{name}` is not a valid name: use letters, digits and hyphens; `ca` is reserved"
+            );
         }
     }
-    std::fs::create_dir_all(dir).with_context(|| format!("cannot make {}", dir.display()))?;
+    std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     let authority =
         Authority::load_or_create(dir)?.expiring(Duration::from_secs(days * SECONDS_A_DAY));
     let is_here = |name: &String, part: &str| dir.join(format!("{name}.{part}")).exists();
@@ -79,7 +82,10 @@ mod tests {
         assert_eq!(certs(&["n1", "n2"]).unwrap(), ["n2"]);
         assert_eq!((read("ca.pem"), read("n1.pem")), (authority, first));
         for bad in ["ca", "../n1", ""] {
-            assert!(certs(&[bad]).unwrap_err().to_string().contains("is not a name"), "{bad}");
+            assert!(
+                certs(&[bad]).unwrap_err().to_string().contains("is not a valid name"),
+                "{bad}"
+            );
         }
         std::fs::remove_file(place.path().join("n2.key")).unwrap();
         assert_eq!(certs(&["n1", "n2"]).unwrap(), ["n2"], "half a pair is none");

@@ -24,7 +24,7 @@ use super::output::OutputArguments;
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct CheckArguments {
-    /// A run directory, or a history file in any form (docs/recordings.md)
+    /// A run directory, or a history file in any supported format (docs/recordings.md)
     path: PathBuf,
     #[command(flatten)]
     judging: JudgeArguments,
@@ -34,12 +34,12 @@ pub(super) struct CheckArguments {
     /// Draw the shortest cycles of transactions into this directory, as SVG and for Graphviz
     #[arg(long, value_name = "DIR")]
     drawings: Option<PathBuf>,
-    /// Write a page with the verdict and a timeline to this file
+    /// Write an HTML report with the verdict and a timeline to this file
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
     #[command(flatten)]
     output: OutputArguments,
-    /// Judge a history while it is written, until the first violation, its end, or Ctrl-C
+    /// Check a history while it is being written, until the first violation, its end, or Ctrl-C
     /// (docs/online.md)
     #[arg(long)]
     follow: bool,
@@ -55,10 +55,10 @@ pub(super) struct CheckArguments {
 /// Limits of a check. Over a limit it is undecided (exit 3), never a pass.
 #[derive(Clone, Debug, Args)]
 pub(super) struct LimitArguments {
-    /// How long the search may take
+    /// Time limit for the checker's search
     #[arg(long, default_value = "60s", value_parser = duration)]
     time_limit: Duration,
-    /// How much memory the search may use
+    /// Memory limit for the checker's search
     #[arg(long, default_value = "4g", value_parser = bytes)]
     memory_limit: u64,
 }
@@ -85,14 +85,14 @@ fn contradiction(arguments: &CheckArguments) -> Option<String> {
         );
     }
     if report.is_some() && !(path.is_dir() || located(path).is_file()) {
-        return Some("--report reads the recording twice, so it needs a plain file".into());
+        return Some("--report reads the history twice, so it needs a regular file".into());
     }
     let inputs = [path.clone(), path.join("history.jsonl"), path.join("run.json")];
     let same = |output: &PathBuf| inputs.iter().any(|input| output_file::is_same(output, input));
     let mut outputs = [(certificate, "certificate"), (report, "report")].into_iter();
     let (output, name) =
         outputs.find_map(|(output, name)| Some((output.as_ref().filter(|o| same(o))?, name)))?;
-    Some(format!("{} is the recording: the {name} would replace it", output.display()))
+    Some(format!("{} is the history: the {name} would overwrite it", output.display()))
 }
 
 pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
@@ -117,7 +117,7 @@ pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
             Ok(FollowOutcome::Violation(judgement)) => {
                 show(arguments, &judgement);
                 if arguments.report.is_some() {
-                    err!("faultline: the recording still grows: --report was not written");
+                    err!("faultline: the history is still growing: --report was not written");
                 }
                 return judgement.verdict.into();
             }
@@ -132,10 +132,12 @@ pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
     let judged = &analysis.judged;
     if judged.judgement.operations.is_empty() {
         let path = arguments.path.display();
-        err!("faultline: there is no operation in {path}: nothing was proved");
+        err!("faultline: there is no operation in {path}, so the verdict is unknown");
     } else if arguments.judging.model.is_none() && !arguments.path.is_dir() {
         let model = judged.model;
-        arguments.output.announce(&format!("judged as {model} (guessed; --model chooses another)"));
+        arguments
+            .output
+            .announce(&format!("checked as {model} (guessed; --model chooses another)"));
     }
     show(arguments, &judged.judgement);
     arguments.judging.advise(&analysis);
@@ -159,13 +161,13 @@ fn write_beside(
     }
     if let Some(directory) = &arguments.drawings {
         draw(directory, &judged.drawings).map_err(|error| {
-            let reason = format!("cannot draw into {}: {error}", directory.display());
+            let reason = format!("cannot write drawings to {}: {error}", directory.display());
             super::fail(ExitCode::RunFailed, &reason)
         })?;
     }
     if let Some(path) = &arguments.certificate {
         let Some(certificate) = &judged.certificate else {
-            let reason = format!("no certificate: a check of {} gives no proofs", judged.model);
+            let reason = format!("no certificate: the {} checker produces no proofs", judged.model);
             return Err(super::fail(ExitCode::Usage, &reason));
         };
         if !certificate.is_complete() {

@@ -17,12 +17,14 @@ pub(super) struct CleanupArguments {
     /// The directory of runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
     out: PathBuf,
-    /// Run the commands of system files that end the faults of killed runs, without a question
+    /// Run the system files' commands that heal the faults of killed runs, without asking for
+    /// confirmation
     #[arg(long)]
     trust: bool,
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 nothing is left to undo, 2 there is no such directory, 4 something could not be undone";
+const EXIT_CODES: &str = "Exit codes: 0 nothing is left to undo, 2 there is no such directory, 4 \
+    something could not be undone";
 
 pub(super) fn cleanup(arguments: &CleanupArguments) -> ExitCode {
     let report = match undo(&arguments.out) {
@@ -36,7 +38,7 @@ pub(super) fn cleanup(arguments: &CleanupArguments) -> ExitCode {
     }
     tell(&report);
     for run in &report.running {
-        out!("faultline: {}: still runs; left alone", sanitize::line(&run.display()));
+        out!("faultline: {}: still running; skipped", sanitize::line(&run.display()));
     }
     if failed { ExitCode::RunFailed } else { ExitCode::Valid }
 }
@@ -52,8 +54,8 @@ pub(super) fn clean_before_run(out: &Path) {
             if !report.repairs.is_empty() {
                 let out = out.display();
                 err!(
-                    "faultline: a killed run may have left faults in force on a cluster: see \
-                      `faultline cleanup --out {out}`"
+                    "faultline: a killed run may have left faults active on a cluster: see \
+                     `faultline cleanup --out {out}`"
                 );
             }
         }

@@ -19,17 +19,17 @@ use super::input_limits::InputLimitArguments;
 #[derive(Debug, Args)]
 #[command(after_help = EXIT_CODES)]
 pub(super) struct ConvertArguments {
-    /// A history in any form, packed or not, or a run directory
+    /// A history in any supported format, optionally compressed, or a run directory
     input: PathBuf,
-    /// Output form: json, edn, jepsen-log, porcupine or parquet (docs/formats.md). By default the
-    /// extension of the output decides: .jsonl .edn .log .txt .parquet
-    #[arg(long, value_name = "FORM")]
+    /// Output format: json, edn, jepsen-log, porcupine or parquet (docs/formats.md). Defaults to
+    /// the output's extension: .jsonl .edn .log .txt .parquet
+    #[arg(long, value_name = "FORMAT")]
     to: Option<Target>,
     /// Output file [default: standard output]
     #[arg(long, short)]
     output: Option<PathBuf>,
-    /// Compression: gzip or zstd. By default a second extension .gz or .zst of the output decides
-    #[arg(long, value_name = "PACKING")]
+    /// Compression: gzip or zstd. Defaults to the output's second extension, .gz or .zst
+    #[arg(long, value_name = "COMPRESSION")]
     compress: Option<Compression>,
     /// Meaning of `[key value]` in Jepsen's histories: a key with a value, or one value. Detected
     /// by default
@@ -62,7 +62,9 @@ impl FromStr for Target {
     }
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 written, 2 bad usage, a malformed history or one that the form cannot hold, 3 written without a last line that is cut off, 4 the output cannot be written";
+const EXIT_CODES: &str = "Exit codes: 0 written, 2 bad usage, a malformed history or one that the \
+    format cannot represent, 3 written without a truncated last line, 4 the output cannot be \
+    written";
 
 /// The meaning of a list of two.
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -96,14 +98,14 @@ pub(super) fn convert(arguments: &ConvertArguments) -> ExitCode {
         Err(error) => return super::fail(ExitCode::Usage, &error),
     };
     if let Some(line) = history.cut_off() {
-        err!("{}: line {line} is cut off, and was left out", input.display());
+        err!("{}: line {line} is truncated and was skipped", input.display());
     }
     if let Target::History(format) = target
         && history.loses_sessions(format)
     {
         err!(
-            "faultline: some operations of a client begin when its last one ends. A {format} has \
-             them under several process numbers, so check sessions in {}",
+            "faultline: some operations start at the instant their client's previous one ends. A \
+             {format} splits them over several process numbers, so check session guarantees in {}",
             input.display()
         );
     }
@@ -140,13 +142,14 @@ fn form_and_compression(arguments: &ConvertArguments) -> Result<(Target, Compres
     let compression = arguments.compress.unwrap_or(compression_by_extension);
     match arguments.to.or(target_by_extension) {
         Some(Target::Parquet) if compression != Compression::None => {
-            Err("a Parquet file cannot be packed with gzip or zstd: nothing could read it".into())
+            Err("a Parquet file cannot be compressed with gzip or zstd: no tool could read it"
+                .into())
         }
         Some(Target::Parquet) if arguments.output.is_none() => {
             Err("a Parquet file needs --output".into())
         }
         Some(target) => Ok((target, compression)),
-        None => Err("choose a form with --to json, edn, jepsen-log, porcupine or parquet".into()),
+        None => Err("choose a format with --to json, edn, jepsen-log, porcupine or parquet".into()),
     }
 }
 
@@ -232,9 +235,9 @@ mod tests {
             let error = form_and_compression(&arguments(words)).unwrap_err();
             assert!(error.contains(reason), "{error}");
         };
-        check_wrong(&["in"], "choose a form");
-        check_wrong(&["in", "-o", "out.xyz"], "choose a form");
-        check_wrong(&["in", "-o", "out.parquet.gz"], "cannot be packed");
+        check_wrong(&["in"], "choose a format");
+        check_wrong(&["in", "-o", "out.xyz"], "choose a format");
+        check_wrong(&["in", "-o", "out.parquet.gz"], "cannot be compressed");
         check_wrong(&["in", "--to", "parquet"], "needs --output");
     }
 

@@ -25,8 +25,8 @@ pub(super) struct DiffArguments {
     output: OutputArguments,
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 no worse, 1 a new violation or a loss beyond the tolerance, 2 bad usage, \
-3 too few trials to tell";
+const EXIT_CODES: &str = "Exit codes: 0 no regression, 1 a new violation or a regression beyond \
+    the tolerance, 2 bad usage, 3 too few runs to tell";
 
 pub(super) fn diff(arguments: &DiffArguments) -> ExitCode {
     let read =

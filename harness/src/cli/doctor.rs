@@ -72,8 +72,8 @@ pub(super) fn refuse<'a>(
         }
     }
     if refused {
-        let reason =
-            "nothing was started: this machine lacks what was asked for (see `faultline doctor`)";
+        let reason = "nothing was started: this machine lacks a required capability (see \
+            `faultline doctor`)";
         return Err(super::fail(ExitCode::RunFailed, &reason));
     }
     Ok(())
@@ -82,7 +82,7 @@ pub(super) fn refuse<'a>(
 fn text(findings: &[ProbeResult]) -> String {
     let user = rustix::process::geteuid().as_raw();
     let screen = Screen::of(&std::io::stdout());
-    let mut tried = table(&["", "capability", "what was seen", "needed by"], &screen);
+    let mut tried = table(&["", "capability", "details", "needed by"], &screen);
     for ProbeResult { capability, outcome } in findings {
         let needed = needed_by(*capability);
         let needed = if needed.is_empty() { "nothing".to_string() } else { needed.join("; ") };

@@ -10,7 +10,7 @@ use faultline_spec::yaml::suggest;
 /// Arguments of an explanation.
 #[derive(Debug, Args)]
 pub(super) struct ExplainArguments {
-    /// Anything that `faultline list` names
+    /// Any name that `faultline list` prints
     #[arg(required = true)]
     name: Vec<String>,
 }

@@ -148,7 +148,7 @@ pub(super) fn wanted(
 ) -> Result<BTreeSet<String>, String> {
     let known = fingerprints(judgement);
     let first = first_fingerprint(judgement);
-    let first = first.ok_or("the run has no violation, so there is nothing to look for")?;
+    let first = first.ok_or("the run has no violation to reproduce")?;
     let begin = named.unwrap_or(&first);
     let wanted: BTreeSet<_> = known.iter().filter(|one| one.starts_with(begin)).cloned().collect();
     match wanted.is_empty() {

@@ -44,7 +44,10 @@ pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOu
         loop {
             match follower.catch_up()? {
                 Some(FollowOutcome::Violation(_)) if is_refuted(path, options) => {
-                    follower.print("the events alone do not show what this history means; it is checked at its end");
+                    follower.print(
+                        "this history cannot be interpreted event by event; it will be checked \
+                         when it ends",
+                    );
                     follower.is_checking = false;
                     continue;
                 }
@@ -55,7 +58,7 @@ pub(super) fn follow(path: &Path, options: &Settings) -> anyhow::Result<FollowOu
             tokio::select! {
                 () = tokio::time::sleep(POLL) => {}
                 _ = tokio::signal::ctrl_c() => {
-                    follower.print("interrupted: judging what there is");
+                    follower.print("interrupted: checking the history so far");
                     return Ok(FollowOutcome::JudgeAll);
                 }
             }
@@ -156,7 +159,7 @@ impl Follower {
         for (key, reason) in &followed.left {
             if self.reported.insert(key.clone()) {
                 let message =
-                    format!("{key} is not followed online: {reason}; it is judged at the end");
+                    format!("{key} is not checked online: {reason}; it will be checked at the end");
                 self.print(&message);
             }
         }
@@ -164,7 +167,7 @@ impl Follower {
             format!("followed to {:.1} s: {} lines", self.time as f64 / 1e9, self.lines.count);
         if followed.keys > 0 {
             let (keys, live) = (followed.keys, self.judge.live());
-            line += &format!(", {keys} keys, {live} values may still be found");
+            line += &format!(", {keys} keys, {live} values still possible");
         }
         line += "; no violation so far";
         match std::io::stderr().is_terminal() {
@@ -211,7 +214,7 @@ impl Lines {
     fn open(path: PathBuf, line_bytes_max: u64) -> anyhow::Result<Self> {
         let context = || format!("cannot read {}", path.display());
         if !std::fs::metadata(&path).with_context(context)?.is_file() {
-            bail!("{}: only a plain file can be followed", path.display());
+            bail!("{}: only a regular file can be followed", path.display());
         }
         let file = File::open(&path).with_context(context)?;
         let buffer = Vec::new();
@@ -257,7 +260,7 @@ impl Lines {
         let mut part = (&self.file).take(READ_BYTES as u64);
         let read = part.read_to_end(&mut self.buffer).with_context(context)?;
         if read == 0 && self.file.metadata().with_context(context)?.len() < self.position()? {
-            bail!("{}: the file has become shorter while it was followed", self.path.display());
+            bail!("{}: the file was truncated while it was being followed", self.path.display());
         }
         Ok(read > 0)
     }
@@ -377,6 +380,6 @@ mod tests {
         assert!(error.contains("line 3 is longer than 100 bytes"), "{error}");
         file.as_file().set_len(0).unwrap();
         let error = follower.catch_up().err().unwrap().to_string();
-        assert!(error.contains("has become shorter"), "{error}");
+        assert!(error.contains("was truncated"), "{error}");
     }
 }

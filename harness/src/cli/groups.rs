@@ -8,7 +8,7 @@ use clap::Command;
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Run", &["new", "validate", "plan", "run", "maelstrom", "replay", "report"]),
     ("Search", &["campaign", "simulate", "shrink", "bundle", "diff", "merge", "audit"]),
-    ("Judge recordings", &["check", "verify", "convert"]),
+    ("Check histories", &["check", "verify", "convert"]),
     ("Look up", &["list", "explain", "runs", "serve", "schema", "help"]),
     ("This machine", &["doctor", "cleanup", "prune", "completions", "man"]),
     ("Reference node", &["node", "kv", "certs", "bench-node", "bench-links"]),

@@ -40,14 +40,14 @@ pub(super) fn guard(arguments: GuardArguments) -> ExitCode {
         return ExitCode::RunFailed;
     }
     if let Err(error) = set_parent_process_death_signal(Some(Signal::KILL)) {
-        err!("faultline guard: cannot be bound to the harness: {error}");
+        err!("faultline guard: cannot tie this process to the harness: {error}");
         return ExitCode::RunFailed;
     }
     // The parent may have died before the signal was set, and then nobody will send it. A parent
     // outside our PID namespace has no pid here, and the whole namespace ends with it.
     let parent = getppid().map(|pid| pid.as_raw_nonzero().get());
     if parent.is_some() && parent != i32::try_from(arguments.parent).ok() {
-        err!("faultline guard: the harness is gone");
+        err!("faultline guard: the harness has exited");
         return ExitCode::RunFailed;
     }
     let [program, rest @ ..] = arguments.program.as_slice() else { return ExitCode::Usage };

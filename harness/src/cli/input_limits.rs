@@ -6,14 +6,14 @@ use clap::Args;
 /// How much a command may read. An input over a limit is refused (exit 2).
 #[derive(Clone, Debug, Args)]
 pub(super) struct InputLimitArguments {
-    /// How much text to read from a file, unpacked [default: 16g for a history of JSON lines, 4g
-    /// for all else]
+    /// Maximum size of an input file after decompression [default: 16g for a history of JSON lines,
+    /// 4g otherwise]
     #[arg(long, value_name = "BYTES", value_parser = bytes)]
     max_bytes: Option<u64>,
-    /// How long a line of JSON may be; at least 1m
+    /// Maximum length of a JSON line; at least 1m
     #[arg(long, value_name = "BYTES", default_value = "256m", value_parser = bytes)]
     max_line: u64,
-    /// How many times its own size a packed file may unpack to, beyond its first 16 MiB
+    /// Maximum expansion ratio of a compressed file, beyond its first 16 MiB
     #[arg(long, value_name = "FACTOR", default_value_t = InputLimits::default().expansion)]
     max_expansion: u64,
 }
@@ -43,5 +43,5 @@ pub(super) fn bytes(text: &str) -> Result<u64, String> {
     };
     let number =
         text[..text.len() - unit.len()].parse::<u64>().map_err(|error| error.to_string())?;
-    number.checked_mul(factor).ok_or_else(|| "more bytes than there are".to_string())
+    number.checked_mul(factor).ok_or_else(|| "the size is too large".to_string())
 }

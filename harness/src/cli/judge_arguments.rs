@@ -18,7 +18,7 @@ use super::field_arguments::FieldArguments;
 /// What a history file does not say itself.
 #[derive(Clone, Debug, Args)]
 pub(super) struct JudgeArguments {
-    /// Model of the history (docs/checks.md), or a file that describes the objects
+    /// Model of the history (docs/checks.md), or a file that defines a custom object
     /// (docs/objects.md) [default: guessed from the operations]
     #[arg(long, value_name = "MODEL|FILE", value_parser = ChoiceParser)]
     pub(super) model: Option<ModelChoice>,
@@ -28,8 +28,7 @@ pub(super) struct JudgeArguments {
     /// Options of the check (docs/checks.md): '{"negative_balances":true}'
     #[arg(long, value_name = "JSON", default_value = "{}")]
     options: CheckOptions,
-    /// Value with which every key, or only KEY, began (docs/recordings.md); repeatable
-    /// [default: empty]
+    /// Initial value of every key, or only of KEY (docs/recordings.md); repeatable [default: empty]
     #[arg(long, value_name = "[KEY=]VALUE")]
     initial: Vec<String>,
     #[command(flatten)]
@@ -72,8 +71,8 @@ impl JudgeArguments {
         (path.is_dir() && self.are_given()).then(|| {
             let history = path.join("history.jsonl");
             format!(
-                "a run directory says itself how it is judged: --model, --options and --initial go \
-                 with {}",
+                "a run directory defines its own checks: --model, --options and --initial apply \
+                 to {}",
                 history.display()
             )
         })
@@ -86,8 +85,8 @@ impl JudgeArguments {
         }
         if !judged.initial.is_empty() {
             err!(
-                "faultline: objects held something that nothing had written before. If they did not \
-                 begin empty, add {}",
+                "faultline: objects held values that no operation had written. If they did not \
+                 start empty, add {}",
                 judged.initial
             );
         }

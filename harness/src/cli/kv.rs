@@ -46,15 +46,16 @@ pub(super) struct KvArguments {
     /// Addresses of the nodes, as n1=127.0.0.1:4001,n2=127.0.0.1:4002
     #[arg(long, value_name = "NODE=ADDR", value_delimiter = ',', required = true, value_parser = super::node::node_address)]
     nodes: Vec<(NodeId, SocketAddr)>,
-    /// How long to try, as 5s or 500ms
+    /// Timeout, such as 5s or 500ms
     #[arg(long, default_value = "5s", value_parser = super::check::duration)]
     timeout: Duration,
     #[command(subcommand)]
     operation: Operation,
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 done, 1 refused (a cas that found another value, a lock that is held, a removed node that is added again), 2 bad usage, 3 it may have been done and nobody knows, 4 it was \
-certainly not done";
+const EXIT_CODES: &str = "Exit codes: 0 done, 1 refused (a cas that found another value, a lock \
+    that is held, a removed node that is added again), 2 bad usage, 3 outcome unknown, 4 \
+    definitely not applied";
 
 #[derive(Clone, Debug, Subcommand)]
 enum Operation {
@@ -101,7 +102,7 @@ enum Operation {
     Dequeue { key: String },
     /// Take a lock; prints its fencing token
     Acquire { key: String, owner: String },
-    /// Give a lock back
+    /// Release a lock
     Release { key: String, owner: String },
     /// Execute several steps atomically: '[["r","x",null],["w","y",5],["append","l",3]]'; prints
     /// the results of the reads
@@ -164,7 +165,7 @@ pub(super) fn kv(arguments: &KvArguments) -> ExitCode {
         if let Operation::Get { at: Some(node), .. } = arguments.operation {
             cluster.nodes.retain(|id, _| *id == node);
             if cluster.nodes.is_empty() {
-                let why = format!("--nodes does not say where {node} is");
+                let why = format!("--nodes has no address for {node}");
                 return super::fail(ExitCode::Usage, &why);
             }
         }
@@ -239,10 +240,10 @@ fn print_reply(ended: Reply) -> ExitCode {
             ExitCode::Violation
         }
         Reply::Answered(other) => {
-            super::fail(ExitCode::RunFailed, &format!("unexpected answer {other:?}"))
+            super::fail(ExitCode::RunFailed, &format!("unexpected response {other:?}"))
         }
         Reply::Unknown(reason) => {
-            let message = format!("it may have been done, or may yet be: {reason}");
+            let message = format!("outcome unknown, the operation may still take effect: {reason}");
             super::fail(ExitCode::Undecided, &message)
         }
         Reply::NotDone(reason) => super::fail(ExitCode::RunFailed, &format!("not done: {reason}")),
@@ -280,10 +281,10 @@ impl Cluster {
             let mut leader = None;
             match self.ask_one(places[0], request, deadline).await {
                 Ok(Response::NotLeader { leader: Some(known) }) => {
-                    reason = format!("{} did not lead when it was asked", known.0);
+                    reason = format!("{} was not the leader", known.0);
                     leader = Some(known);
                 }
-                Ok(Response::NotLeader { leader: None }) => reason = "no node leads".into(),
+                Ok(Response::NotLeader { leader: None }) => reason = "there is no leader".into(),
                 Ok(Response::Refused { reason: why }) => reason = why,
                 Ok(Response::Unknown { reason }) => return Reply::Unknown(reason),
                 Ok(response) => return Reply::Answered(response),
@@ -307,12 +308,12 @@ impl Cluster {
         request: &Request,
         deadline: Instant,
     ) -> Result<Response, Reply> {
-        let late = |_| Reply::NotDone(format!("{node} at {address}: no connection in time"));
+        let late = |_| Reply::NotDone(format!("{node} at {address}: connection timed out"));
         let connecting = self.client.connect(address, node);
         let connection = tokio::time::timeout_at(deadline, connecting).await.map_err(late)?;
         let connection =
             connection.map_err(|error| Reply::NotDone(format!("{node} at {address}: {error}")))?;
-        let late = |_| unanswered(request, &format!("{node}: no answer in time"));
+        let late = |_| unanswered(request, &format!("{node}: request timed out"));
         let answer =
             tokio::time::timeout_at(deadline, connection.call(request)).await.map_err(late)?;
         answer.map_err(|error| match &error {
@@ -344,7 +345,7 @@ impl Cluster {
         match self.ask_one(place, &Request::Status, Instant::now() + timeout).await {
             Ok(Response::Status(status)) => Ok(*status),
             Err(Reply::NotDone(reason) | Reply::Unknown(reason)) => Err(reason),
-            other => Err(format!("unexpected answer {other:?}")),
+            other => Err(format!("unexpected response {other:?}")),
         }
     }
 
@@ -361,7 +362,7 @@ impl Cluster {
                 return ExitCode::Valid;
             }
             if Instant::now() + PAUSE >= deadline {
-                return super::fail(ExitCode::RunFailed, &"no node says that it leads");
+                return super::fail(ExitCode::RunFailed, &"no node claims to be the leader");
             }
             tokio::time::sleep(PAUSE).await;
         }

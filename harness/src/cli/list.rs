@@ -22,7 +22,7 @@ pub(super) struct ListArguments {
     /// mistakes or exit-codes. Without it, everything but workloads
     #[arg(value_name = "WHAT", value_parser = listed)]
     what: Option<Listed>,
-    /// The folder of workloads [default: workloads, or those that come with the program]
+    /// The directory of workloads [default: workloads, or the built-in ones]
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }
@@ -39,7 +39,7 @@ fn listed(text: &str) -> Result<Listed, String> {
         _ => Group::from_str(text, false).map(Listed::Names).map_err(|_| {
             let groups = Group::ALL.iter().filter_map(ValueEnum::to_possible_value);
             let groups: Vec<_> = groups.map(|group| group.get_name().to_string()).collect();
-            format!("known are workloads, {}", groups.join(", "))
+            format!("expected one of workloads, {}", groups.join(", "))
         }),
     }
 }
@@ -54,7 +54,10 @@ pub(super) fn list(arguments: &ListArguments) -> ExitCode {
                 print(&rows(group));
                 out!("");
             }
-            out!("`faultline explain NAME` says more; `faultline list workloads` lists workloads");
+            out!(
+                "`faultline explain NAME` gives details; `faultline list workloads` lists \
+                 workloads"
+            );
         }
     }
     ExitCode::Valid

@@ -23,13 +23,13 @@ const NODES: u32 = 5;
 #[command(after_help = super::EXIT_CODES)]
 #[command(mut_arg("repeat", |repeat| repeat.visible_alias("test-count")))]
 pub(super) struct MaelstromArguments {
-    /// `test`, as in `maelstrom test`, which may be left out, and arguments of the program
+    /// `test`, as in `maelstrom test` (optional), and arguments for the program
     #[arg(hide = true)]
     words: Vec<String>,
     /// Maelstrom's workload
     #[arg(long, short, value_name = "NAME", default_value = "lin-kv")]
     workload: MaelstromWorkload,
-    /// The program of every node
+    /// The program to run on every node
     #[arg(long, value_name = "PROGRAM")]
     bin: PathBuf,
     /// The number of nodes, named n0, n1, …; overrides their names [default: 5]
@@ -47,30 +47,30 @@ pub(super) struct MaelstromArguments {
     /// How many seconds clients and faults run
     #[arg(long, value_name = "SECONDS", default_value_t = 60)]
     time_limit: u32,
-    /// The operations of all clients in a second
+    /// Operations per second, across all clients
     #[arg(long, value_name = "RATE", default_value_t = 5.0)]
     rate: f64,
     /// The number of clients; 4n is four for each node
     #[arg(long, value_name = "N", default_value = "1n", value_parser = Concurrency::parse)]
     concurrency: Concurrency,
-    /// The mean time that a message between nodes travels, in milliseconds
+    /// Mean network latency between nodes, in milliseconds
     #[arg(long, value_name = "MS", default_value_t = 0)]
     latency: u32,
-    /// How that time varies
+    /// Distribution of the latency
     #[arg(long, value_name = "KIND", default_value = "constant")]
     latency_dist: LatencyDistribution,
     /// Faults to inject, separated by commas
     #[arg(long, value_name = "FAULTS", value_delimiter = ',')]
     nemesis: Vec<Nemesis>,
-    /// How many seconds a fault lasts, and how many until the next one [default: 10, or less in a
-    /// short run]
+    /// Duration of each fault and of the pause before the next, in seconds [default: 10, or less in
+    /// a short run]
     #[arg(long, value_name = "SECONDS")]
     nemesis_interval: Option<f64>,
     /// The neighbours that `broadcast` names to each node
     #[arg(long, value_name = "SHAPE", default_value = "grid")]
     topology: Topology,
-    /// The share of operations that must succeed: `total`, or a number from 0 to 1
-    #[arg(long, value_name = "SHARE", value_parser = share)]
+    /// The fraction of operations that must succeed: `total`, or a number from 0 to 1
+    #[arg(long, value_name = "FRACTION", value_parser = share)]
     availability: Option<f64>,
     /// The consistency model of transactions [default: strict-serializable]
     #[arg(long, value_name = "NAME")]
@@ -79,19 +79,19 @@ pub(super) struct MaelstromArguments {
     /// a time
     #[arg(long, value_name = "N")]
     key_count: Option<u32>,
-    /// The most writes to a key of transactions or of `kafka`, after which a new key replaces it
+    /// Maximum writes per key, for transactions and `kafka`; a new key then replaces it
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     max_writes_per_key: Option<u32>,
     /// The maximum number of steps in a transaction
     #[arg(long, value_name = "N", default_value_t = 4)]
     max_txn_length: u32,
-    /// Without effect: the standard error of every node is in `logs/` of the run directory
+    /// Ignored: every node's stderr is in `logs/` of the run directory
     #[arg(long, hide = true)]
     log_stderr: bool,
-    /// Without effect: the messages are in `messages.jsonl` of the run directory
+    /// Ignored: messages are in `messages.jsonl` of the run directory
     #[arg(long, hide = true)]
     log_net_send: bool,
-    /// Without effect, as well
+    /// Ignored, like --log-net-send
     #[arg(long, hide = true)]
     log_net_recv: bool,
     /// Write the workload to this file, too; `faultline run FILE` runs it again
@@ -99,7 +99,7 @@ pub(super) struct MaelstromArguments {
     save: Option<PathBuf>,
     #[command(flatten)]
     options: RunOptions,
-    /// Arguments of the program; `--` may be left out before those that are no options
+    /// Arguments for the program; `--` is optional before arguments that are not options
     #[arg(last = true)]
     arguments: Vec<String>,
 }

@@ -8,7 +8,7 @@ use clap::{Args, CommandFactory};
 /// Arguments of man pages.
 #[derive(Debug, Args)]
 pub(super) struct ManArguments {
-    /// The folder for the pages, such as ~/.local/share/man/man1
+    /// Output directory, such as ~/.local/share/man/man1
     #[arg(value_name = "DIR")]
     folder: PathBuf,
 }

@@ -15,10 +15,10 @@ use super::output::OutputArguments;
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct MergeArguments {
-    /// The directories of the parts, in any order
+    /// The directories of the shards, in any order
     #[arg(required = true, value_name = "DIR")]
     parts: Vec<PathBuf>,
-    /// Where the results go
+    /// Output directory
     #[arg(long, value_name = "DIR", default_value = "campaign")]
     out: PathBuf,
     #[command(flatten)]

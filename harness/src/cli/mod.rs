@@ -60,8 +60,8 @@ use faultline_base::sanitize;
 /// The commit that this binary was built from, if that is known (`build.rs`).
 const COMMIT: Option<&str> = option_env!("FAULTLINE_COMMIT");
 
-/// Fault injection for replicated systems: run a workload against real processes, break the cluster
-/// on purpose, and prove from the recording whether it kept its promises.
+/// Jepsen-style testing of replicated systems: run a workload against real processes, inject
+/// faults, and check the recorded history for consistency violations.
 #[derive(Debug, Parser)]
 #[command(name = "faultline", version, after_help = EXIT_CODES)]
 struct Cli {
@@ -69,36 +69,36 @@ struct Cli {
     command: Command,
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 valid, 1 a violation, 2 bad usage or malformed input, 3 undecided or nothing proved, \
-4 the run itself failed";
+const EXIT_CODES: &str = "Exit codes: 0 pass, 1 fail (a violation), 2 bad usage or malformed \
+    input, 3 unknown, 4 the run itself failed";
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run workloads against a cluster, inject their faults, and judge what clients saw
+    /// Run workloads against a cluster, inject faults, and check the history
     Run(run::RunArguments),
     /// Run a program that was written for Maelstrom, with Maelstrom's own options
     Maelstrom(maelstrom::MaelstromArguments),
-    /// Simulate workloads in one thread, fast and the same for each seed
+    /// Run workloads in a fast, deterministic simulation
     Simulate(simulate::SimulateArguments),
-    /// Run workloads with many seeds, several at a time, and group what they find
+    /// Run workloads with many seeds in parallel, and group the failures
     Campaign(campaign::CampaignArguments),
     /// Merge the results of campaigns that ran on several machines
     Merge(merge::MergeArguments),
     /// Compare the campaigns of two versions: new violations, availability, latency
     Diff(diff::DiffArguments),
-    /// Repeat a run, and say how often its verdict comes back
+    /// Repeat a run, and report how often its verdict reproduces
     Replay(replay::ReplayArguments),
-    /// Find the smallest workload that still shows the violation of a run
+    /// Find the smallest workload that reproduces the violation of a run
     Shrink(shrink::ShrinkArguments),
-    /// Write one file with which others can repeat the violation of a run
+    /// Write an archive with which others can reproduce a violation
     Bundle(bundle::BundleArguments),
-    /// Judge a recording: a run directory or a bare history file
+    /// Check a run directory or a history file
     Check(check::CheckArguments),
-    /// Write the report of a recording again: page, JUnit and summary
+    /// Regenerate the reports of a run or history: HTML, JUnit and Markdown
     Report(report::ReportArguments),
     /// Write a new workload, with comments
     New(new::NewArguments),
-    /// Measure how well workloads find known bugs
+    /// Measure how well workloads detect known bugs
     Audit(audit::AuditArguments),
     /// Check workloads and system files without starting anything
     Validate(validate::ValidateArguments),
@@ -110,27 +110,27 @@ enum Command {
     Explain(explain::ExplainArguments),
     /// List earlier runs
     Runs(runs::RunsArguments),
-    /// Show and compare runs in a browser, also while they go on
+    /// Browse and compare runs, including live ones
     Serve(serve::ServeArguments),
     /// Remove old runs
     Prune(prune::PruneArguments),
-    /// Say which faults work on this machine
+    /// Show which faults work on this machine
     Doctor(doctor::DoctorArguments),
     /// Clean up after runs that were killed
     Cleanup(cleanup::CleanupArguments),
-    /// Write a history in another form: Jepsen's, Porcupine's, or Parquet for DuckDB
+    /// Convert a history to another format: Jepsen, Porcupine, or Parquet for DuckDB
     Convert(convert::ConvertArguments),
-    /// Check a certificate against its history, without trusting who wrote it
+    /// Verify a certificate against its history, independently of the checker
     Verify(verify::VerifyArguments),
-    /// Run a node of the reference system, or look into its data directory
+    /// Run a reference node, or inspect its data directory
     Node(node::NodeArguments),
-    /// Make certificates for nodes and clients that you start yourself
+    /// Generate TLS certificates for nodes and clients that you start yourself
     Certs(certs::CertsArguments),
-    /// Be a client of nodes that you started yourself
+    /// Send requests to reference nodes that you started yourself
     Kv(kv::KvArguments),
-    /// Measure writes, reads and elections of the reference system
+    /// Benchmark writes, reads and elections of the reference system
     BenchNode(bench_node::BenchNodeArguments),
-    /// Measure round trips and packets a second of the relays
+    /// Benchmark the latency and packet rate of the relays
     BenchLinks(bench_links::BenchLinksArguments),
     /// Print the JSON Schema of workloads or system files, for editors
     Schema(schema::SchemaArguments),
@@ -138,13 +138,13 @@ enum Command {
     Completions(completions::CompletionsArguments),
     /// Write man pages
     Man(man::ManArguments),
-    /// Become a program that ends when its parent does (used by `run`)
+    /// Execute a program that is killed when its parent exits (used by `run`)
     #[command(hide = true)]
     Guard(guard::GuardArguments),
     /// Be the first process of the PID namespace of a run (used by `run`)
     #[command(hide = true)]
     FirstProcess(first_process::FirstProcessArguments),
-    /// Become a program whose file operations may be disturbed (used by `run`)
+    /// Execute a program with fault injection into its file operations (used by `run`)
     #[command(hide = true)]
     Intercept(intercept::InterceptArguments),
 }

@@ -16,7 +16,8 @@ use super::check::duration;
 /// Arguments of a new workload. On a terminal, what is missing is asked for.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 written, 2 the workload would be invalid, 4 the file exists or cannot be written"
+    after_help = "Exit codes: 0 written, 2 the workload would be invalid, 4 the file exists or \
+        cannot be written"
 )]
 pub(super) struct NewArguments {
     /// The file to write
@@ -28,11 +29,11 @@ pub(super) struct NewArguments {
     /// The number of nodes [default: 5]
     #[arg(long, value_name = "N")]
     nodes: Option<u32>,
-    /// The kind of object (`faultline list objects`), or a file that describes it
+    /// The kind of object (`faultline list objects`), or a file that defines a custom one
     /// (docs/objects.md), with its path relative to the new workload [default: register]
     #[arg(long, value_name = "NAME")]
     kind: Option<String>,
-    /// The operations of all clients in a second [default: 200/s]
+    /// Operations per second, across all clients [default: 200/s]
     #[arg(long, value_name = "RATE")]
     rate: Option<String>,
     /// How long clients and faults run [default: 30s]
@@ -67,7 +68,7 @@ pub(super) fn new(arguments: &NewArguments) -> ExitCode {
                 super::command::quoted(file)
             );
             if let Some(weakness) = weakness {
-                err!("it would notice little: {weakness}");
+                err!("this workload would detect few bugs: {weakness}");
             }
             ExitCode::Valid
         }
@@ -81,7 +82,7 @@ pub(super) fn new(arguments: &NewArguments) -> ExitCode {
 fn write(file: &Path, text: &str) -> std::io::Result<()> {
     let created = std::fs::File::create_new(file);
     let mut created = created.map_err(|error| match error.kind() {
-        ErrorKind::AlreadyExists => std::io::Error::other("it exists already"),
+        ErrorKind::AlreadyExists => std::io::Error::other("it already exists"),
         _ => error,
     })?;
     created.write_all(text.as_bytes())
@@ -100,7 +101,7 @@ fn draft(arguments: &NewArguments) -> Result<Draft, dialoguer::Error> {
     let nodes = nodes.map_or_else(|| ask(asks, "Nodes", 5), Ok)?;
     let kind = name(kind, "Kind of object", Group::Objects, "register")?;
     let rate = rate.clone().map_or_else(
-        || ask(asks, "Operations a second", 200).map(|rate| format!("{rate}/s")),
+        || ask(asks, "Operations per second", 200).map(|rate| format!("{rate}/s")),
         Ok,
     )?;
     let seconds =
@@ -132,7 +133,7 @@ fn choose(question: &str, group: Group, default: &str) -> Result<String, dialogu
 fn choose_faults() -> Result<Vec<String>, dialoguer::Error> {
     let names: Vec<_> = Group::Faults.entries().into_iter().map(|entry| entry.name).collect();
     let usual = names.iter().map(|name| (name, FAULTS.contains(&name.as_str())));
-    let question = "Faults (space selects, enter ends)";
+    let question = "Faults (space selects, enter confirms)";
     let chosen = MultiSelect::new().with_prompt(question).items_checked(usual).interact()?;
     Ok(chosen.into_iter().map(|index| names[index].clone()).collect())
 }

@@ -47,14 +47,14 @@ struct ServeArguments {
     /// UDP address for peers and clients; port 0 lets the system choose
     #[arg(long)]
     listen: SocketAddr,
-    /// Addresses of the peers, as n2=ADDR,n3=ADDR; repeatable. The own name is ignored
+    /// Addresses of the peers, as n2=ADDR,n3=ADDR; repeatable. This node's own entry is ignored
     #[arg(long = "peers", visible_alias = "peer", value_name = "NODE=ADDR", value_delimiter = ',', value_parser = node_address)]
     peers: Vec<(NodeId, SocketAddr)>,
     /// The initial voters, as n1,n2,n3, the same at every start of every node. Others wait until
     /// they are added [default: all peers and the node itself]
     #[arg(long, value_name = "NODES", value_delimiter = ',')]
     members: Vec<NodeId>,
-    /// Addresses for clients, as n2=ADDR, for hints to the leader [default: those of --peers]
+    /// Client addresses, as n2=ADDR, used in leader hints [default: those of --peers]
     #[arg(long, value_name = "NODE=ADDR", value_delimiter = ',', value_parser = node_address)]
     advertise: Vec<(NodeId, SocketAddr)>,
     /// Directory of the durable state
@@ -69,17 +69,16 @@ struct ServeArguments {
     /// Number of starts of the node [default: the time in seconds]
     #[arg(long)]
     incarnation: Option<u64>,
-    /// Seed of the election time-outs [default: random]
+    /// Seed of the election timeouts [default: random]
     #[arg(long)]
     seed: Option<u64>,
     /// Start of the run on CLOCK_MONOTONIC, in nanoseconds
     #[arg(long, default_value_t = 0)]
     epoch: u64,
-    /// The shortest election time-out, in milliseconds; each is drawn between this and twice as
-    /// much
+    /// Minimum election timeout in milliseconds; each timeout is random, up to twice this value
     #[arg(long, value_name = "MS", default_value_t = faultline_run::cluster::ELECTION_TIMEOUT_MS)]
     election_timeout: u64,
-    /// End of the first election time-out, in nanoseconds since the start of the run
+    /// Expiry of the first election timeout, in nanoseconds since the start of the run
     #[arg(long)]
     first_election_at: Option<u64>,
     /// Take a snapshot and truncate the log after this many entries
@@ -87,13 +86,13 @@ struct ServeArguments {
     snapshot_entries: u64,
     /// How a leader confirms its leadership before a read: `read-index` asks a majority, `lease`
     /// trusts its clock and is not safe if processes are paused
-    #[arg(long, value_name = "HOW", default_value_t = Reads::ReadIndex)]
+    #[arg(long, value_name = "MODE", default_value_t = Reads::ReadIndex)]
     reads: Reads,
     /// What to do about a damaged data directory
     #[arg(long, value_enum, default_value_t = OnCorruption::Refuse)]
     on_corruption: OnCorruption,
-    /// The release that the cluster ran last, aaf388e or 8c82c0e. Needed only if the node asks for
-    /// it: these two treated commands beyond the size limits differently
+    /// The build that the cluster last ran, aaf388e or 8c82c0e (docs/upgrading.md). Needed only if
+    /// the node asks for it, because the two handled oversized commands differently
     #[arg(long, value_name = "COMMIT")]
     upgrade_from: Option<Predecessor>,
     /// Plant a bug in the node
@@ -117,7 +116,7 @@ pub(super) fn node_address(text: &str) -> Result<(NodeId, SocketAddr), String> {
     Ok((node.parse()?, address))
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 it was told to stop, 2 bad usage, 4 it could not go on";
+const EXIT_CODES: &str = "Exit codes: 0 stopped on request, 2 bad usage, 4 fatal error";
 
 /// Draws a seed from the time and the process id.
 fn any_seed() -> u64 {
@@ -171,7 +170,7 @@ fn serve(arguments: ServeArguments) -> ExitCode {
     let founders = match founders(id, &nodes, &arguments.members) {
         Ok(founders) => founders,
         Err(stranger) => {
-            let told = format!("--members: there is no address of {stranger} among --peers");
+            let told = format!("--members: {stranger} has no address in --peers");
             return super::fail(ExitCode::Usage, &told);
         }
     };

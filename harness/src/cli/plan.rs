@@ -18,10 +18,10 @@ use super::run::load;
 pub(super) struct PlanArguments {
     /// The workload
     file: PathBuf,
-    /// Seed of everything random [default: that of the workload, or 1]
+    /// Random seed [default: the workload's, or 1]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Replace a value of every workload, as in clients.rate=500/s or faults.0.for=2s; repeatable
+    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
     settings: Vec<Setting>,
     /// Print each fault as JSON on a line of its own
@@ -52,7 +52,7 @@ pub(super) fn plan(arguments: &PlanArguments) -> ExitCode {
         }
         out!("{}", heading(workload, seed));
         if !workload.drawn.is_empty() {
-            out!("Drawn by this seed:");
+            out!("Generated from this seed:");
         }
         for Drawn { path, value } in &workload.drawn {
             out!("  {}: {value}", words(path));

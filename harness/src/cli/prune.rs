@@ -11,14 +11,15 @@ use faultline_results::old_runs::{self, Pruning};
 /// Arguments of pruning.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Exit codes: 0 done, 2 bad usage, or there is no such directory, 4 a run could not be removed"
+    after_help = "Exit codes: 0 done, 2 bad usage, or there is no such directory, 4 a run could \
+        not be removed"
 )]
 #[group(id = "conditions", required = true, multiple = true, args = ["keep", "older_than"])]
 pub(super) struct PruneArguments {
-    /// Keep so many of the newest runs
+    /// Number of most recent runs to keep
     #[arg(long, value_name = "N")]
     keep: Option<usize>,
-    /// Remove only runs that are older, as in 7d or 12h
+    /// Remove only runs older than this, such as 7d or 12h
     #[arg(long, value_name = "AGE", value_parser = super::check::duration)]
     older_than: Option<Duration>,
     /// Only list what would be removed

@@ -51,7 +51,7 @@ impl Recording {
         let wrong = |name: &str, error: &dyn std::fmt::Display| {
             format!("{}: {error}", dir.join(name).display())
         };
-        let needed = "a run directory of faultline is needed";
+        let needed = "expected a Faultline run directory";
         let info = RunInfo::read(&dir).map_err(|error| format!("{error:#}; {needed}"))?;
         let plant = info.planted.as_deref().map(str::parse::<PlantedBug>).transpose();
         let plant = plant.map_err(|error| wrong("run.json", &error))?;
@@ -124,8 +124,8 @@ fn workload(
     let wrong = |name: &str, objection: &str| format!("{}: {objection}", dir.join(name).display());
     let first_problem =
         |problems: Diagnostics| problems.to_string().lines().next().unwrap_or_default().to_string();
-    let refusal = "the run names programs of its own. A recording alone starts no program; if you \
-                   trust it, add --trust";
+    let refusal = "the run names its own executables, which are not started automatically; if you \
+        trust it, add --trust";
     if info.folder.is_some() && trust == Trust::Nothing {
         return Err(wrong("run.json", refusal));
     }

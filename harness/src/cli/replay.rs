@@ -33,7 +33,7 @@ pub(super) struct ReplayArguments {
     out: PathBuf,
     #[command(flatten)]
     output: OutputArguments,
-    /// Other binaries than in the run, to see whether the violation still happens
+    /// Binaries to use instead of the run's, to see whether the violation still reproduces
     #[command(flatten)]
     binaries: super::binaries::BinaryArguments,
     /// Leave out the planted bug of the run
@@ -41,8 +41,7 @@ pub(super) struct ReplayArguments {
     without_plant: bool,
     #[command(flatten)]
     limits: LimitArguments,
-    /// Start the programs that the recording's system file names. Only for recordings that you
-    /// trust
+    /// Start the executables named in the run's system file. Use only with runs that you trust
     #[arg(long)]
     trust: bool,
 }
@@ -83,7 +82,10 @@ fn read(arguments: &ReplayArguments) -> Result<(Recording, Programs), String> {
     if info.is_simulated() {
         let is_older = info.generator.is_none();
         let setting = if is_older { " --set clients.generator=1" } else { "" };
-        return Err(format!("a simulated run repeats itself: {}{setting}", info.command));
+        return Err(format!(
+            "a simulated run is deterministic; repeat it with: {}{setting}",
+            info.command
+        ));
     }
     // The programs of a system file are there because the user trusts it.
     if workload.system.is_reference()
@@ -126,7 +128,7 @@ async fn replay_all(
     let found = sanitize::line(&named(judgement)).to_string();
     let summary = json!({ "came_back": same, "runs": done, "recorded": judgement.verdict });
     if !arguments.output.json(&summary) {
-        out!("replay: {found} came back in {same} of {done} runs");
+        out!("replay: {found} reproduced in {same} of {done} runs");
     }
     code
 }
@@ -175,7 +177,7 @@ fn came_back(then: &Judgement, now: &Judgement) -> bool {
 fn named(judgement: &Judgement) -> String {
     let name = match judgement.verdict {
         Verdict::Valid => "valid",
-        Verdict::Unknown => "undecided",
+        Verdict::Unknown => "an unknown verdict",
         Verdict::Invalid => "a violation",
     };
     let worst = judgement.checks.iter().filter(|check| check.verdict == judgement.verdict);
@@ -195,7 +197,7 @@ fn tell_unmatched(dir: &Path) {
         let fault = event.fault.as_deref().unwrap_or("?");
         let what = if event.stage == Some(Stage::End) { "ended" } else { "began" };
         let (fault, why) = (sanitize::line(&fault), sanitize::line(&why));
-        out!("replay: {fault} {what} by its time, not by what had happened: {why}");
+        out!("replay: {fault} {what} at its recorded time, not on its trigger: {why}");
     }
 }
 

@@ -19,15 +19,14 @@ use super::judge_arguments::JudgeArguments;
 
 /// Arguments of a report.
 #[derive(Debug, Args)]
-#[command(
-    after_help = "Exit codes: 0 written, 2 bad usage or malformed input, 4 it could not be written. \
-`faultline check` returns the verdict"
-)]
+#[command(after_help = "Exit codes: 0 written, 2 bad usage or malformed input, 4 it could not be \
+        written. `faultline check` returns the verdict")]
 pub(super) struct ReportArguments {
-    /// The directory of a run or a campaign, or a history file in any form (docs/recordings.md)
+    /// The directory of a run or a campaign, or a history file in any supported format
+    /// (docs/recordings.md)
     path: PathBuf,
-    /// Write only the page, to this file [default: report.html and summary.md in a run directory,
-    /// or a page beside a history file]
+    /// Write only the HTML report, to this file [default: report.html and summary.md in a run
+    /// directory, or an HTML file next to a history file]
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Also write JUnit to this file
@@ -64,8 +63,8 @@ pub(super) fn report(arguments: &ReportArguments) -> ExitCode {
 fn campaign(arguments: &ReportArguments) -> ExitCode {
     let ReportArguments { path: folder, out, junit, judging, known, .. } = arguments;
     if out.is_some() || junit.is_some() || judging.are_given() {
-        let reason = "a campaign has its verdicts and a place for its reports: leave out --out, \
-                      --junit, --model, --options and --initial";
+        let reason = "a campaign has its own verdicts and report location: omit --out, --junit, \
+            --model, --options and --initial";
         return super::fail(ExitCode::Usage, &reason);
     }
     let read = known.read().and_then(|known| Ok((known, Results::read(folder)?)));
@@ -94,10 +93,13 @@ fn judgement(arguments: &ReportArguments) -> Result<Judgement, String> {
         return super::recording::judgement(path, &arguments.limits);
     }
     if !path.is_file() && path.exists() {
-        return Err(format!("{}: a report reads a plain file twice", path.display()));
+        return Err(format!(
+            "{}: a report reads the history twice, so it needs a regular file",
+            path.display()
+        ));
     }
     if out.iter().chain(junit).any(|file| output_file::is_same(file, path)) {
-        return Err(format!("{} is the recording: the report would replace it", path.display()));
+        return Err(format!("{} is the history: the report would overwrite it", path.display()));
     }
     let mut settings = judging.settings()?;
     settings.base = JudgeOptions {

@@ -32,14 +32,14 @@ use super::output::OutputArguments;
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct RunArguments {
-    /// Workload files, folders of them, patterns such as 'workloads/**/*.yaml', or workloads that
-    /// come with the program, such as quickstart
+    /// Workload files, directories, patterns such as 'workloads/**/*.yaml', or built-in workloads
+    /// such as quickstart
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Replace a value of every workload, as in clients.rate=500/s or faults.0.for=2s; repeatable
+    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
     settings: Vec<Setting>,
-    /// Replace the duration of every workload, as in 5s
+    /// Override the duration of every workload, such as 5s
     #[arg(long, value_name = "TIME", value_parser = |text: &str| Ok::<_, String>(Setting::duration(text)))]
     duration: Option<Setting>,
     #[command(flatten)]
@@ -47,18 +47,18 @@ pub(super) struct RunArguments {
     // One of the planted bugs, which help names.
     #[arg(long, value_name = "BUG", help = plant_help())]
     plant: Option<PlantedBug>,
-    /// Break the harness itself in this one way, for its own tests
+    /// Enable this harness mutant, for the harness's own tests
     #[arg(long, value_name = "MUTANT", hide = true)]
     sabotage: Option<Sabotage>,
     #[command(flatten)]
     binaries: super::binaries::BinaryArguments,
     #[command(flatten)]
     limits: super::check::LimitArguments,
-    /// Break clusters that Faultline did not start, without a question
+    /// Inject faults into existing clusters without asking for confirmation
     #[arg(long)]
     trust: bool,
-    /// This is a trial of a campaign, which has found out what this machine can do, and the SHA-256
-    /// of this program
+    /// Marks a run within a campaign, which has already probed this machine and computed this
+    /// binary's SHA-256
     #[arg(long, value_name = "SHA256", hide = true)]
     trial: Option<String>,
 }
@@ -66,10 +66,10 @@ pub(super) struct RunArguments {
 /// The options of all commands that run workloads.
 #[derive(Debug, Args)]
 pub(super) struct RunOptions {
-    /// Seed of everything random [default: that of the workload, or a new one]
+    /// Random seed [default: the workload's, or a new one]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Number of seeds in a row [default: that of the workload, or 1]
+    /// Number of consecutive seeds [default: the workload's, or 1]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     repeat: Option<u64>,
     /// The directory of runs
@@ -77,22 +77,22 @@ pub(super) struct RunOptions {
     out: PathBuf,
     #[command(flatten)]
     output: OutputArguments,
-    /// Where JUnit of all runs goes [default: junit.xml in the directory of runs]
+    /// JUnit report of all runs [default: junit.xml in the directory of runs]
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
     /// Write a summary of all runs as Markdown
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
-    /// Pack the recordings of runs that pass, and remove the data of their nodes
-    #[arg(long, overrides_with = "unpacked")]
+    /// Compress the files of runs that pass, and delete their nodes' data
+    #[arg(long = "compress", alias = "packed", overrides_with = "unpacked")]
     packed: bool,
-    /// Pack nothing, which is the default
-    #[arg(long, overrides_with = "packed")]
+    /// Do not compress (the default)
+    #[arg(long = "no-compress", alias = "unpacked", overrides_with = "packed")]
     unpacked: bool,
     /// Write no report.html for runs that pass
     #[arg(long)]
     report_failures_only: bool,
-    /// Judge while the run goes on, and stop it at the first violation
+    /// Check during the run, and stop at the first violation
     #[arg(long)]
     fail_fast: bool,
     #[command(flatten)]
@@ -152,8 +152,8 @@ pub(super) fn own_namespaces<'a>(
     let (running, started): (Vec<_>, Vec<_>) =
         workloads.partition(|workload| workload.system.runs_already());
     if !running.is_empty() && !started.is_empty() {
-        let why = "run workloads of clusters that run already apart from the others: nodes that \
-                   Faultline starts need namespaces, from which nobody reaches those clusters";
+        let why = "cannot mix existing and local clusters in one command: local nodes run in network \
+             namespaces, from which existing clusters are unreachable. Run them separately";
         return Err(super::fail(ExitCode::Usage, &why));
     }
     if started.is_empty() {
@@ -163,7 +163,7 @@ pub(super) fn own_namespaces<'a>(
     if started.into_iter().any(Workload::needs_switch)
         && let Err(error) = enter_network_namespace()
     {
-        let why = format!("cannot make a network namespace: {error} (faultline doctor says more)");
+        let why = format!("cannot create a network namespace: {error} (see `faultline doctor`)");
         return Err(super::fail(ExitCode::RunFailed, &why));
     }
     Ok(())
@@ -191,7 +191,7 @@ fn folder_of(file: &Path) -> PathBuf {
 /// Lists the planted bugs for the help.
 pub(super) fn plant_help() -> String {
     let names = PlantedBug::ALL.map(PlantedBug::name).join(", ");
-    format!("Make every node behave wrongly in this one way (docs/planted-bugs.md): {names}")
+    format!("Plant this bug in every node (docs/planted-bugs.md): {names}")
 }
 
 /// Loads all workloads, or prints everything that is wrong with them. If they run with one seed
@@ -345,7 +345,7 @@ impl RunOptions {
         }
         self.output.finish(&invocation);
         if let Some(Err(error)) = GitHub::detect().map(|github| github.show(&invocation)) {
-            err!("faultline: the summary of the job could not be written: {error}");
+            err!("faultline: cannot write the job summary: {error}");
         }
         invocation.exit_code()
     }
@@ -390,7 +390,7 @@ fn explain_failure(error: &anyhow::Error, command: &str) {
     }
     err!("faultline: the run failed; again with: {}", sanitize::line(&command));
     let culprit = if unready.is_some() { "a node did not start" } else { "the run failed" };
-    err!("verdict      none: {culprit}, and nothing was judged");
+    err!("verdict      none: {culprit}, and nothing was checked");
 }
 
 /// Draws a seed that is short enough to type.
@@ -419,14 +419,14 @@ pub(super) fn interrupt_on_signals() -> CancellationToken {
             }
             if last {
                 err!(
-                    "faultline: ended at once; nothing was judged (`faultline cleanup` undoes what \
-                      is left)"
+                    "faultline: aborted; nothing was checked (run `faultline cleanup` to clean \
+                     up)"
                 );
                 std::process::exit(ExitCode::Undecided as i32);
             }
             let again =
-                if std::io::stderr().is_terminal() { " (once more ends at once)" } else { "" };
-            err!("faultline: interrupted: healing, then judging what there is{again}");
+                if std::io::stderr().is_terminal() { " (interrupt again to abort)" } else { "" };
+            err!("faultline: interrupted: healing faults, then checking the history so far{again}");
             token.cancel();
         }
     });

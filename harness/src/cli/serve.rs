@@ -12,12 +12,13 @@ use tokio::net::TcpListener;
 /// Arguments of the server.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "FAULTLINE_TOKEN is the password that readers must give, if it is set. Without it only this machine \
-can read.\n\nExit codes: 0 ended by Ctrl-C, 2 bad usage, 4 the address cannot be used"
+    after_help = "FAULTLINE_TOKEN, if set, is the password that clients must send. Without it, \
+        only this machine has access.\n\nExit codes: 0 stopped by Ctrl-C, 2 bad usage, 4 the \
+        address cannot be used"
 )]
 pub(super) struct ServeArguments {
     /// The directory of runs
-    #[arg(default_value = "runs")]
+    #[arg(value_name = "DIR", default_value = "runs")]
     folder: PathBuf,
     /// The address and port to listen on. Port 0 takes a free one
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080")]
@@ -31,13 +32,14 @@ pub(super) fn serve(arguments: &ServeArguments) -> ExitCode {
     let ServeArguments { folder, listen } = arguments;
     let token = std::env::var(TOKEN).ok();
     if !folder.is_dir() {
-        return super::fail(ExitCode::Usage, &format!("{} is no directory", folder.display()));
+        return super::fail(ExitCode::Usage, &format!("{} is not a directory", folder.display()));
     }
     if token.as_ref().is_some_and(String::is_empty) {
         return super::fail(ExitCode::Usage, &format!("{TOKEN} is empty"));
     }
     if token.is_none() && !listen.ip().is_loopback() {
-        let reason = format!("other machines reach {listen}: set {TOKEN} to a password for them");
+        let reason =
+            format!("{listen} is reachable from other machines: set {TOKEN} to a password");
         return super::fail(ExitCode::Usage, &reason);
     }
     let runtime = match tokio::runtime::Runtime::new() {

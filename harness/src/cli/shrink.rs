@@ -28,32 +28,32 @@ use super::run::{check_out, interrupt_on_signals};
 /// Arguments of a search for a smaller workload.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Exit codes: 1 the violation came back and the smaller workload is written, 2 bad usage or a run \
-                  without a violation, 3 the violation did not come back, 4 the runs themselves failed"
+    after_help = "Exit codes: 1 the violation reproduced and the smaller workload was written, 2 \
+        bad usage or a run without a violation, 3 the violation did not reproduce, 4 the runs \
+        themselves failed"
 )]
 pub(super) struct ShrinkArguments {
     /// The directory of a run with a violation
     #[arg(value_name = "RUN_DIR")]
     run: PathBuf,
-    /// How long to look for smaller workloads, before the runs that measure the result
+    /// Time limit for shrinking, excluding the final runs that measure the result
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = humantime::parse_duration)]
     time: Duration,
     /// Run each workload up to N times, each with the next seed
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=1000))]
     times: u32,
-    /// The violation to look for, as a check or the beginning of its fingerprint [default: the
-    /// first one of the report]
-    #[arg(long, value_name = "TEXT")]
+    /// The violation to reproduce, as a check or a prefix of its fingerprint [default: the first
+    /// one in the report]
+    #[arg(long, value_name = "PREFIX")]
     violation: Option<String>,
-    /// Where the smaller workload goes, with the recording of a run
+    /// Output directory for the smaller workload and one of its runs
     #[arg(long, value_name = "DIR", default_value = "shrunk")]
     out: PathBuf,
     #[command(flatten)]
     output: OutputArguments,
     #[command(flatten)]
     binaries: BinaryArguments,
-    /// Start the programs that the recording's system file names. Only for recordings that you
-    /// trust
+    /// Start the executables named in the run's system file. Use only with runs that you trust
     #[arg(long)]
     trust: bool,
     #[command(flatten)]
@@ -86,8 +86,8 @@ impl Request {
         let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
         if recording.workload.system.runs_already() {
             return Err(
-                "a search runs workloads side by side, and the nodes of this run exist once: \
-                        make the workload smaller by hand"
+                "shrinking runs workloads in parallel, which an existing cluster does not allow: \
+                 shrink the workload by hand"
                     .into(),
             );
         }
@@ -134,9 +134,9 @@ impl Request {
             Some(found) => finish(&failure, &found, &file, &journal, arguments),
             None => {
                 let reason = format!(
-                    "{} came back in no run, so nothing can be left out. Tried in {}: the faults at \
-                     the times at which they happened, and the workload as it was. If the violation \
-                     is rare, try more --times",
+                    "{} did not reproduce, so the workload cannot be shrunk. Tried in {}: the \
+                     faults at their recorded times, and the original workload. If the violation \
+                     is rare, raise --times",
                     words(&failure.violations),
                     journal.runs()
                 );
@@ -198,7 +198,7 @@ fn finish(
             out!("shrink: {}", journal.summary());
         }
         out!("shrink: {before}\n     -> {after}");
-        out!("shrink: {violations} came back in {}; again: {again}", found.rate);
+        out!("shrink: {violations} reproduced in {}; again: {again}", found.rate);
     }
     Ok(if found.rate.hits > 0 { ExitCode::Violation } else { ExitCode::Undecided })
 }

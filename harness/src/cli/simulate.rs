@@ -29,16 +29,16 @@ const SEEDS_AHEAD: usize = 8;
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct SimulateArguments {
-    /// Workload files, folders of them, or patterns such as 'workloads/**/*.yaml'
+    /// Workload files, directories, or patterns such as 'workloads/**/*.yaml'
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Seed of everything random [default: that of the workload, or a new one]
+    /// Random seed [default: the workload's, or a new one]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Number of seeds in a row. Only the first run that fails is kept
+    /// Number of consecutive seeds. Only the first run that fails is kept
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     repeat: u64,
-    /// Replace a value of every workload, as in clients.rate=500/s or faults.0.for=2s; repeatable
+    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
     settings: Vec<Setting>,
     /// The directory of runs
@@ -71,7 +71,7 @@ pub(super) fn simulate(arguments: &SimulateArguments) -> ExitCode {
         .collect();
     if !objections.is_empty() {
         objections.iter().for_each(|objection| err!("{objection}"));
-        let reason = "nothing was simulated: `faultline run` can do all of this";
+        let reason = "nothing was simulated: use `faultline run`, which supports all of this";
         return super::fail(ExitCode::Usage, &reason);
     }
     let simulated = workloads.iter().map(|(file, workload)| arguments.simulate(file, workload));
@@ -266,7 +266,8 @@ impl<'a> Summary<'a> {
         let (name, last) = (self.workload, self.first_seed.wrapping_add(runs - 1));
         let valid = runs - invalid - undecided;
         let mut text = format!(
-            "{name}, seeds {} to {last}: {valid} valid, {invalid} with a violation, {undecided} undecided",
+            "{name}, seeds {} to {last}: {valid} passed, {invalid} with a violation, {undecided} \
+             unknown",
             self.first_seed
         );
         for (check, (count, seed)) in &self.violated {
@@ -276,8 +277,8 @@ impl<'a> Summary<'a> {
             [self.virtual_time, self.recording, self.began.elapsed()]
                 .map(|time| time.as_secs_f64());
         text + &format!(
-            "\n  {simulated:.0} s simulated and judged in {took:.1} s ({:.0} times real time); a processor \
-             simulates {:.0} times real time",
+            "\n  {simulated:.0} s simulated and checked in {took:.1} s ({:.0} times real time); \
+             one CPU simulates {:.0} times real time",
             simulated / took,
             simulated / recording,
         )

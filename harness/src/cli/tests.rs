@@ -14,9 +14,9 @@ const COLUMNS: usize = 100;
 const INTRODUCTION: &str = "\
 # Command line
 
-`faultline COMMAND --help` tells all of a command. This page explains an option where it first
-appears, and then only names it. Commands whose exit codes are not listed have those of the first
-one.
+`faultline COMMAND --help` shows the full help of a command. This page explains each option where it
+first appears, and afterwards only names it. A command that lists no exit codes uses those of
+`faultline` itself.
 
 ";
 

@@ -32,12 +32,12 @@ pub(super) fn ask_before_faults<'a>(
     if lines.is_empty() {
         return Ok(());
     }
-    err!("faultline: these commands break nodes that Faultline did not start:");
+    err!("faultline: these commands inject faults into nodes that Faultline did not start:");
     lines.iter().for_each(|line| err!("  {}", sanitize::line(line)));
     match trust || is_agreed("Run them?") {
         true => Ok(()),
         false => {
-            let reason = "nothing was started: add --trust if the cluster may break";
+            let reason = "nothing was started: add --trust to allow faults on this cluster";
             Err(super::fail(ExitCode::Usage, &reason))
         }
     }
@@ -59,7 +59,7 @@ fn line(file: &SystemFile, name: &str) -> Option<String> {
     };
     let end = match end {
         Some(end) => format!("ended by `{end}`"),
-        None if name == "restart" => "which brings the node back".into(),
+        None if name == "restart" => "which restarts the node".into(),
         None => "and NOTHING ENDS IT: Faultline only waits until the node is ready again".into(),
     };
     Some(format!("{}: {name} by `{begin}`, {end}", file.name))
@@ -71,15 +71,15 @@ pub(super) fn carry_out(repairs: &[OpenRepair], trust: bool) -> bool {
     if repairs.is_empty() {
         return true;
     }
-    err!("faultline: by the ledgers of killed runs, these commands end faults that may last:");
+    err!("faultline: killed runs may have left faults active; these commands heal them:");
     for OpenRepair { repair, .. } in repairs {
         let line = format!("{}: `{}`", repair.fault, repair.command);
         err!("  {}", sanitize::line(&line));
     }
     if !trust && !is_agreed("Run them?") {
         err!(
-            "faultline: none was run: a file alone makes Faultline run nothing. If you know the \
-              commands, add --trust"
+            "faultline: none was run: commands from a file need confirmation. If you trust them, \
+             add --trust"
         );
         return false;
     }

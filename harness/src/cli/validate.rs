@@ -16,10 +16,10 @@ use super::named_files;
 #[derive(Debug, Args)]
 #[command(after_help = "Exit codes: 0 every file is valid, 2 some file is not")]
 pub(super) struct ValidateArguments {
-    /// Workloads, system files, campaigns or audits, folders of them, or patterns
+    /// Workloads, system files, campaigns or audits, as files, directories or patterns
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Replace a value of every workload, as in clients.rate=500/s or faults.0.for=2s; repeatable
+    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
     settings: Vec<Setting>,
 }
@@ -56,7 +56,9 @@ fn read(file: &Path, settings: &[Setting]) -> Result<Vec<String>, Diagnostics> {
         Some(FileKind::Campaign) => named_files::of_campaign(file)?,
         Some(FileKind::Workload) | None => {
             let workload = load::load_with(file, settings, None)?;
-            let weakness = workload.weakness().map(|why| format!("it would notice little: {why}"));
+            let weakness = workload
+                .weakness()
+                .map(|why| format!("this workload would detect few bugs: {why}"));
             let omission = workload.omission().map(|what| format!("warning: {what}"));
             return Ok(weakness.into_iter().chain(omission).collect());
         }

@@ -27,10 +27,10 @@ pub(super) struct VerifyArguments {
     history: PathBuf,
     #[command(flatten)]
     fields: FieldArguments,
-    /// How long the verification may take [default: 10s, and 1ms for each operation]
+    /// Time limit for verification [default: 10s, plus 1ms per operation]
     #[arg(long, value_parser = duration)]
     time_limit: Option<Duration>,
-    /// How much memory the search of a core may use [default: 256m]
+    /// Memory limit for searching a core (a minimal counterexample) [default: 256m]
     #[arg(long, value_parser = bytes)]
     memory_limit: Option<u64>,
     #[command(flatten)]
@@ -46,9 +46,9 @@ impl VerifyArguments {
     }
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 the certificate proves its verdict (valid or invalid), 1 it does not, 2 a malformed certificate or \
-unreadable file, 3 the verifier reached a limit, or the \
-certificate claims valid of a history that lacks its end";
+const EXIT_CODES: &str = "Exit codes: 0 the certificate proves its verdict (valid or invalid), 1 \
+    it does not, 2 a malformed certificate or unreadable file, 3 the verifier reached a limit, or \
+    the certificate claims that a truncated history is valid";
 
 fn counted(count: usize, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
@@ -104,7 +104,7 @@ pub(super) fn verify(arguments: &VerifyArguments) -> ExitCode {
                 reason if reason.contains("the memory limit") => "; raise --memory-limit",
                 _ => "",
             };
-            super::fail(ExitCode::Undecided, &format!("undecided: {refusal}{remedy}"))
+            super::fail(ExitCode::Undecided, &format!("unknown: {refusal}{remedy}"))
         }
     }
 }
@@ -123,9 +123,9 @@ fn tell(certificate: &Certificate, accepted: &Accepted, operations: usize) {
         out!("{} of the objects have no proof", accepted.unproved);
     }
     if !certificate.initial.is_empty() {
-        out!("if the objects began as the certificate says: {}", certificate.initial);
+        out!("assuming the initial values in the certificate: {}", certificate.initial);
     }
     if certificate.object.is_some() {
-        out!("if the objects do what the certificate says: read `object` in it");
+        out!("assuming the object definition in the certificate: see its `object` field");
     }
 }

@@ -49,7 +49,9 @@ impl ProbeSettings<'_> {
     /// Probes a capability.
     pub(crate) fn of(&self, capability: Capability) -> ProbeResult {
         let outcome = match capability {
-            _ if self.missing.contains(&capability) => Err("--pretend-missing says so".to_string()),
+            _ if self.missing.contains(&capability) => {
+                Err("disabled by --pretend-missing".to_string())
+            }
             Capability::Udp => sockets::udp(),
             Capability::Descriptors => sockets::descriptors(self.nodes),
             Capability::Signals => processes::signals(),
@@ -78,7 +80,7 @@ pub(crate) fn needed_by(capability: Capability) -> Vec<&'static str> {
         return vec!["every run"];
     }
     if capability == Capability::Switch {
-        return vec!["systems of system files"];
+        return vec!["custom systems"];
     }
     let needing = Fault::requirements().filter(|fault| fault.needs.contains(&capability));
     needing.map(|fault| fault.name).collect()

@@ -13,7 +13,8 @@ pub(super) fn switch() -> Result<String, String> {
 
 /// Checks that a file system can be mounted that loses what was not synced, and nothing else.
 pub(super) fn lossy_disk() -> Result<String, String> {
-    trial("--lossy-disk").map(|()| "without power, a disk kept exactly what was synced".into())
+    trial("--lossy-disk")
+        .map(|()| "after a simulated power loss, a disk kept exactly the synced data".into())
 }
 
 fn trial(of: &str) -> Result<(), String> {
@@ -26,6 +27,6 @@ fn trial(of: &str) -> Result<(), String> {
     let told = String::from_utf8_lossy(&output.stderr);
     Err(match told.lines().last() {
         Some(reason) => sanitize::line(&reason),
-        None => format!("the trial ended with {}", output.status),
+        None => format!("the probe ended with {}", output.status),
     })
 }

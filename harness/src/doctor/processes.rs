@@ -24,7 +24,7 @@ impl Sleeper {
     fn start() -> Result<Self, String> {
         let mut command = Command::new("sleep");
         let child = command.arg("600").stdin(Stdio::null()).spawn();
-        child.map(Self).map_err(|error| format!("`sleep` cannot be started to try it on: {error}"))
+        child.map(Self).map_err(|error| format!("cannot start `sleep` as a test process: {error}"))
     }
 
     fn pid(&self) -> u32 {
@@ -72,7 +72,7 @@ pub(super) fn signals() -> Result<String, String> {
             status = sleeper.0.try_wait().ok().flatten();
             status.is_some()
         }) {
-            return Err(format!("a process that was sent signal {} goes on", signal.as_raw()));
+            return Err(format!("a process survived signal {}", signal.as_raw()));
         }
         if status.and_then(|status| status.signal()) != Some(signal.as_raw()) {
             return Err(format!("signal {} ended a process with {status:?}", signal.as_raw()));
@@ -106,20 +106,20 @@ pub(super) fn parent_death() -> Result<String, String> {
     let mut line = String::new();
     let stdout = parent.0.stdout.take().expect("the output is piped");
     BufReader::new(stdout).read_line(&mut line).map_err(told)?;
-    let pid = line.trim().parse().map_err(|_| format!("sh said `{}`", line.trim()))?;
+    let pid = line.trim().parse().map_err(|_| format!("sh printed `{}`", line.trim()))?;
     let child = ProcessIdentity::of(pid).map_err(told)?;
     // Only once it has become the program it is bound: a guard that comes too late ends by itself,
     // and would pass for bound.
     if !wait_for(|| is_called(pid, "sleep")) {
         let _ = child.end();
-        return Err("the program that was to be bound did not start".into());
+        return Err("the guarded process did not start".into());
     }
     drop(parent);
     if wait_for(|| !child.is_alive()) {
         return Ok("a process ended with its parent".into());
     }
     let _ = child.end();
-    Err("a process outlived its parent, though the kernel was told to end it".into())
+    Err("a process outlived its parent despite PR_SET_PDEATHSIG".into())
 }
 
 fn is_called(pid: u32, name: &str) -> bool {
@@ -132,15 +132,15 @@ pub(super) fn proc() -> Result<String, String> {
     let pid = sleeper.pid();
     ProcessIdentity::of(pid).map_err(|error| format!("/proc/{pid}/stat: {error}"))?;
     if kernel::cpu_time(pid).is_none() {
-        return Err(format!("/proc/{pid}/stat does not tell the time on a processor"));
+        return Err(format!("/proc/{pid}/stat does not report CPU time"));
     }
     std::fs::read(format!("/proc/{pid}/environ"))
         .map_err(|error| format!("/proc/{pid}/environ: {error}"))?;
     let ourselves = std::path::Path::new(OURSELVES);
     if !kernel::runs(std::process::id(), ourselves) {
-        return Err("/proc/<pid>/exe does not name the program".into());
+        return Err("/proc/<pid>/exe does not name the executable".into());
     }
-    Ok("/proc tells state, start, program and environment of a process".into())
+    Ok("/proc reports the state, start time, executable and environment of a process".into())
 }
 
 /// Checks that limits of a running process can be changed and restored.
@@ -151,7 +151,10 @@ pub(super) fn limits() -> Result<String, String> {
         for wanted in [FILES, before] {
             kernel::limit_open_files(sleeper.pid(), wanted)?;
             let seen = kernel::open_files_limit(sleeper.pid())?;
-            anyhow::ensure!(seen == wanted, "the kernel was told {wanted} and shows {seen}");
+            anyhow::ensure!(
+                seen == wanted,
+                "the limit was set to {wanted}, but the kernel reports {seen}"
+            );
         }
         anyhow::Ok(format!("the limit of open files was changed from {before} to {FILES} and back"))
     };
@@ -179,6 +182,6 @@ pub(super) fn clocks() -> Result<String, String> {
     let obeys = |pair: &[Measured]| shown(&pair[0], CLOCK_JUMP_NS) && shown(&pair[1], 0);
     match seen.chunks(2).all(obeys) {
         true => Ok("both clocks of a process were set forward by an hour and back".into()),
-        false => Err(format!("the clocks of a process do not show what they should: {seen:?}")),
+        false => Err(format!("the clocks of a process show unexpected values: {seen:?}")),
     }
 }

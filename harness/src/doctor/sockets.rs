@@ -135,8 +135,8 @@ pub(super) fn refusal() -> Result<String, String> {
         Ok(true)
     };
     match attempt().map_err(|error: io::Error| error.to_string())? {
-        true => Ok("a datagram was refused, and the next one taken".into()),
-        false => Err("what is sent to a port that takes nothing is lost in silence".into()),
+        true => Ok("a datagram was refused, and the next one accepted".into()),
+        false => Err("datagrams sent to a closed port are dropped silently".into()),
     }
 }
 
@@ -160,7 +160,7 @@ pub(super) fn batches() -> Result<String, String> {
         let most = from.state.max_gso_segments();
         if most < BATCH {
             return Err(io::Error::other(
-                "the kernel takes one datagram at a time (no UDP_SEGMENT)",
+                "the kernel sends one datagram per call (no UDP_SEGMENT)",
             ));
         }
         from.send(&to, &[0; BATCH * DATAGRAM_BYTES], Some(DATAGRAM_BYTES), None)?;
@@ -170,7 +170,8 @@ pub(super) fn batches() -> Result<String, String> {
     let largest = batches.iter().map(|(_, datagrams)| *datagrams).max().unwrap_or(0);
     if largest < 2 {
         return Err(format!(
-            "the kernel takes {most} datagrams at a time, but gives them one by one (no UDP_GRO)"
+            "the kernel sends {most} datagrams per call, but receives them one by one (no \
+             UDP_GRO)"
         ));
     }
     Ok(format!("{BATCH} datagrams sent as one (up to {most}), received by up to {largest}"))

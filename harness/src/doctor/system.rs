@@ -29,7 +29,7 @@ pub(super) fn sync(out: &Path) -> Result<String, String> {
     let took =
         attempt().map_err(|error| format!("cannot write to {}: {error}", place.display()))?;
     Ok(format!(
-        "a small write is on the disk after {}, at most {}",
+        "a small write is durable after {}, at most {}",
         ms(quantile(&took, 50)),
         ms(quantile(&took, 100))
     ))

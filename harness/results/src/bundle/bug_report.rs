@@ -53,7 +53,7 @@ pub(super) fn text(
         format!("# {}: {}\n\n", markdown(&about.name), markdown(&title(check, violation)));
     if let Some(bug) = &info.planted {
         text += &format!(
-            "The bug {} was planted on purpose (`--plant`). This is no finding.\n\n",
+            "The bug {} was planted on purpose (`--plant`). This is not a real finding.\n\n",
             markdown_code(bug)
         );
     }
@@ -97,18 +97,19 @@ fn promised(about: &About, check: &str) -> String {
     let promise = match &about.promise {
         Some(promise) => message(promise),
         None => format!(
-            "{}\n\n*(Add the place in the documentation that promises this.)*",
+            "{}\n\n*(Add a link to the documentation of this guarantee.)*",
             markdown(&expectation(check))
         ),
     };
-    format!("## What was promised\n\n{promise}\n\n")
+    format!("## Expected behaviour\n\n{promise}\n\n")
 }
 
 /// Says what a check demands of a system.
 fn expectation(check: &str) -> String {
     if check == "linearizable" {
-        return "Each request takes effect at one moment between its sending and its answer. So a read \
-                returns the latest value that was acknowledged before it was sent, or a newer one."
+        return "Each request takes effect atomically between its invocation and its response. So a \
+             read returns the latest value that was acknowledged before it was sent, or a newer \
+             one."
             .into();
     }
     let entry = Group::Checks.entries().into_iter().find(|entry| entry.name == check);
@@ -132,7 +133,7 @@ fn happened(
     let began = |fault: &&FaultReport| fault.began.is_some_and(|began| began <= until);
     let events: Vec<_> = judgement.faults.iter().filter(began).collect();
     if !events.is_empty() {
-        text += "This was done to it:\n\n";
+        text += "These faults were injected:\n\n";
         let skipped = events.len().saturating_sub(EVENTS_MAX);
         events[skipped..].iter().for_each(|fault| text += &event(fault));
         text.push('\n');
@@ -142,7 +143,7 @@ fn happened(
         return text + &format!("{}\n\n", markdown(&in_their_words(detail)));
     };
     text += &operations(about, violation);
-    text += "So this is wrong:\n\n";
+    text += "Why this is a violation:\n\n";
     if violation.explanation.is_empty() {
         let _ = writeln!(text, "1. {}", markdown(&in_their_words(&violation.summary)));
     }
@@ -168,10 +169,10 @@ fn operations(about: &About, violation: &Violation) -> String {
         return String::new();
     }
     let key = violation.key.as_ref();
-    let key = key.map_or_else(String::new, |key| format!(" of the key {}", markdown_code(key)));
+    let key = key.map_or_else(String::new, |key| format!(" on the key {}", markdown_code(key)));
     let mut text = format!(
         "These requests{key} show it:\n\n\
-         | sent | answered | client | node | request | answer |\n|---|---|---|---|---|---|\n"
+         | sent | completed | client | node | request | response |\n|---|---|---|---|---|---|\n"
     );
     for operation in &violation.operations {
         text += &row(operation);
@@ -224,14 +225,14 @@ fn how_to_repeat(info: &RunInfo, repetition: &Repetition) -> String {
         true => ("simulates the cluster", ""),
         false => (
             "starts the cluster on one Linux machine",
-            ", and `recording/logs` has what the nodes printed",
+            ", and `recording/logs` has the nodes' logs",
         ),
     };
     let programs =
         repetition.programs.iter().map(|program| format!(", {}", markdown_code(program)));
     format!(
-        "## How to repeat it\n\n\
-         Unpack the archive that came with this text, and run `./reproduce.sh` in it. It {what}. \
+        "## How to reproduce\n\n\
+         Extract the archive attached to this report, and run `./reproduce.sh` in it. It {what}. \
          These programs must be on the PATH: `faultline`{}. `faultline doctor` shows which faults \
          the machine permits to your user.\n\n{}\n\n\
          `recording/report.html` shows everything that clients saw{logs}.\n\n",

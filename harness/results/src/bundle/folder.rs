@@ -78,7 +78,7 @@ impl Folder {
                 self.write_clean(to, binary.as_bytes())?;
                 self.binaries.push(to.into());
             }
-            Err(_) => return self.leave_out(to, "not a text"),
+            Err(_) => return self.leave_out(to, "not a text file"),
         }
         std::fs::set_permissions(self.file(to), permissions)
     }
@@ -135,7 +135,7 @@ impl Folder {
 
 /// Why a file is left out.
 const TOO_LARGE: &str = "the bundle would be too large";
-const PRIVATE_KEY: &str = "it has a private key";
+const PRIVATE_KEY: &str = "it contains a private key";
 
 fn has_private_key(text: &str) -> bool {
     text.contains("PRIVATE KEY-----")

@@ -92,7 +92,7 @@ impl Bundle {
         program: &MaelstromProgram,
         is_trusted: bool,
     ) -> anyhow::Result<MaelstromProgram> {
-        program::copy(&mut self.folder, program, is_trusted).context("cannot copy the program")
+        program::copy(&mut self.folder, program, is_trusted).context("cannot copy the binary")
     }
 
     /// Adds the recording of a run, which may come from anybody, and its report page. `command`
@@ -123,7 +123,7 @@ impl Bundle {
         }
         let (info, judgement) = (serde_json::from_str(&info)?, serde_json::from_str(&judgement)?);
         let page = report::write(&self.folder.file(RECORDING), &info, &judgement);
-        page.context("the recording cannot be read without what tells of this machine")?;
+        page.context("the history no longer parses after host details were redacted")?;
         Ok((info, judgement))
     }
 
@@ -181,7 +181,11 @@ pub fn refuse_links(run: &Path) -> anyhow::Result<()> {
         for entry in std::fs::read_dir(&folder)? {
             let entry = entry?;
             let (kind, path) = (entry.file_type()?, entry.path());
-            ensure!(!kind.is_symlink(), "{} is a link, which no run makes", path.display());
+            ensure!(
+                !kind.is_symlink(),
+                "{} is a symbolic link, which a run never creates",
+                path.display()
+            );
             // What the nodes had on disk is left out.
             if kind.is_dir() && path != run.join("data") {
                 open.push(path);

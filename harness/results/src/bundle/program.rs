@@ -27,7 +27,7 @@ pub(super) fn copy(
         return Ok(moved);
     }
     if let Some(name) = own.as_ref().filter(|name| !program.folder.join(name).is_file()) {
-        folder.leave_out(name, "it is gone")?;
+        folder.leave_out(name, "it no longer exists")?;
     }
     let mut directories = Vec::new();
     for word in own.into_iter().chain(&mut moved.arguments) {

@@ -9,7 +9,7 @@ need() {
     echo "reproduce.sh: there is no program \`$1\` on the PATH$2" >&2
     exit 4
 }
-need faultline ": it brings the cluster up and repeats what happened to it"
+need faultline ": it starts the cluster and injects the same faults"
 for program in $programs; do
     need "$program" "${install:+: $install}"
 done
@@ -22,9 +22,9 @@ for seed in ${*:-$seeds}; do
     faultline $arguments "--seed=$seed" ${node:+"--node-bin=$(command -v "$node")"} --json >result.json
     case $? in 2 | 4) exit 4 ;; esac
     if grep -q "\"name\":\"$check\",\"verdict\":\"invalid\"" result.json; then
-        echo "It came back in run $runs: see runs/latest/report.html"
+        echo "Reproduced in run $runs: see runs/latest/report.html"
         exit 1
     fi
 done
-echo "It did not come back in $runs runs. $before"
+echo "Not reproduced in $runs runs. $before"
 exit 3

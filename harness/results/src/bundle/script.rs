@@ -30,8 +30,11 @@ impl Repetition {
     /// Says how often the violation came back.
     pub(super) fn told(&self) -> String {
         match self.rate {
-            Some(rate) => format!("Where this was made, it came back in {rate}."),
-            None => "Where this was made, it was seen in one run, and nobody tried again.".into(),
+            Some(rate) => format!("On the original machine, it reproduced in {rate}."),
+            None => {
+                "On the original machine, it was seen in one run; reproduction was not attempted."
+                    .into()
+            }
         }
     }
 
@@ -52,13 +55,13 @@ impl Repetition {
         let variables = variables.map(|(name, value)| format!("{name}={}\n", quoted(&value)));
         format!(
             "#!/bin/sh\n\
-             # Repeats what bug-report.md describes. {}\n\
+             # Reproduces what bug-report.md describes. {}\n\
              # The script fetches nothing, and writes its runs into this directory.\n\
              #\n\
-             #   ./reproduce.sh          tries the seeds below until it comes back\n\
+             #   ./reproduce.sh          tries the seeds below until it reproduces\n\
              #   ./reproduce.sh SEED...  tries others\n\
              #\n\
-             # Exit codes: 1 it came back, 3 it did not, 4 something is missing.\n{}{BODY}",
+             # Exit codes: 1 it reproduced, 3 it did not, 4 something is missing.\n{}{BODY}",
             self.told(),
             variables.concat()
         )

@@ -33,7 +33,7 @@ pub fn trial_line(record: &TrialRecord, screen: &Screen) -> String {
 pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
     let mut text = String::new();
     for (title, groups) in summary.sections() {
-        let mut rows = table(&["trials", title], screen);
+        let mut rows = table(&["runs", title], screen);
         for group in groups {
             rows.add_row([group.trials.to_string(), line(&group.cause)]);
         }
@@ -81,7 +81,7 @@ fn overview(summary: &Summary) -> String {
     let word = code_word(summary.exit_code());
     let mut text = format!("## {word}: {}\n\n{}\n", summary.trials, markdown(&summary.meaning()));
     for (title, groups) in summary.sections() {
-        let _ = write!(text, "\n| {title} | trials | again |\n|---|---|---|\n");
+        let _ = write!(text, "\n| {title} | runs | again |\n|---|---|---|\n");
         for group in groups {
             let (cause, command) = (markdown(&group.cause), markdown_code(&group.command));
             let _ = writeln!(text, "| {cause} | {} | {command} |", group.trials);
@@ -106,9 +106,9 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
     }
     if summary.trials.missing > 0 {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
-        status.set_message(format!("{} trials have no result", summary.trials.missing));
+        status.set_message(format!("{} runs have no result", summary.trials.missing));
         let mut suite = TestSuite::new("faultline");
-        suite.add_test_case(TestCase::new("every trial ended", status));
+        suite.add_test_case(TestCase::new("every run ended", status));
         suites.insert(String::new(), suite);
     }
     let mut report = Report::new("faultline campaign");
@@ -147,7 +147,7 @@ mod tests {
         let report = Report::deserialize_from_str(&read("junit.xml")).unwrap();
         assert_eq!((report.tests, report.failures, report.errors), (6, 3, 2));
         let summary = read("summary.md");
-        assert!(summary.starts_with("## FAIL: 1 passed, 3 with a violation, 1 undecided"));
+        assert!(summary.starts_with("## FAIL: 1 passed, 3 with a violation, 1 unknown"));
         assert!(
             summary.contains("| linearizable: stale read | 2 | `faultline run w.yaml"),
             "{summary}"

@@ -13,7 +13,7 @@ pub fn difference(difference: &Difference, screen: &Screen) -> String {
     let mut text = String::new();
     for (what, violations) in [("new", &difference.new), ("gone", &difference.gone)] {
         for (violation, trials) in violations {
-            text += &format!("{what}: {} (in {trials} trials)\n", line(violation));
+            text += &format!("{what}: {} (in {trials} runs)\n", line(violation));
         }
     }
     let mut rows = table(&["change", "figure", "new/old", "95 % interval", "pairs"], screen);
@@ -37,12 +37,10 @@ pub fn difference(difference: &Difference, screen: &Screen) -> String {
     }
     let code = difference.exit_code();
     let verdict = match code {
-        ExitCode::Valid => "no new violation, and no figure got worse beyond the tolerance",
-        ExitCode::Violation if !difference.new.is_empty() => {
-            "the new version breaks other promises"
-        }
+        ExitCode::Valid => "no new violation, and no metric regressed beyond the tolerance",
+        ExitCode::Violation if !difference.new.is_empty() => "the new version has new violations",
         ExitCode::Violation => "the new version is worse",
-        _ => "too few trials to tell",
+        _ => "too few runs to tell",
     };
     let verdict = painted_rows(&format!("{}  {verdict}", code_word(code)), screen);
     format!("{text}{}\n\n{verdict}", rows.trim_fmt())

@@ -65,7 +65,7 @@ impl Invocation {
     pub fn table(&self, screen: &Screen) -> String {
         let count = |code| self.runs.iter().filter(|run| run.exit_code() == code).count();
         let mut text = format!(
-            "{} runs: {} valid, {} with a violation, {} undecided, {} failed",
+            "{} runs: {} passed, {} with a violation, {} unknown, {} failed",
             self.runs.len(),
             count(ExitCode::Valid),
             count(ExitCode::Violation),

@@ -76,7 +76,7 @@ pub(super) fn summary(info: &RunInfo, judgement: &Judgement) -> String {
         let _ = writeln!(text, "Planted bug: {}\n", markdown_code(bug));
     }
     let _ = writeln!(text, "Seed {}; again with {}\n", info.seed, markdown_code(&info.command));
-    text += "| verdict | check | what was seen |\n|---|---|---|\n";
+    text += "| verdict | check | details |\n|---|---|---|\n";
     for row in skipped::rows(judgement) {
         let (name, detail) = (markdown(&row.name), markdown(&row.detail));
         let _ = writeln!(text, "| {} | {name} | {detail} |", row.word());
@@ -88,7 +88,7 @@ pub(super) fn summary(info: &RunInfo, judgement: &Judgement) -> String {
         }
     }
     if !judgement.faults.is_empty() {
-        text += "\n| fault | what was done | in force | what it did |\n|---|---|---|---|\n";
+        text += "\n| fault | action | active | effect |\n|---|---|---|---|\n";
         for fault in &judgement.faults {
             let when = span(fault.began, fault.ended);
             let effect = if fault.effective { "" } else { "**without effect**: " };

@@ -147,7 +147,7 @@ fn word(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Valid => "PASS",
         Verdict::Invalid => "FAIL",
-        Verdict::Unknown => "UNDECIDED",
+        Verdict::Unknown => "UNKNOWN",
     }
 }
 
@@ -193,11 +193,12 @@ fn is_late_on_slow_host(judgement: &Judgement) -> bool {
 /// Names the checks that could not judge the run, if there are any.
 fn blind_checks(info: &RunInfo) -> Option<String> {
     let names = info.blind_checks.join(", ");
-    (!names.is_empty()).then(|| format!("{names}: the nodes tell too little (docs/checks.md)"))
+    (!names.is_empty())
+        .then(|| format!("{names}: skipped, the nodes report too little state (docs/checks.md)"))
 }
 
 /// What every report of a run without faults says: a pass means less then.
-const NO_FAULTS: &str = "no faults: nothing was broken";
+const NO_FAULTS: &str = "no faults were injected";
 
 /// Whether a run had no faults. Of a history that stands alone, nobody knows that.
 fn had_no_faults(judgement: &Judgement) -> bool {
@@ -219,8 +220,8 @@ fn reason(judgement: &Judgement) -> String {
         (0, _) => String::new(),
         (1, Verdict::Invalid) => "; 1 more check is violated".into(),
         (count, Verdict::Invalid) => format!("; {count} more checks are violated"),
-        (1, _) => "; 1 more check is undecided".into(),
-        (count, _) => format!("; {count} more checks are undecided"),
+        (1, _) => "; 1 more check is unknown".into(),
+        (count, _) => format!("; {count} more checks are unknown"),
     };
     format!("{}: {}{others}", check.name, check.detail)
 }
@@ -240,22 +241,22 @@ fn culprit(judgement: &Judgement) -> &'static str {
     let worst = judgement.checks.iter().filter(|check| check.verdict == judgement.verdict);
     let has = |name: &str| worst.clone().any(|check| check.name == name);
     match judgement.verdict {
-        Verdict::Valid => "the system kept its promises",
+        Verdict::Valid => "pass",
         // Who is late and also wrong is wrong.
         Verdict::Invalid => {
             match worst.clone().all(|check| UNAVAILABLE.contains(&check.name.as_str())) {
                 true if has(nodes_alive::NAME) => {
-                    "the system was unavailable: a node ended, or did not come back"
+                    "fail: the system was unavailable (a node exited or did not restart)"
                 }
-                true => "the system was unavailable",
-                false => "the system broke a promise",
+                true => "fail: the system was unavailable",
+                false => "fail",
             }
         }
         Verdict::Unknown if has(host::NAME) => match is_late_on_slow_host(judgement) {
-            true => "the host was too slow to judge",
-            false => "nothing was proved: the host was too slow to judge",
+            true => "unknown: the host was too slow to check timing",
+            false => "unknown: the host was too slow",
         },
-        Verdict::Unknown => "nothing was proved",
+        Verdict::Unknown => "unknown",
     }
 }
 
@@ -280,9 +281,9 @@ fn finding(judgement: &Judgement) -> String {
         judgement.checks.iter().filter(decisive).map(|check| check.name.as_str()).collect();
     let names = names.join(", ");
     match judgement.verdict {
-        Verdict::Valid => format!("this recording satisfies {names}; nothing else was judged"),
-        Verdict::Invalid => format!("this recording violates {names}"),
-        Verdict::Unknown => "nothing was proved".to_string(),
+        Verdict::Valid => format!("pass: this history satisfies {names}; nothing else was checked"),
+        Verdict::Invalid => format!("fail: this history violates {names}"),
+        Verdict::Unknown => "unknown".to_string(),
     }
 }
 
@@ -439,15 +440,15 @@ mod tests {
             judged.checks.extend(names.iter().map(|name| check(name, verdict, "")));
             cause(&judged)
         };
-        assert_eq!(told(Verdict::Valid, &[]), "the system kept its promises");
-        assert_eq!(told(Verdict::Invalid, &["recovery"]), "the system was unavailable");
-        assert_eq!(told(Verdict::Invalid, &["recovery", "bank"]), "the system broke a promise");
+        assert_eq!(told(Verdict::Valid, &[]), "pass");
+        assert_eq!(told(Verdict::Invalid, &["recovery"]), "fail: the system was unavailable");
+        assert_eq!(told(Verdict::Invalid, &["recovery", "bank"]), "fail");
         let died = told(Verdict::Invalid, &["nodes-alive", "recovery"]);
-        assert_eq!(died, "the system was unavailable: a node ended, or did not come back");
+        assert_eq!(died, "fail: the system was unavailable (a node exited or did not restart)");
         let slow = told(Verdict::Unknown, &["operations", "host"]);
-        assert_eq!(slow, "nothing was proved: the host was too slow to judge");
-        assert_eq!(told(Verdict::Unknown, &["operations"]), "nothing was proved");
-        assert_eq!(told(Verdict::Invalid, &["progress"]), "the system was unavailable");
+        assert_eq!(slow, "unknown: the host was too slow");
+        assert_eq!(told(Verdict::Unknown, &["operations"]), "unknown");
+        assert_eq!(told(Verdict::Invalid, &["progress"]), "fail: the system was unavailable");
     }
 
     #[test]
@@ -459,10 +460,10 @@ mod tests {
             judged.checks.push(check("run-complete", Verdict::Valid, "to the end"));
             finding(&judged)
         };
-        let valid = "this recording satisfies linearizable; nothing else was judged";
+        let valid = "pass: this history satisfies linearizable; nothing else was checked";
         assert_eq!(judged(Verdict::Valid), valid);
-        assert_eq!(judged(Verdict::Invalid), "this recording violates linearizable");
-        assert_eq!(judged(Verdict::Unknown), "nothing was proved");
+        assert_eq!(judged(Verdict::Invalid), "fail: this history violates linearizable");
+        assert_eq!(judged(Verdict::Unknown), "unknown");
     }
 
     #[test]
@@ -473,7 +474,7 @@ mod tests {
         assert_eq!(reason(&undecided), "linearizable: no operation completed");
         undecided.checks.push(check("operations", Verdict::Unknown, "write never succeeded"));
         undecided.checks.push(check("run-complete", Verdict::Unknown, "the run was interrupted"));
-        let told = "run-complete: the run was interrupted; 2 more checks are undecided";
+        let told = "run-complete: the run was interrupted; 2 more checks are unknown";
         assert_eq!(reason(&undecided), told);
         let mut violated = judgement(Verdict::Invalid);
         violated.checks[0].detail = "1 key".into();

@@ -51,7 +51,7 @@ impl RunRecord {
         }
     }
 
-    /// Returns the word for the result: PASS, FAIL, UNDECIDED, or ERROR if the run itself failed.
+    /// Returns the word for the result: PASS, FAIL, UNKNOWN, or ERROR if the run itself failed.
     pub(super) fn word(&self) -> &'static str {
         match &self.outcome {
             Outcome::Judged { judgement, .. } => word(judgement.verdict),

@@ -79,10 +79,10 @@ pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
 
 /// The words for results, each with its colour.
 const WORDS: [(&str, &str); 4] =
-    [("PASS", "1;32"), ("FAIL", "1;31"), ("UNDECIDED", "1;33"), ("ERROR", "1;31")];
+    [("PASS", "1;32"), ("FAIL", "1;31"), ("UNKNOWN", "1;33"), ("ERROR", "1;31")];
 
 fn faults(judgement: &Judgement, screen: &Screen) -> String {
-    let mut table = table(&["id", "fault", "in force", "what it did"], screen);
+    let mut table = table(&["id", "fault", "active", "effect"], screen);
     for fault in &judgement.faults {
         let effect = match fault.effective {
             true => fault.effect.clone(),
@@ -122,12 +122,12 @@ fn failures(judgement: &Judgement, screen: &Screen) -> String {
 }
 
 fn checks(info: Option<&RunInfo>, judgement: &Judgement, screen: &Screen) -> String {
-    let mut table = table(&["verdict", "check", "what was seen"], screen);
+    let mut table = table(&["verdict", "check", "details"], screen);
     for row in skipped::rows(judgement) {
         table.add_row([row.word(), &row.name, &row.detail]);
     }
     if let Some(blind) = info.and_then(blind_checks) {
-        table.add_row(["–", "not judged", &blind]);
+        table.add_row(["–", "not checked", &blind]);
     }
     painted_rows(&table.trim_fmt(), screen)
 }
@@ -224,19 +224,16 @@ mod tests {
         ] {
             assert!(text.contains(words), "{words}: {text}");
         }
-        assert!(text.ends_with("verdict      the system kept its promises\n"), "{text}");
+        assert!(text.ends_with("verdict      pass\n"), "{text}");
         assert!(!text.contains('\x1b'), "no colours in a pipe");
     }
 
     #[test]
     fn checks_that_could_not_judge_are_named() {
-        assert!(!shown(Verdict::Valid).contains("not judged"));
+        assert!(!shown(Verdict::Valid).contains("not checked"));
         let info = RunInfo { blind_checks: vec!["vote-once".into()], ..info() };
         let text = terminal(Some(&info), None, &judgement(Verdict::Valid), &PIPE);
-        assert!(
-            text.contains("not judged") && text.contains("vote-once: the nodes tell"),
-            "{text}"
-        );
+        assert!(text.contains("not checked") && text.contains("vote-once: skipped"), "{text}");
     }
 
     #[test]
@@ -249,8 +246,8 @@ mod tests {
     #[test]
     fn the_last_line_on_a_bare_history_promises_nothing_of_the_system() {
         let text = terminal(None, None, &judgement(Verdict::Valid), &PIPE);
-        assert!(!text.contains("kept its promises"), "{text}");
-        assert!(text.ends_with("nothing else was judged\n"), "{text}");
+        assert!(!text.contains("verdict      pass\n"), "{text}");
+        assert!(text.ends_with("nothing else was checked\n"), "{text}");
     }
 
     #[test]
@@ -268,7 +265,7 @@ mod tests {
     #[test]
     fn undecided_names_its_reason_and_the_fault_without_effect() {
         let text = shown(Verdict::Unknown);
-        assert!(text.contains("UNDECIDED  linearizable: 8 keys"), "{text}");
+        assert!(text.contains("UNKNOWN  linearizable: 8 keys"), "{text}");
         assert!(text.contains("WITHOUT EFFECT"), "{text}");
     }
 }

@@ -31,7 +31,7 @@ pub(super) fn refuse_links(run: &Path) -> anyhow::Result<()> {
     for folder in ["", "logs", "trace"] {
         for entry in std::fs::read_dir(run.join(folder)).into_iter().flatten().flatten() {
             if entry.file_type()?.is_symlink() {
-                bail!("{} is a link, and no run has links", entry.path().display());
+                bail!("{} is a symbolic link, which a run never creates", entry.path().display());
             }
         }
     }
@@ -67,6 +67,8 @@ mod tests {
         refuse_links(&run).unwrap();
         symlink(place.path().join("secret"), run.join("logs/n2.1.log")).unwrap();
         assert_eq!(shown("logs", "n2.1.log"), None);
-        assert!(refuse_links(&run).unwrap_err().to_string().contains("n2.1.log is a link"));
+        assert!(
+            refuse_links(&run).unwrap_err().to_string().contains("n2.1.log is a symbolic link")
+        );
     }
 }

@@ -141,7 +141,7 @@ fn format(runs: &[(&OldRun, &Sums)]) -> String {
             (format!("{},{own}", of_run(run)), count.to_string())
         })
     });
-    let help = "Operations of clients that have ended.";
+    let help = "Completed client operations.";
     family("faultline_operations_total", "counter", help, operations.collect());
     let faults = runs.iter().flat_map(|(run, sums)| {
         [true, false].map(|effective| {
@@ -156,7 +156,7 @@ fn format(runs: &[(&OldRun, &Sums)]) -> String {
             (format!("{},result=\"{result}\"", of_run(run)), is_it.to_string())
         })
     });
-    let help = "1 for the result that a run has, 0 for the others.";
+    let help = "1 for the run's result, 0 for the other results.";
     family("faultline_run_result", "gauge", help, results.collect());
     let length =
         |(run, sums): &(&OldRun, &Sums)| (of_run(run), format!("{:.3}", sums.time as f64 / 1e9));

@@ -62,7 +62,7 @@ impl Journal {
             };
             match serde_json::from_str(line).map_err(|error| wrong(&error))? {
                 Line::Inputs { inputs: earlier } if earlier != inputs => {
-                    let reason = "the programs or workloads have changed since; use another --out";
+                    let reason = "the binaries or workloads have changed since; use another --out";
                     return Err(wrong(&reason));
                 }
                 Line::Inputs { .. } => {}

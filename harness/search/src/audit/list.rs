@@ -18,19 +18,20 @@ use crate::detection::Kind;
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AuditList {
-    /// The correct program. Without it, our own node.
+    /// The correct binary. Defaults to the reference node.
     #[serde(default)]
     pub program: Option<PathBuf>,
-    /// General workloads, which were made for no bug: files, folders or patterns.
+    /// Swarm (random) workloads that target no particular bug: files, directories or patterns.
     #[serde(default)]
     pub generic: Vec<PathBuf>,
-    /// The checks that convict every bug of the list. A violation of another check does not count.
+    /// The checks expected to detect every bug in the list. Violations of other checks do not
+    /// count.
     #[serde(default)]
     pub expect: BTreeSet<String>,
     /// The bugs by name.
     #[serde(default)]
     pub bugs: BTreeMap<String, ListedBug>,
-    /// Ways to break the harness itself, each with a workload that must not pass then.
+    /// Harness mutants, each with a workload that must not pass while the mutant is active.
     #[serde(default)]
     pub harness: BTreeMap<Sabotage, PathBuf>,
 }
@@ -39,16 +40,16 @@ pub struct AuditList {
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ListedBug {
-    /// The program with this bug. Without it, our own node with the planted bug of this name.
+    /// The binary with this bug. Defaults to the reference node with the planted bug of this name.
     #[serde(default)]
     pub program: Option<PathBuf>,
-    /// Values of the workload that switch the bug on, as for `--set`.
+    /// Workload overrides that enable the bug, as for `--set`.
     #[serde(default)]
     pub set: Vec<String>,
-    /// The workload that was made to find this bug.
+    /// The workload written to detect this bug.
     #[serde(default)]
     pub recipe: Option<PathBuf>,
-    /// Further checks that convict it.
+    /// Additional checks that detect it.
     #[serde(default)]
     pub expect: BTreeSet<String>,
 }
@@ -148,7 +149,7 @@ impl AuditList {
             }
             problems.extend(bug.expect.iter().filter_map(|check| wrong(check, place)));
             if bug.expect.is_empty() && self.expect.is_empty() {
-                let message = "name at least one check that convicts this bug".into();
+                let message = "name at least one check that detects this bug".into();
                 problems.push(Diagnostic { place: Some(place), message });
             }
         }

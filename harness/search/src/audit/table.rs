@@ -35,13 +35,13 @@ pub fn summary(detection: &Detection) -> String {
         }
         let sound = detection.sound.of(kind);
         if sound.trials > 0 {
-            let _ = writeln!(text, "* {name}, correct program: {}", false_alarms(sound));
+            let _ = writeln!(text, "* {name}, correct binary: {}", false_alarms(sound));
         }
     }
     if !detection.harness.is_empty() {
         let found = detection.harness.values().filter(|tally| tally.first.is_some()).count();
         let all = detection.harness.len();
-        let _ = writeln!(text, "* broken harnesses: {found} of {all} found out");
+        let _ = writeln!(text, "* harness mutants: {found} of {all} detected");
     }
     text
 }
@@ -51,7 +51,8 @@ fn power(tallies: &[&Tally]) -> String {
     let trials = tallies.iter().map(|tally| tally.trials).sum::<u64>();
     let mut efforts: Vec<_> = tallies.iter().map(|tally| tally.first).collect();
     format!(
-        "{found} of {} bugs found in {trials} trials; until the first finding: median {}, 95th percentile {}",
+        "{found} of {} bugs found in {trials} runs; until the first finding: median {}, 95th \
+         percentile {}",
         tallies.len(),
         quantile(&mut efforts, 50),
         quantile(&mut efforts, 95)
@@ -62,8 +63,8 @@ fn false_alarms(Tally { trials, found, undecided, .. }: &Tally) -> String {
     let decided = trials - undecided;
     let bound = 100.0 * upper_bound(*found, decided);
     format!(
-        "false alarms in {found} of {decided} trials (at most {bound:.1} %, with 95 % confidence); \
-         {undecided} more undecided"
+        "false positives in {found} of {decided} runs (at most {bound:.1} %, with 95 % \
+         confidence); {undecided} more unknown"
     )
 }
 
@@ -79,7 +80,7 @@ fn quantile(efforts: &mut [Option<Effort>], percent: usize) -> String {
     let (runs, seconds) = (at(|effort| effort.runs as f64), at(|effort| effort.seconds));
     match runs.is_finite() {
         true => format!("{runs} runs and {seconds:.0} s"),
-        false => "more trials than these".into(),
+        false => "more runs than these".into(),
     }
 }
 
@@ -126,13 +127,13 @@ mod tests {
         | `hard` | 2 of 5 | run 3, 30 s | 0 of 20 | – | 4 of 40 | run 9, 90 s |
         | `new` | 4 of 5 | run 2, 20 s | – | – | 4 of 40 | run 9, 90 s |
 
-        * recipes: 3 of 3 bugs found in 15 trials; until the first finding: median 2 runs and 20 s, 95th percentile 3 runs and 30 s
-        * recipes, correct program: false alarms in 0 of 15 trials (at most 18.1 %, with 95 % confidence); 0 more undecided
-        * generic workloads: 1 of 2 bugs found in 40 trials; until the first finding: median 4 runs and 40 s, 95th percentile more trials than these
-        * generic workloads, correct program: false alarms in 1 of 20 trials (at most 21.6 %, with 95 % confidence); 0 more undecided
-        * generic workloads, simulated: 3 of 3 bugs found in 120 trials; until the first finding: median 9 runs and 90 s, 95th percentile 9 runs and 90 s
-        * generic workloads, simulated, correct program: false alarms in 4 of 40 trials (at most 21.4 %, with 95 % confidence); 0 more undecided
-        * broken harnesses: 1 of 1 found out
+        * recipes: 3 of 3 bugs found in 15 runs; until the first finding: median 2 runs and 20 s, 95th percentile 3 runs and 30 s
+        * recipes, correct binary: false positives in 0 of 15 runs (at most 18.1 %, with 95 % confidence); 0 more unknown
+        * generic workloads: 1 of 2 bugs found in 40 runs; until the first finding: median 4 runs and 40 s, 95th percentile more runs than these
+        * generic workloads, correct binary: false positives in 1 of 20 runs (at most 21.6 %, with 95 % confidence); 0 more unknown
+        * generic workloads, simulated: 3 of 3 bugs found in 120 runs; until the first finding: median 9 runs and 90 s, 95th percentile 9 runs and 90 s
+        * generic workloads, simulated, correct binary: false positives in 4 of 40 runs (at most 21.4 %, with 95 % confidence); 0 more unknown
+        * harness mutants: 1 of 1 detected
         ");
     }
 }

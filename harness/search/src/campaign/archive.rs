@@ -55,7 +55,7 @@ impl Archive {
         let (results, length) = read(&path)?;
         ensure!(
             resumes || results.trials.is_empty(),
-            "{} has {} trials already: go on with --resume {0}, or name another --out",
+            "{} already has {} runs: continue with --resume {0}, or name another --out",
             folder.display(),
             results.trials.len()
         );
@@ -95,7 +95,7 @@ impl Archive {
         // recording.
         self.append(Line::Trial(Box::new(record.clone())))?;
         if !keeps {
-            trial.discard().context("cannot remove the recording of a trial")?;
+            trial.discard().context("cannot remove a run directory")?;
         }
         Ok(record)
     }
@@ -127,7 +127,7 @@ impl Archive {
                 continue;
             }
             let report = cleanup(&entry.path())?;
-            ensure!(report.running.is_empty(), "{} still runs", entry.path().display());
+            ensure!(report.running.is_empty(), "{} is still running", entry.path().display());
             ensure!(report.failed.is_empty(), "{}", report.failed.join("; "));
             std::fs::remove_dir_all(entry.path())
                 .with_context(|| format!("cannot remove {}", entry.path().display()))?;

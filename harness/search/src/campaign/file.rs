@@ -13,15 +13,15 @@ use serde::{Deserialize, Deserializer};
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct CampaignFile {
-    /// Workload files, folders of them, or patterns.
+    /// Workload files, directories, or glob patterns.
     pub workloads: Vec<PathBuf>,
     /// The first and the last seed of each workload, as in `1..20`.
     #[serde(default, deserialize_with = "scalar")]
     seeds: Option<String>,
-    /// Programs of the nodes. Without them, our own node.
+    /// Node binaries. Defaults to the reference node.
     #[serde(default)]
     pub programs: Vec<PathBuf>,
-    /// Lists of changed values, as for `--set`. An empty list leaves the workloads as they are.
+    /// Lists of overrides, as for `--set`. An empty list leaves the workloads unchanged.
     #[serde(default)]
     pub set: Vec<Vec<String>>,
 }

@@ -22,7 +22,7 @@ pub struct Gap {
 impl Gap {
     /// Stands above the gaps in reports.
     pub const MEANING: &str =
-        "No trial reached these situations, so mistakes that need them were not looked for:";
+        "No run reached these situations, so bugs that depend on them could not be detected:";
 
     /// Returns the gaps of a campaign: first what was never reached at all, then by kind of fault.
     /// Without traces of nodes, nobody knows.

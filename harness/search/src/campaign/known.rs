@@ -49,7 +49,7 @@ impl Known {
         let seen: Vec<_> = seen.iter().copied().collect();
         let warning = |(line, at): (&String, &usize)| {
             let hint = suggest(line, &seen);
-            format!("{}:{at}: no trial has the violation `{line}`{hint}", self.path.display())
+            format!("{}:{at}: no run has the violation `{line}`{hint}", self.path.display())
         };
         lines.map(warning).collect()
     }
@@ -112,7 +112,7 @@ mod tests {
         let known = list("linearizable: stale read\n# note\nlinearisable: stale read\n");
         assert_eq!(
             known.unmatched(&results([trial])),
-            ["known.txt:3: no trial has the violation `linearisable: stale read`; did you mean \
+            ["known.txt:3: no run has the violation `linearisable: stale read`; did you mean \
               `linearizable: stale read`?"]
         );
     }

@@ -39,7 +39,7 @@ impl CampaignProgress {
             let left = humantime::format_duration(Duration::from_secs(left.as_secs()));
             format!("; {left} left")
         });
-        let line = sanitize::line(&format!("{ended}{of} trials, {text}{left}"));
+        let line = sanitize::line(&format!("{ended}{of} runs, {text}{left}"));
         if let Some(bar) = &self.bar {
             bar.set_message(line);
         } else if self.printed.is_none_or(|printed| now - printed >= CAMPAIGN_PAUSE) {

@@ -31,8 +31,7 @@ impl Shard {
         let engine = ENGINES.into_iter().find(|(index, ..)| variable(index).is_some());
         let Some((index, first, count)) = engine else { return Self::of_slurm(variable) };
         let number = |name| number(variable, index, name);
-        let index =
-            number(index)?.checked_sub(first).ok_or("the number of the job is too small")?;
+        let index = number(index)?.checked_sub(first).ok_or("the job index is too small")?;
         Self::new(index, number(count)?)
     }
 
@@ -40,7 +39,7 @@ impl Shard {
     /// counts only these, so the number of parts must come from the user.
     fn of_slurm(variable: &dyn Fn(&str) -> Option<String>) -> Result<Self, String> {
         const TASK: &str = "SLURM_ARRAY_TASK_ID";
-        variable(TASK).ok_or("no engine says which of its jobs this is")?;
+        variable(TASK).ok_or("no job index found in the environment")?;
         let number = |name| number(variable, TASK, name);
         let task = number(TASK)?;
         if variable("FAULTLINE_SHARDS").is_some() {
@@ -53,9 +52,8 @@ impl Shard {
         let step = number("SLURM_ARRAY_TASK_STEP").unwrap_or(1).max(1);
         let is_whole = last.saturating_sub(first) / step + 1 == count && (count > 1 || first <= 1);
         if !is_whole {
-            let why = "the tasks of this array have gaps, or are a part of an earlier array: set \
-                       FAULTLINE_SHARDS to the number of all parts, as in FAULTLINE_SHARDS=50 \
-                       sbatch --array=7 …";
+            let why = "this job array has gaps, or is part of an earlier array: set FAULTLINE_SHARDS \
+                 to the total number of shards, as in FAULTLINE_SHARDS=50 sbatch --array=7 …";
             return Err(why.into());
         }
         Self::new(task.saturating_sub(first) / step, count)
@@ -65,7 +63,7 @@ impl Shard {
         if index < count {
             Ok(Self { index, count })
         } else {
-            Err(format!("there is no part {} of {count}", index.saturating_add(1)))
+            Err(format!("there is no shard {} of {count}", index.saturating_add(1)))
         }
     }
 }
@@ -91,7 +89,7 @@ impl FromStr for Shard {
         let shape = "write I/N, such as 2/8, or auto";
         let (number, count) = text.split_once('/').ok_or(shape)?;
         let [number, count] = [number, count].map(|text| text.parse::<u64>().map_err(|_| shape));
-        Self::new(number?.checked_sub(1).ok_or("parts are counted from 1")?, count?)
+        Self::new(number?.checked_sub(1).ok_or("shards are numbered from 1")?, count?)
     }
 }
 

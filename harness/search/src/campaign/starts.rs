@@ -41,7 +41,7 @@ impl StartFailures {
         }
         streak.is_given_up = true;
         let title = record.plan.title();
-        Some(format!("no more trials of {title}: {max} in a row failed in the same way: {reason}"))
+        Some(format!("no more runs of {title}: {max} in a row failed in the same way: {reason}"))
     }
 
     /// Whether the workload of a trial is given up.

@@ -131,17 +131,17 @@ impl Summary {
     pub fn meaning(&self) -> String {
         let found = match (self.failures.len(), self.missed_share_max()) {
             (0, Some(share)) => format!(
-                "No new violation. One that occurs in more than {:.2} % of such trials would have \
+                "No new violation. One that occurs in more than {:.2} % of such runs would have \
                  been seen with {} % confidence.",
                 (10_000.0 * share).ceil() / 100.0, // Rounded up, because it is a bound.
                 100.0 * CONFIDENCE
             ),
-            (0, None) => "Nothing was proved.".into(),
-            (1, _) => "The system broke a promise in one way.".into(),
-            (ways, _) => format!("The system broke promises in {ways} ways."),
+            (0, None) => "No run passed, so the verdict is unknown.".into(),
+            (1, _) => "Found 1 distinct violation.".into(),
+            (ways, _) => format!("Found {ways} distinct violations."),
         };
         let skipped = self.skipped_violations.iter().map(|(name, trials)| {
-            format!("Left out by `checks`, and VIOLATED in {trials} of the trials: {name}. ")
+            format!("Left out by `checks`, and VIOLATED in {trials} of the runs: {name}. ")
         });
         let skipped = sanitize::line(&skipped.collect::<String>());
         let missed = self.miss_probability.as_ref().map(|missed| format!(" {missed}."));
@@ -157,7 +157,7 @@ impl Summary {
         if found.is_empty() {
             String::new()
         } else {
-            format!(" The trials {}.", power::describe(&found))
+            format!(" The runs {}.", power::describe(&found))
         }
     }
 
@@ -166,7 +166,7 @@ impl Summary {
         let sections: [(_, &[Group]); 4] = [
             ("Violations", &self.failures),
             ("Known violations", &self.known),
-            ("Undecided", &self.undecided),
+            ("Unknown", &self.undecided),
             ("Failed runs", &self.errors),
         ];
         sections.into_iter().filter(|(_, groups)| !groups.is_empty())
@@ -179,13 +179,13 @@ impl fmt::Display for Counts {
             (self.valid, "passed"),
             (self.violation, "with a violation"),
             (self.known, "with a known violation"),
-            (self.undecided, "undecided"),
+            (self.undecided, "unknown"),
             (self.failed, "failed to run"),
             (self.missing, "missing"),
         ];
         let named = named.iter().filter(|(count, _)| *count > 0);
         let named: Vec<_> = named.map(|(count, what)| format!("{count} {what}")).collect();
-        f.write_str(&if named.is_empty() { "no trial".into() } else { named.join(", ") })
+        f.write_str(&if named.is_empty() { "no runs".into() } else { named.join(", ") })
     }
 }
 
@@ -300,7 +300,7 @@ mod tests {
         let (generic, same) = (["swarm", "swarm-members", "swarm-disks"], Variant::default);
         let real = meaning(&generic, same());
         let simulated = meaning(&generic, Variant { simulated: true, ..same() });
-        assert!(real.contains("3 clean trials") && simulated.contains("3 clean trials"), "{real}");
+        assert!(real.contains("3 clean runs") && simulated.contains("3 clean runs"), "{real}");
         assert_ne!(real, simulated);
         for other in [
             meaning(&["quickstart"], same()),
@@ -318,7 +318,7 @@ mod tests {
         let trial = TrialRecord { skipped_violations, ..record(1, TrialOutcome::Valid, &[]) };
         let summary = Summary::of(&results([trial]), &Known::default(), None);
         assert!(
-            summary.meaning().contains("VIOLATED in 1 of the trials: linearizable"),
+            summary.meaning().contains("VIOLATED in 1 of the runs: linearizable"),
             "{summary:?}"
         );
         assert_eq!(summary.exit_code(), ExitCode::Valid);

@@ -129,9 +129,9 @@ impl Journal {
         let attempts = &self.0.borrow().attempts;
         let line = |attempt: &Attempt| {
             let result = match attempt.still_there {
-                Some(true) => "still there",
+                Some(true) => "reproduced",
                 Some(false) => "gone",
-                None => "no time",
+                None => "out of time",
             };
             format!("\n  {result:<11}  {}", sanitize::line(&attempt.change))
         };

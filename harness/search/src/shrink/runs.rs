@@ -75,12 +75,12 @@ impl Runs {
         for case in cases {
             journal.measure(case);
             let rate = measure(case, (HITS, self.times), &mut trial)?;
-            journal.tell(&format!("{rate} show it: {case}"));
+            journal.tell(&format!("{rate} reproduce it: {case}"));
             if rate.hits > 0 {
                 let case = (*case).clone();
                 let mut steps = vec![case.clone()];
                 let found = |case: &Case| {
-                    journal.tell(&format!("still there: {case}"));
+                    journal.tell(&format!("reproduced: {case}"));
                     steps.push(case.clone());
                 };
                 shrink(case, rate, self.times, &mut trial, journal, found)?;

@@ -21,9 +21,10 @@ enum Change {
     Promote { node: NodeId },
     /// Make a voter a learner
     Demote { node: NodeId },
-    /// Remove a member for good; its name cannot be used again
+    /// Remove a member permanently; its name cannot be reused
     Remove { node: NodeId },
-    /// Replace all members in one joint change; members that are not named are removed for good
+    /// Replace all members through joint consensus; members that are not named are removed
+    /// permanently
     Set {
         /// The new voters, as n1,n2,n4; each must be a voter or a learner already
         #[arg(long, value_name = "NODES", value_delimiter = ',', required = true)]

@@ -20,12 +20,14 @@ pub(super) struct InspectArguments {
     json: bool,
 }
 
-const EXIT_CODES: &str = "Exit codes: 0 a node can start on it, 1 it is damaged, 2 no data directory, or one that a running node has open";
+const EXIT_CODES: &str = "Exit codes: 0 a node can start from it, 1 it is corrupt, 2 not a data \
+    directory, or in use by a running node";
 
 pub(super) fn inspect(arguments: &InspectArguments) -> ExitCode {
     let directory = arguments.directory.display();
     if let Some(path) = irregular_file(&arguments.directory) {
-        let reason = format!("{} is not a regular file: this is no data directory", path.display());
+        let reason =
+            format!("{} is not a regular file, so this is not a data directory", path.display());
         return super::super::fail(ExitCode::Usage, &reason);
     }
     let inspection = match node::storage::inspect(&arguments.directory) {
@@ -68,7 +70,9 @@ fn describe(inspection: &Inspection) -> String {
     line("log", log(inspection));
     line("snapshot", snapshot(inspection));
     if let Some(up_to) = inspection.repairing {
-        let text = format!("up to entry {up_to}: the node does not vote before it has that again");
+        let text = format!(
+            "up to entry {up_to}: the node does not vote until it has recovered these entries"
+        );
         line("repairing", text);
     }
     for summary in &inspection.segments {
@@ -81,13 +85,16 @@ fn describe(inspection: &Inspection) -> String {
     if let Some(torn) = &inspection.torn_tail {
         let (path, offset, bytes) = (torn.path.display(), torn.offset, torn.bytes);
         let text = format!(
-            "{bytes} bytes at byte {offset} of {path}: a write that a crash interrupted, cut off at the next start"
+            "{bytes} bytes at byte {offset} of {path}: a write interrupted by a crash, truncated \
+             at the next start"
         );
         line("torn tail", text);
     }
     match &inspection.damage {
         None => line("sound", "a node can start here".into()),
-        Some(damage) => line("DAMAGED", format!("{damage}; the above is what stands before it")),
+        Some(damage) => {
+            line("DAMAGED", format!("{damage}; the output above covers the data before it"))
+        }
     }
     lines.join("\n") + "\n"
 }

@@ -38,7 +38,7 @@ pub(in super::super) fn campaign(folder: &Path, results: &Results, summary: &Sum
 }
 
 fn section(folder: &Path, group: &Group) -> String {
-    let trials = if group.trials == 1 { "trial" } else { "trials" };
+    let trials = if group.trials == 1 { "run" } else { "runs" };
     let mut text = format!(
         "<section class=\"violation\"><h3>{} <small>{} {trials}</small></h3>\n",
         escape(&group.cause),
@@ -90,7 +90,7 @@ fn workloads(results: &Results) -> String {
     };
     let rows: Vec<Vec<String>> = cases.iter().map(row).collect();
     table(
-        &["workload", "#passed", "#with a violation", "#undecided or failed", "#mean time"],
+        &["workload", "#passed", "#with a violation", "#unknown or failed to run", "#mean time"],
         &rows,
     )
 }

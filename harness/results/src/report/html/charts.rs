@@ -26,7 +26,7 @@ const BUCKETS: u64 = 120;
 
 /// Draws all static charts, with their legend.
 pub(super) fn all(recording: &Recording, judgement: &Judgement) -> String {
-    "<p class=\"legend\">Shaded: faults in force. Dashed: phases of the run. Time in seconds since the run began.</p>\n"
+    "<p class=\"legend\">Shaded: active faults. Dashed: phases of the run. Time in seconds since the run began.</p>\n"
         .to_string()
         + &latency(recording, judgement)
         + &rate(recording, judgement)
@@ -184,7 +184,9 @@ fn rate(recording: &Recording, judgement: &Judgement) -> String {
 /// What each node was: a lane a node, the terms of leaders written into it, gaps where it was down.
 fn roles(recording: &Recording, judgement: &Judgement) -> String {
     if recording.lanes.is_empty() {
-        return "<p class=\"legend\">The recording has no roles: there are no traces, and no leader was seen.</p>\n".into();
+        return "<p class=\"legend\">No roles to show: there are no traces, and no leader was \
+             observed.</p>\n"
+            .into();
     }
     let title = "Roles: blue leader (with its term), yellow candidate, pale follower, gap down";
     let height = LANE_HEIGHT * recording.lanes.len() as f64;

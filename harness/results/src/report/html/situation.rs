@@ -36,7 +36,7 @@ fn told(fault: &FaultReport, time: u64) -> String {
     let FaultReport { id, action, began, ended, .. } = fault;
     let began = seconds(began.unwrap_or_default());
     match ended.filter(|ended| *ended <= time) {
-        None => format!("Fault {id} was in force since {began} s: {action}."),
+        None => format!("Fault {id} had been active since {began} s: {action}."),
         Some(ended) => format!(
             "Fault {id} had ended {} before: {action}, {began} to {} s.",
             duration(time - ended),

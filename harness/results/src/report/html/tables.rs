@@ -21,9 +21,9 @@ pub(super) fn checks(info: Option<&RunInfo>, judgement: &Judgement) -> String {
         vec![name, format!("<b class=\"{class}\">{word}</b>"), escape(&check.detail)]
     };
     let blind = info.and_then(blind_checks);
-    let blind = blind.map(|blind| vec!["not judged".into(), "–".into(), escape(&blind)]);
+    let blind = blind.map(|blind| vec!["not checked".into(), "–".into(), escape(&blind)]);
     let rows: Vec<_> = skipped::rows(judgement).into_iter().map(row).chain(blind).collect();
-    format!("<h2>Checks</h2>\n{}", table(&["check", "verdict", "what was seen"], &rows))
+    format!("<h2>Checks</h2>\n{}", table(&["check", "verdict", "details"], &rows))
 }
 
 /// Lists the mistakes that were put into the recording, and how many its checks noticed.
@@ -37,9 +37,10 @@ pub(super) fn notices(judgement: &Judgement) -> String {
         vec![kind.to_string(), of, format!("{} %", noticed.whole_percent())]
     };
     let rows: Vec<_> = found.iter().map(row).collect();
-    let legend = "The system was right. Had it made one such mistake, so many would have shown.";
+    let legend = "Each mutant adds one anomaly to the valid history. The table shows how many the \
+         checkers detected.";
     format!(
-        "<h2>What this run would have noticed</h2>\n<p class=\"legend\">{legend}</p>{}",
+        "<h2>Mutation testing</h2>\n<p class=\"legend\">{legend}</p>{}",
         table(&["mistake", "#noticed", "#share"], &rows)
     )
 }
@@ -116,7 +117,7 @@ pub(super) fn faults(judgement: &Judgement) -> String {
         ]
     };
     let rows: Vec<_> = judgement.faults.iter().map(row).collect();
-    let table = table(&["fault", "what was done", "in force", "what it did"], &rows);
+    let table = table(&["fault", "action", "active", "effect"], &rows);
     format!("<h2>Faults</h2>\n{}", collapsed(rows.len(), "faults", table))
 }
 

@@ -57,7 +57,7 @@ fn running(recording: &Recording) -> String {
 fn failed(run: &OldRun) -> String {
     let command = format!("faultline check {}", run.path.display());
     format!(
-        "The run ended without a verdict. <code>{}</code> judges what it recorded.",
+        "The run ended without a verdict. <code>{}</code> checks the history that it recorded.",
         escape(&command)
     )
 }

@@ -99,7 +99,7 @@ fn timeline(recording: &Recording, violation: &Violation) -> String {
     }
     let rows: String = operations.iter().map(|o| row(recording, o, &time)).collect();
     format!(
-        "<h4>Its operations (time is bent where nothing happens)</h4><div class=\"bars\"><svg class=\"guides\" width=\"100%\" height=\"100%\" aria-hidden=\"true\">{guides}</svg>{rows}{}</div>",
+        "<h4>Operations involved (idle time is compressed)</h4><div class=\"bars\"><svg class=\"guides\" width=\"100%\" height=\"100%\" aria-hidden=\"true\">{guides}</svg>{rows}{}</div>",
         lengths(&time)
     )
 }
@@ -160,6 +160,6 @@ fn cycle(violation: &Violation) -> String {
     }
     match count {
         0 => html,
-        _ => format!("<h4>Its cycle</h4><div class=\"cycle\">{html}</div>"),
+        _ => format!("<h4>Dependency cycle</h4><div class=\"cycle\">{html}</div>"),
     }
 }

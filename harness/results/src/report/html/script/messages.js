@@ -169,7 +169,7 @@ class Messages {
   describe(i) {
     const { messages, messageNames: names } = this.view.recording;
     const name = (list, column) => nameOf(names[list], messages[column][i]);
-    const fate = name("fate", "fate") || "passed at once";
+    const fate = name("fate", "fate") || "delivered immediately";
     const numbers = names.number.flatMap((name, place) => {
       const number = messages[`number${place}`][i];
       return number === 0 ? [] : [`${name} ${number - 1}`];

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../docs/schema/audit.json
-# The planted bugs of our own node, for `faultline audit` (docs/detection.md). Each has the workload
-# that was made for it. The checks in `expect` may convict every bug: they are rules that no correct
-# node breaks. Those beside a bug may convict only that one. Other violations do not count, and
-# neither do crashes. `harness` lists ways to break Faultline itself, each with a workload that must
-# not pass then.
+# The planted bugs of the reference node and their targeted workloads, for `faultline audit`
+# (docs/detection.md). The checks in `expect` count as a detection of any bug, because no correct
+# node violates them. Those listed with a bug count only for that bug. Other violations and crashes
+# do not count. `harness` lists ways to break Faultline itself, each with a workload that must then
+# not pass.
 generic: [swarm.yaml, swarm-members.yaml, swarm-disks.yaml]
 expect:
   - acknowledged-log

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Clients transfer money between accounts, and read all accounts at one instant. Meanwhile leaders
-# are isolated and killed. The total must never change, and no account may be overdrawn. Expected
-# verdict: valid.
+# Bank transfers and atomic reads of all accounts, while leaders are isolated and killed. The total
+# must never change, and no account may be overdrawn. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned }
 workload:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Clients are promised reads that are at most 500 ms old, and followers are cut off for longer. They
-# ask the leader before they answer, so they refuse. Expected verdict: valid; invalid with
+# Reads may be at most 500 ms stale, and followers are partitioned for longer. They ask the leader
+# before responding, so they reject the reads. Expected verdict: pass; fail with
 # `--plant follower-read-on-timeout`, unless `--set expect.staleness.time=5s` permits such reads.
 system: { kind: raft, nodes: 3, election_timeout: 1s }
 clients: { count: 12, rate: 300/s, routing: near, follower_reads: true, timeout: 3s }

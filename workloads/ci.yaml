@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# The gate of every build: an isolated, a killed and a paused leader, and a split cluster, in about
-# ten seconds. Expected verdict: valid.
+# A smoke test for every build: an isolated, a killed and a paused leader, and a network partition,
+# in about ten seconds. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 5, rate: 100/s, routing: pinned }
 workload:

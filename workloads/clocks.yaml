@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Clocks of single nodes jump, and run too fast or too slow. Our node measures its timeouts with the
-# monotonic clock and never asks for the time of day, so a fault of the wall clock alone would prove
-# nothing. Wrong clocks may cost leaders, but must not change what is true. Expected verdict: valid.
+# Clock skew on individual nodes: jumps and drift. The reference node uses only the monotonic clock,
+# so skewing the wall clock alone would have no effect. Skew may cause elections, but must not
+# violate safety. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: pinned }
 workload:
@@ -17,7 +17,7 @@ faults:
       - clock: { node: leader, which: monotonic, rate: 0.2 }
       - clock: { node: follower, which: monotonic, rate: 5 }
   - { at: 10s, for: 2s, all_of: [clock: { node: leader, which: both, jump: 1h }] }
-  # A node that restarts while its clock is wrong.
+  # A node restarts while its clock is skewed.
   - { at: 14s, for: 3s, all_of: [clock: { node: n2, which: both, jump: 5m, rate: 1.5 }] }
   - { at: 15s, for: 500ms, all_of: [kill: { node: n2 }] }
 expect:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Clients add to counters and read them, while leaders are killed, isolated and paused. Clients
-# retry unanswered operations within a session, so nothing may be added twice. Stresses exactly-once
-# semantics. Expected verdict: valid.
+# Counters with retries, while leaders are killed, isolated and paused. Clients retry within a
+# session, so no addition may be applied twice. Stresses exactly-once semantics.
+# Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned, timeout: 300ms, retry_for: 8s }
 workload:

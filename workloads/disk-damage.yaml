@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# A minority is killed again and again, and each time its log comes back damaged in another way. The
-# nodes must notice, and get back from the others what they lost before they vote again. Expected
-# verdict: valid.
+# A minority is killed repeatedly, and its logs are corrupted in a different way each time. The
+# nodes must detect the corruption, and recover the lost entries from their peers before they vote
+# again. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: any }
 workload:

@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# The disk of one node after the other is slow, full, or broken. A slow disk makes a slow node. A
-# node with a full disk falls silent until there is room. After an fsync that failed, a node knows
-# no longer what is on its disk: it must stop, and starts again when the disk works. Expected
-# verdict: valid.
+# Slow, full and failing disks, on one node after another. A node with a full disk is silent until
+# there is space. After a failed fsync the content of the disk is unknown, so the node must exit. It
+# restarts when the disk works again. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: any }
 workload:

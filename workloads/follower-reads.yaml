@@ -1,9 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Each client reads at its own node, leader or not. A follower asks the leader for the read index,
-# and answers from its own state when it has applied that much. Leaders and followers are isolated
-# and paused, and a follower that lags must not answer before it has caught up. Only the few clients
-# that are pinned to the leader can write. Expected verdict: valid, with thousands of reads answered
-# by followers.
+# Follower reads, while leaders and followers are isolated and paused. Each client reads at its own
+# node. A follower gets the read index from the leader, and must not respond before it has applied
+# that index. Only the few clients pinned to the leader can write. Expected verdict: pass, with
+# thousands of reads served by followers.
 system: { kind: raft, nodes: 3 }
 clients: { count: 12, rate: 400/s, routing: pinned, follower_reads: true }
 workload:

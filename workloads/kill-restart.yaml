@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Processes are killed and restart from their disks: the leader, any node, and once all nodes at the
-# same time. Acknowledged writes must survive. Stresses the durable log and vote. Expected verdict:
-# valid.
+# Crash recovery: the leader, a random node, and once all nodes are killed and restart from disk.
+# Acknowledged writes must survive. Stresses the durability of the log and the vote.
+# Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 10, rate: 200/s, routing: leader }
 workload:

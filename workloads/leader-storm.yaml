@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# The current leader is isolated (both ways, one way, from clients too), killed or paused, again and
-# again, while clients keep writing. Stresses elections, and the answers of deposed leaders.
-# Expected verdict: valid.
+# The leader is repeatedly isolated (both ways, one way, also from clients), killed or paused while
+# clients write. Stresses elections, and the responses of deposed leaders. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 300/s, routing: pinned }
 workload:

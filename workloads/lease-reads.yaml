@@ -1,11 +1,10 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Shows the risk of lease reads. A lease relies on the clock of its node, and the ticks of a node
-# stand still while its process is stopped. Each node in turn is stopped and isolated for longer
-# than any lease. The others elect a leader and go on writing. The stopped node then continues while
-# it is still isolated. If it was the leader, it does not know of its successor, and answers with
-# old values until its lease expires. One of the three faults always strikes the leader. Expected
-# verdict: invalid (linearizable). With `reads: read-index` it is valid: the stopped leader asks a
-# majority, and nobody answers.
+# Shows that lease reads are unsafe if a process can pause. A lease relies on its node's ticks,
+# which stop during a pause. Each node in turn is paused and isolated for longer than a lease, so
+# one of the three faults hits the leader. The others elect a new leader and keep writing. The old
+# leader resumes while still isolated, and serves stale reads until its lease expires.
+# Expected verdict: fail (linearizable). With `reads: read-index` it passes, because the old leader
+# cannot reach a majority.
 system: { kind: raft, nodes: 3, reads: lease }
 clients: { count: 24, rate: 480/s, routing: pinned, timeout: 3s }
 workload:

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Transactions append to lists and read them, several keys at a time, while the cluster is split and
-# leaders are killed. The lists that were read reveal every order that is not strictly serializable.
-# Expected verdict: valid.
+# List-append transactions on several keys, under network partitions and leader kills. The lists
+# that clients read reveal any order that is not strictly serializable. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 8, rate: 200/s, routing: pinned }
 workload:

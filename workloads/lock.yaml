@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Clients compete for locks, while leaders are isolated, killed and paused. Fencing tokens tell the
-# holders apart. Two clients must never hold a lock at the same time, and tokens must grow. Expected
-# verdict: valid.
+# Clients compete for locks, while leaders are isolated, killed and paused. Fencing tokens identify
+# the holders. Two clients must never hold a lock at the same time, and tokens must increase.
+# Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 100/s, routing: pinned, timeout: 300ms, retry_for: 8s }
 workload:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Packets are lost, delayed and reordered, on all links, or only on those from or to the leader.
-# Stresses the transport and, through late messages, the protocol. Expected verdict: valid.
+# Packet loss, latency and reordering, on all links or only those from or to the leader. Stresses
+# the transport and, through late messages, the protocol. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: leader }
 workload:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Every node reaches a majority, but no two nodes reach the same one. Nobody is isolated, and nobody
-# agrees on who is there. Stresses elections that disturb a working leader. PreVote prevents them,
-# so there is no later leader whose log could be judged. Expected verdict: valid.
+# A ring partition in which every node reaches a different majority. Stresses elections that disrupt
+# a working leader. PreVote prevents them, so there is no later leader whose log could be checked.
+# Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 300/s, routing: any }
 workload:

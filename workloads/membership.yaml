@@ -1,10 +1,9 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Six nodes, of which five are members at first. Voters are demoted and promoted again. The sixth
-# node replaces one of them in a joint change, or votes beside them. The leadership is transferred.
-# Meanwhile the current leader is isolated, so another one must finish a change that is half done.
-# Stresses joint consensus: decisions that need two majorities, and leaders that do not count
-# themselves. With only four voters, a change could still be committed while one of them is
-# isolated. Expected verdict: valid.
+# Membership changes and leadership transfers, while the leader is isolated. Five of six nodes are
+# members at first. Voters are demoted and promoted, and the sixth node replaces one in a joint
+# change or joins them. A new leader must finish a half-done change. Stresses joint consensus:
+# decisions that need two majorities, and leaders that do not count themselves. With only four
+# voters, a change could still commit while one of them is isolated. Expected verdict: pass.
 system: { kind: raft, nodes: 6, members: 5, snapshot_entries: 400 }
 clients: { count: 10, rate: 300/s, routing: leader, timeout: 500ms }
 workload:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Faults of single messages, which packet faults cannot cause because QUIC repairs them. Appends and
-# votes arrive twice, late, out of order, or only after a while. Raft must tolerate all of this, and
-# many systems did not. Expected verdict: valid.
+# Appends and votes are duplicated, delayed, reordered and held. Packet faults cannot cause this,
+# because QUIC repairs them. Raft must tolerate all of it, and many implementations did not.
+# Expected verdict: pass.
 system: { kind: raft, nodes: 5, election_timeout: 250ms }
 clients: { count: 10, rate: 300/s, routing: leader }
 workload: { kind: register, keys: 4, mix: { read: 2, write: 2, cas: 1 } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# A replicated counter generates identifiers, as in unique-ids.yaml, and they must also grow:
-# whoever asks after somebody has received one gets a greater one. Expected verdict: valid.
+# A replicated counter generates IDs that must be unique and increasing. As unique-ids.yaml, but a
+# request that starts after another has completed must get a greater ID. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: any, timeout: 300ms, retry_for: 8s }
 workload: { kind: unique-ids, keys: 1 }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# A node may open no more files, while it must take snapshots all the time. So it can neither store
-# a snapshot nor begin a new log segment. It must stop and say why (exit status 4), because it must
-# not acknowledge what it has not stored. The other nodes go on. The node returns when it may open
-# files again. Stresses the handling of disk errors. Expected verdict: valid.
+# A node runs out of file descriptors while it takes frequent snapshots. It can neither store a
+# snapshot nor start a log segment. It must exit with an error (exit code 4) rather than acknowledge
+# entries that it has not stored. The others continue, and the node restarts when the limit is
+# lifted. Stresses the handling of disk errors. Expected verdict: pass.
 system: { kind: raft, nodes: 3, snapshot_entries: 50 }
 clients: { count: 10, rate: 300/s, routing: leader, timeout: 500ms }
 workload:

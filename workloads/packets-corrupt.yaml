@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Bits are flipped in packets. QUIC authenticates every packet, so a corrupted one is a lost one. A
-# transport that accepts one loses more than a packet. Expected verdict: valid.
+# Bit flips in packets. QUIC authenticates every packet, so corruption must act like packet loss. A
+# transport that accepted a corrupt packet would do more harm. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: leader }
 workload:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Packets are lost in bursts (Gilbert-Elliott model) on all links, or singly but in streaks on those
-# of the leader. A burst takes whole flights at once, which single losses never do. Stresses
-# retransmission, and silence that nodes mistake for a failure. Expected verdict: valid.
+# Packet loss in bursts (Gilbert-Elliott model) on all links, or correlated loss on the leader's
+# links. Unlike independent loss, a burst drops whole flights. Stresses retransmission and failure
+# detection. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: leader }
 workload:

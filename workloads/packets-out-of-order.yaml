@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
 # Packets are reordered and duplicated on all links. QUIC repairs this, so Raft never sees a message
-# out of order. Stresses the transport. Expected verdict: valid.
+# out of order. Stresses the transport. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: leader }
 workload:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# A NAT forgets its mappings, and ECN marks are cleared or report congestion. Nodes do not accept a
-# connection that moves to another address, so they dial again. Expected verdict: valid.
+# NAT rebinding, and ECN marks that are cleared or signal congestion. Nodes refuse connection
+# migration, so they reconnect. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: leader }
 workload:

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Links are slow and have a short queue, or lose everything that is larger than a heartbeat. So a
-# leader looks alive and gets nothing done. Stresses leaders whose followers do not keep up. With so
-# few clients the packets are small (45 bytes on average), and so are these limits. Expected
-# verdict: valid.
+# Links have low bandwidth and a short queue, or drop everything larger than a heartbeat. The leader
+# then looks alive but makes no progress. Stresses leaders with lagging followers. With so few
+# clients the packets are small (45 bytes on average), and so are these limits.
+# Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: leader }
 workload:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# The cluster is split into a minority and a majority, differently each time. Only the majority may
-# go on. The minority must refuse its pinned clients, and not serve them stale values. Expected
-# verdict: valid.
+# The cluster is partitioned into a minority and a majority, differently each time. Only the
+# majority may make progress. The minority must reject its pinned clients instead of serving stale
+# reads. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 300/s, routing: pinned }
 workload:

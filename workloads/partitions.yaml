@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Every kind of partition, one after another: all shapes, one way and both, dropping, rejecting,
-# holding and flapping, with and without clients. Stresses elections under every view of the
-# cluster, and lost replies. Expected verdict: valid.
+# Every kind of network partition in turn: all shapes, symmetric and asymmetric, dropping,
+# rejecting, holding and flapping, with and without clients. Stresses elections under every view of
+# the cluster, and lost responses. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 300/s, routing: any, timeout: 500ms }
 workload:

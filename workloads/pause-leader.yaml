@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# The leader is stopped for longer than an election takes, and then continues as if nothing had
-# happened. For a moment it still believes that it leads. Stresses reads of a deposed leader.
-# Expected verdict: valid.
+# The leader is paused for longer than an election takes, as in a long GC pause. When it resumes, it
+# briefly still acts as the leader. Stresses reads at a deposed leader. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 300/s, routing: pinned }
 workload:

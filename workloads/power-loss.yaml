@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Nodes lose their power: they are killed, and what they had not synced is gone. First the leader,
-# then a majority, and twice the whole cluster, once with writes that reached the disk only in part.
-# Acknowledged writes and votes must survive, and be on a majority of the disks from the beginning.
-# Expected verdict: valid.
+# Power loss: nodes are killed and lose their unsynced writes. It hits the leader, then a majority,
+# then twice the whole cluster, once with torn writes. Acknowledged writes and votes must survive,
+# and be durable on a majority when they are acknowledged. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 10, rate: 300/s, routing: leader }
 workload:

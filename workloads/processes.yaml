@@ -1,9 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Processes end in every way and restart. The leader is terminated and transfers its leadership
-# first. A follower restarts at once, and one node restarts over and over. A minority is killed, and
-# in the end all nodes at the same time. Acknowledged writes must survive, and an orderly end must
-# not look like a failure. Stresses leadership transfer, recovery and catching up. Expected verdict:
-# valid.
+# Every way to end and restart a process. The leader is terminated and first transfers its
+# leadership. A follower restarts at once, and one node restarts in a loop. A minority is killed,
+# and finally all nodes. Acknowledged writes must survive, and a clean shutdown must not look like a
+# failure. Stresses leadership transfer, recovery and catching up. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: any, timeout: 500ms }
 workload:

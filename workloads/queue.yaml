@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Clients fill and empty queues, while the leader is killed and isolated. At the end the queues are
-# drained. Elements must come out in order, none lost and none twice. Clients retry within a
-# session: otherwise a dequeue of unknown outcome may have taken an element, and nobody could tell
-# whether it is lost. Expected verdict: valid.
+# Queues, while the leader is killed and isolated. They are drained at the end. Elements must come
+# out in order, without loss or duplicates. Clients retry within a session, because otherwise an
+# indeterminate dequeue could hide a lost element. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: leader, timeout: 500ms, retry_for: 10s }
 workload:

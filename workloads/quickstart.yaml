@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# A bit of everything, one after the other. The leader is isolated, silenced, killed and paused, the
-# cluster is split, and links are slow and lossy. There is time for an election between two faults,
-# so each finds a leader. Clients read soon after somebody wrote, each from its own node. Expected
-# verdict: valid.
+# A tour of the basic faults, one after another. The leader is isolated, silenced, killed and
+# paused, the cluster is partitioned, and links are slow and lossy. The gaps allow an election, so
+# each fault finds a leader. Each client reads from its own node, soon after another client wrote.
+# Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 5, rate: 800/s, routing: near, follower_reads: true, read_after_write: 95% }
 workload:

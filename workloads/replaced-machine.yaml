@@ -1,9 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# A machine is lost for good, with its disk, and another replaces it. n3 is wiped and never returns.
-# n3 is removed from the members. n4, which waited, is added, receives everything in a snapshot, and
-# votes. Then the leader is killed, so n4 is needed. This is the safe way to replace a disk, because
-# a name that has forgotten its votes is not used again. wiped-voter.yaml shows the unsafe way.
-# Expected verdict: valid.
+# The safe way to replace a lost machine and its disk. n3 is wiped, never returns, and is removed
+# from the members. The spare n4 is added, receives a snapshot, and becomes a voter. Then the leader
+# is killed, so the quorum needs n4. This is safe because the name that lost its votes is not
+# reused. wiped-voter.yaml shows the unsafe way. Expected verdict: pass.
 system: { kind: raft, nodes: 4, members: 3, snapshot_entries: 200 }
 clients: { count: 10, rate: 300/s, routing: any, timeout: 500ms }
 workload:

@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# One node after another terminates and restarts as another program, on the data of the old one,
-# while clients go on. For a while two versions form one cluster. `--next-bin PATH` names the other
-# program, and without it the run is rejected. Stresses formats on the wire and on disk, and
-# leadership transfer. Expected verdict: valid.
+# A rolling upgrade under load: each node in turn restarts on its data with another binary. For a
+# while two versions form one cluster. `--next-bin PATH` names the new binary, and is required.
+# Stresses wire and disk formats, and leadership transfer. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 10, rate: 200/s, routing: leader, timeout: 500ms }
 workload:

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Transactions write registers and read them, several keys at a time, while leaders are isolated,
-# killed and paused. Each value is written once, so a read identifies its writer. Expected verdict:
-# valid.
+# Read-write register transactions on several keys, while leaders are isolated, killed and paused.
+# Each value is written once, so a read identifies its writer. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 8, rate: 200/s, routing: pinned }
 workload:

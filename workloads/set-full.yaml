@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
 # Each element is added once, and reads return the whole set. Every read that begins after an
 # element was acknowledged must contain it, until the end. Stresses stale reads and lost writes.
-# Expected verdict: valid.
+# Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 5, rate: 100/s, routing: pinned }
 workload:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Clients add, remove and look up few elements, so that they collide. The leader is isolated and
-# killed. Each element of a set must behave like a separate boolean. Expected verdict: valid.
+# Clients add, remove and look up a few contended elements, while the leader is isolated and killed.
+# Each element of a set must behave like a separate boolean. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: pinned }
 workload:

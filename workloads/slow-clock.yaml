@@ -1,9 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Shows that lease reads rest on clocks. The monotonic clock of the leader runs at a tenth of its
-# speed while the leader is cut off. So its lease lasts ten times as long as it should. Meanwhile
-# the others elect a leader and go on writing, and the old one answers with old values. Expected
-# verdict: invalid (linearizable). With `--set system.reads=read-index` it is valid: the old leader
-# asks a majority, and nobody answers.
+# Shows that clock drift breaks lease reads. The leader is isolated while its monotonic clock runs
+# at a tenth of its speed, so its lease lasts ten times too long. The others elect a new leader and
+# keep writing, and the old one serves stale reads. Expected verdict: fail (linearizable). With
+# `--set system.reads=read-index` it passes, because the old leader cannot reach a majority.
 system: { kind: raft, nodes: 3, reads: lease }
 clients: { count: 24, rate: 480/s, routing: pinned }
 workload:

@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Three nodes take a snapshot every 200 entries and keep 50 entries behind it. Each fault lasts much
-# longer than that, so a node that returns needs a snapshot. It arrives in chunks, beside the other
-# traffic, and sometimes from a leader that is isolated halfway through. Expected verdict: valid.
+# Snapshot transfers to nodes that have fallen behind. Three nodes take a snapshot every 200 entries
+# and keep 50 entries before it. Each fault lasts much longer, so a rejoining node needs a snapshot.
+# It arrives in chunks alongside other traffic, sometimes from a leader that is isolated halfway
+# through. Expected verdict: pass.
 system: { kind: raft, nodes: 3, snapshot_entries: 200 }
 clients:
   count: 10

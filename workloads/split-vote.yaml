@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Four nodes whose first election timeouts expire at the same instant, on links so slow that each
-# votes for itself before it hears of the others. So nobody wins the term. Expected verdict: valid
-# if there was a split vote, otherwise undecided (exit 3), because a run without one proves nothing
-# about it.
+# A split vote among four nodes. Their first election timeouts expire at the same instant, on links
+# so slow that each votes for itself before it hears from the others. Expected verdict: pass if a
+# split vote occurred, otherwise unknown (exit code 3), because the run did not test one.
 system: { kind: raft, nodes: 4, first_election_timeout: 1s }
 clients: { count: 4, rate: 100/s, routing: leader }
 workload:

@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Nodes get little CPU time: they are slow, but not gone. A leader that stands still for longer than
-# an election timeout is deposed, returns, and still believes that it leads. A minority that is
-# always slow must not delay the others. Stresses timeouts, leases and elections under load.
-# Expected verdict: valid.
+# CPU starvation: nodes are slow, but not down. A leader that stalls for longer than an election
+# timeout is deposed, and resumes without knowing it. A permanently slow minority must not delay the
+# others. Stresses timeouts, leases and elections under load. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: pinned }
 workload:

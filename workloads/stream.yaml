@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Clients append to logs and consume them, each from where it was. Leaders are isolated, killed and
-# paused. No consumer may miss an entry, get one twice or out of order, or find the end of a log
-# before something that was acknowledged. Expected verdict: valid; with `--plant local-leader-read`
-# mostly invalid (stream: stale polls).
+# Clients append to logs and poll them from their last offsets, while leaders are isolated, killed
+# and paused. No consumer may skip an entry, get one twice or out of order, or reach the end of a
+# log before an acknowledged entry. Expected verdict: pass; with `--plant local-leader-read` usually
+# fail (stream: stale polls).
 system: { kind: raft, nodes: 3 }
 clients: { count: 15, rate: 400/s, routing: pinned }
 workload:

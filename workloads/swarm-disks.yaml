@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# The search of swarm.yaml with disks and clocks: power that fails, files that are damaged, disks
-# that are slow, full or broken, and clocks that are wrong, while links break and nodes are killed.
-# Expected verdict: valid.
+# The random search of swarm.yaml with storage and clock faults. It adds power loss, file
+# corruption, slow, full or failing disks, and clock skew to network faults and kills.
+# Expected verdict: pass.
 system:
   kind: raft
   nodes: { draw: [3, 5] }
   election_timeout: { draw: 300ms..600ms }
   snapshot_entries: { draw: 20..2000 }
-  # In half of the runs small limits make rare paths daily ones.
+  # In half of the runs, small limits make rare code paths common.
   limits:
     draw:
       - null
@@ -18,7 +18,7 @@ system:
 # In half of the runs, clients retry within sessions.
 clients:
   draw:
-    # Half of the runs look closely: they read soon after somebody else wrote.
+    # In half of the runs, clients read soon after another client's write.
     - count: { draw: 12..40 }
       rate: { draw: 200/s..800/s }
       routing: near
@@ -49,7 +49,7 @@ faults:
       - power_loss: { node: all, torn: { of: last } }
       - power_loss: { node: majority, torn: { of: random } }
       - kill: { node: leader }
-  # A vote or a new leader, and then no power.
+  # Power loss right after a vote or an election.
   - on: { message: { type: request_vote_reply, nth: { draw: 1..2 } } }
     times: 4
     for: { draw: 10ms..300ms }
@@ -62,7 +62,7 @@ faults:
     one_of:
       - power_loss: { node: leader }
       - partition: { isolate: leader }
-  # Once only: no system survives more damaged copies than a minority.
+  # Only once: no system survives corruption of more than a minority.
   - at: { draw: 3s..6s }
     for: { draw: 10ms..1000ms }
     one_of:
@@ -71,7 +71,7 @@ faults:
       - damage: { node: follower, files: "*.wal", zero_page: 1 }
       - damage: { node: leader, files: "*.wal", truncate: 10B }
       - damage: { node: follower, files: "*.snapshot", truncate: 10B }
-  # Disks that are slow, full or broken.
+  # Slow, full or failing disks.
   - every: 2500ms
     for: { draw: 100ms..1500ms }
     one_of:
@@ -82,7 +82,7 @@ faults:
       - disk: { node: any, on: write, error: ENOSPC }
       - disk: { node: any, on: write, short: true, share: 20% }
       - disk: { node: any, on: rename, error: EIO }
-  # Clocks that run away.
+  # Clock skew.
   - every: 3s
     for: { draw: 500ms..2500ms }
     one_of:
@@ -99,5 +99,5 @@ faults:
       - restart: { node: majority }
 expect:
   faults: 0
-  recovers_within: 20s # Much, because searches run beside each other.
+  recovers_within: 20s # Generous, because runs of a search share the machine.
   progress: { within: 10s }

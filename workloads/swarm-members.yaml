@@ -1,14 +1,14 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# The search of swarm.yaml while members change. Voters are demoted, replaced and added, and the
-# leadership moves. What is cut or killed in the middle of that, the seed decides. No node is
-# paused, because leases are not safe then. Expected verdict: valid.
+# The random search of swarm.yaml with membership changes. Voters are demoted, replaced and added,
+# and leadership is transferred. The seed chooses the partitions and kills that interrupt this. No
+# node is paused, because pauses make leases unsafe. Expected verdict: pass.
 system:
   kind: raft
   nodes: { draw: [4, 5] }
   members: 3
   election_timeout: { draw: 300ms..600ms }
   snapshot_entries: { draw: 20..2000 }
-  # In half of the runs small limits make rare paths daily ones.
+  # In half of the runs, small limits make rare code paths common.
   limits:
     draw:
       - null
@@ -20,7 +20,7 @@ system:
 # In half of the runs, clients retry within sessions.
 clients:
   draw:
-    # Half of the runs look closely: they read soon after somebody else wrote.
+    # In half of the runs, clients read soon after another client's write.
     - count: { draw: 12..40 }
       rate: { draw: 200/s..800/s }
       routing: near
@@ -41,7 +41,7 @@ workload:
 duration: 10s
 swarm: true
 faults:
-  # The links break just before the change.
+  # Links fail just before the change.
   - every: 3300ms
     sequence:
       - for: { draw: 300ms..2500ms }
@@ -60,14 +60,14 @@ faults:
           - members: { replace: leader, by: n4 }
           - members: { replace: follower, by: n4 }
           - transfer: { to: follower }
-  # Members change at their own times.
+  # Membership changes on their own schedule.
   - every: 2500ms
     for: { draw: 100ms..1000ms }
     one_of:
       - members: { promote: n4 }
       - members: { replace: follower, by: n4 }
       - transfer: { to: follower }
-  # A learner is cut off while it is promoted.
+  # A learner is partitioned during its promotion.
   - every: 3300ms
     sequence:
       - for: { draw: 100ms..1500ms }
@@ -101,7 +101,7 @@ faults:
     one_of:
       - kill: { node: any }
       - partition: { isolate: leader }
-  # Copies arrive late, by up to several snapshots.
+  # Duplicates arrive up to several snapshots late.
   - at: 0s
     for: 9s
     all_of:
@@ -111,5 +111,5 @@ faults:
           behind: { draw: 10ms..2000ms }
 expect:
   faults: 0
-  recovers_within: 20s # Much, because searches run beside each other.
+  recovers_within: 20s # Generous, because runs of a search share the machine.
   progress: { within: 10s }

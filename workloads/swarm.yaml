@@ -1,17 +1,17 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# Searches for bugs that nobody has thought of. Each seed draws another cluster, other clients, and
-# some of the faults below, with other lengths and strengths: nothing here was made for a certain
-# bug. Run it with many seeds. `faultline plan workloads/swarm.yaml --seed 7` shows what a seed
-# draws. Expected verdict: valid.
+# A random search for unknown bugs (swarm testing). Each seed chooses the cluster, the clients, and
+# a subset of the faults below with their durations and intensities. Nothing here targets a specific
+# bug. Run it with many seeds. `faultline plan workloads/swarm.yaml --seed 7` shows the choices of a
+# seed. Expected verdict: pass.
 system:
   kind: raft
   nodes: { draw: [3, 5] }
   election_timeout: { draw: 300ms..600ms }
-  # Each node stands for election at its own time, or all do at the same instant.
+  # The first election timeouts are random, or all expire at the same instant.
   first_election_timeout: { draw: [null, null, 1s] }
-  # Snapshots are taken all the time, or hardly ever.
+  # Snapshots are very frequent, or rare.
   snapshot_entries: { draw: [{ draw: 20..200 }, { draw: 20..200 }, { draw: 200..2000 }] }
-  # In half of the runs small limits make rare paths daily ones.
+  # In half of the runs, small limits make rare code paths common.
   limits:
     draw:
       - null
@@ -22,7 +22,7 @@ system:
 # In half of the runs, clients retry within sessions.
 clients:
   draw:
-    # Half of the runs look closely: they read soon after somebody else wrote.
+    # In half of the runs, clients read soon after another client's write.
     - count: { draw: 12..40 }
       rate: { draw: 200/s..800/s }
       routing: near
@@ -30,8 +30,8 @@ clients:
       read_after_write: 95%
       timeout: { draw: 100ms..1000ms }
       retry_for: { draw: [null, 3s] }
-    # In the others, most clients stay with their node. So a leader that is cut off keeps getting
-    # reads, which it must not answer, and writes, which become a tail of uncommitted entries.
+    # In the others, most clients are pinned. An isolated leader then keeps getting reads, which it
+    # must not serve, and writes, which become a tail of uncommitted entries.
     - count: { draw: 12..40 }
       rate: { draw: 100/s..400/s }
       routing: { draw: [pinned, pinned, pinned, leader, any] }
@@ -53,10 +53,10 @@ workload:
         - { kind: set, keys: { draw: 1..4 }, elements: { draw: 2..10 } }
 duration: 8s
 swarm: true
-# In half of the runs, a majority stays able to answer.
+# In half of the runs, a majority stays available.
 budget: { draw: [minority, unlimited] }
 faults:
-  # Cuts. Some are too short for a leader to notice, others long enough for a successor.
+  # Partitions. Some are too short for a leader to notice, others long enough for an election.
   - every: 1800ms
     for: { draw: [{ draw: 50ms..500ms }, { draw: 800ms..1500ms }] }
     one_of:
@@ -68,7 +68,7 @@ faults:
       - partition: { shape: halves }
       - partition: { shape: leader-with-follower }
       - partition: { isolate: follower, flapping: { up: 100ms, down: 200ms } }
-  # Processes that end, stop or crawl.
+  # Process faults.
   - every: 1500ms
     for: { draw: 10ms..1000ms }
     one_of:
@@ -82,7 +82,7 @@ faults:
       - pause: { node: leader }
       - pause: { node: minority }
       - starve: { node: leader, cpu: 10% }
-  # Until the next election: the old leader returns at the very moment when another one takes over.
+  # Until the next election: the old leader returns just as its successor takes over.
   - every: 4s
     for: 3s
     until: { leader: elected }
@@ -92,7 +92,7 @@ faults:
       - messages: { type: [append_entries, heartbeat], from: leader, drop: 100% }
       - pause: { node: leader }
       - kill: { node: leader }
-  # A leader is struck as soon as it leads.
+  # A fault hits a leader as soon as it is elected.
   - on: { leader: elected }
     times: 3
     for: { draw: 10ms..500ms }
@@ -102,7 +102,7 @@ faults:
       - partition: { isolate: leader }
       - partition: { isolate: leader, direction: in }
       - transfer: { to: follower }
-  # A node falls behind, or the leader learns late what the others have. Then the leader is struck.
+  # A node falls behind, or its acknowledgements are late. Then a fault hits the leader.
   - every: 1800ms
     sequence:
       - for: { draw: 300ms..1500ms }
@@ -119,7 +119,7 @@ faults:
           - partition: { isolate: leader }
           - partition: { isolate: leader, direction: out }
           - transfer: { to: follower }
-  # A node gets or sends no messages of some types.
+  # A node cannot receive or send some types of messages.
   - every: 1800ms
     for: { draw: 300ms..1500ms }
     one_of:
@@ -128,7 +128,7 @@ faults:
       - messages: { type: [request_vote, pre_vote], from: any, drop: 100% }
       - messages: { type: request_vote_reply, drop: { draw: [50%, 100%] } }
       - messages: { type: [append_entries, append_reply], drop: { draw: 20%..80% } }
-  # Copies arrive late, by up to several snapshots. A correct system never minds.
+  # Duplicates arrive up to several snapshots late. A correct system tolerates them.
   - at: 0s
     for: 7s
     all_of:
@@ -143,7 +143,7 @@ faults:
           type: [install_snapshot, pre_vote_reply, request_vote, request_vote_reply]
           duplicate: 100%
           behind: { draw: 1ms..2000ms }
-  # Answers come again when the node that had asked leads another term, or has restarted.
+  # Responses are duplicated after the requester has restarted, or leads another term.
   - at: 0s
     for: 7s
     all_of:
@@ -151,7 +151,7 @@ faults:
           type: [append_reply, read_index_reply, request_vote_reply, snapshot_reply]
           duplicate: { draw: [20%, 100%] }
           behind: { draw: 100ms..4000ms }
-  # Slow, lossy and disorderly links.
+  # Latency, packet loss and reordering.
   - at: 0s
     for: 7s
     one_of:
@@ -159,7 +159,7 @@ faults:
       - messages: { type: [request_vote, request_vote_reply], jitter: { draw: 10ms..300ms } }
       - packets: { delay: 5ms, jitter: 20ms }
       - packets: { loss: 5% }
-  # Nodes end while one of them votes or gets a snapshot.
+  # Nodes go down while one of them votes or receives a snapshot.
   - on: { message: { type: request_vote_reply, nth: { draw: 1..2 } } }
     times: 5
     for: { draw: 10ms..300ms }
@@ -173,7 +173,7 @@ faults:
       - kill: { node: any }
       - kill: { node: leader }
       - partition: { isolate: leader }
-  # A leader is cut off. Answers from before reach it late, perhaps after another one was elected.
+  # A leader is isolated. Earlier responses reach it late, perhaps after the next election.
   - every: 4s
     sequence:
       - for: { draw: 500ms..1500ms }
@@ -183,8 +183,8 @@ faults:
         all_of:
           - messages: { type: [append_entries, heartbeat], from: leader, drop: 100% }
           - messages: { type: [append_entries, heartbeat], to: leader, drop: 100% }
-  # Elections fail for a while, and each node counts terms alone. Then a node misses entries. When
-  # it is back, another one ends or is cut off for good, and the others must go on without it.
+  # Elections fail for a while, so the nodes' terms diverge. Then a node misses entries. When it
+  # rejoins, another one goes down or is isolated permanently, and the rest must make progress.
   - at: { draw: 1s..2s }
     sequence:
       - for: { draw: 500ms..2000ms }
@@ -202,5 +202,5 @@ faults:
           - partition: { isolate: any, direction: out }
 expect:
   faults: 0
-  recovers_within: 20s # Much, because searches run beside each other.
+  recovers_within: 20s # Generous, because runs of a search share the machine.
   progress: { within: 10s }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# A replicated counter generates identifiers, while leaders are isolated, killed and paused. No
-# identifier may be generated twice. Expected verdict: valid.
+# A replicated counter generates IDs, while leaders are isolated, killed and paused. No ID may be
+# generated twice. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: any, timeout: 300ms, retry_for: 8s }
 workload:

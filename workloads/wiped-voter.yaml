@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../docs/schema/workload.json
-# The unsafe way to replace a disk. Two voters are wiped, return under their names with empty disks,
-# and vote again. Meanwhile the third voter, which has everything that they had acknowledged, is
-# isolated. So the two empty ones are a majority and elect a leader that knows nothing, and
-# acknowledged writes are lost. The nodes are correct; the procedure is not. replaced-machine.yaml
-# shows the safe way. Expected verdict: a violation of commit-stability (a voter lost what it had
-# committed), and of linearizability.
+# The unsafe way to replace a disk. Two voters are wiped, rejoin under their old names with empty
+# disks, and vote again. The third voter, which has everything they had acknowledged, is isolated.
+# The two empty nodes form a majority and elect a leader with an empty log, so acknowledged writes
+# are lost. The nodes are correct; the procedure is not. replaced-machine.yaml shows the safe way.
+# Expected verdict: fail (commit-stability, because a voter lost committed entries, and
+# linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 10, rate: 200/s, routing: any, timeout: 500ms }
 workload:

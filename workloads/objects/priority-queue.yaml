@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../docs/schema/object.json
-# The most urgent job comes first: the one with the smallest number. An empty queue answers null.
+# A priority queue: the job with the smallest number comes first. An empty queue returns null.
 state: []
 operations:
   submit: { argument: unique, state: "(state + [argument]) | sort" }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../docs/schema/object.json
-# A seat belongs to one client at a time, and only that client can give it back.
+# A seat belongs to one client at a time, and only that client can release it.
 state: { holder: null }
 operations:
   reserve: { argument: client, when: state.holder is none, state: { holder: argument } }

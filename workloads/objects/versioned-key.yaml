@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../docs/schema/object.json
-# A key whose revision grows with every change, as in etcd, Consul and Kubernetes. A client replaces
-# only the revision that it knows: what it saw last.
+# A key whose revision increases with every change, as in etcd, Consul and Kubernetes. A client
+# replaces only the revision that it saw last.
 state: { value: null, revision: 0 }
 operations:
   get: { result: state }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `ack-before-commit`. The leader is isolated, and acknowledges writes that
+# Detects the planted bug `ack-before-commit`. The leader is isolated, and acknowledges writes that
 # are only in its own log. They are lost when it follows its successor. CheckQuorum makes it step
-# down after half a second, so there are several attempts. Expected verdict: valid; with
-# `--plant ack-before-commit` not linearizable.
+# down after half a second, so there are several attempts. Expected verdict: pass; with
+# `--plant ack-before-commit` fail (linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 9, rate: 300/s, routing: pinned }
 workload:

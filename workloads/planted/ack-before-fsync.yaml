@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `ack-before-fsync`. The whole cluster loses its power again and again
-# while clients write. What was acknowledged in the last second is on no disk. A kill would not show
-# that, because the page cache survives it. Expected verdict: valid; with `--plant ack-before-fsync`
-# not linearizable.
+# Detects the planted bug `ack-before-fsync`. The whole cluster repeatedly loses power while clients
+# write. Writes acknowledged in the last second are on no disk. A kill would not expose this,
+# because the page cache survives it. Expected verdict: pass; with `--plant ack-before-fsync` fail
+# (linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 10, rate: 300/s, routing: leader }
 workload:

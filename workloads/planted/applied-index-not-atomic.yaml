@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `applied-index-not-atomic`. Nodes take a snapshot after every fifty
-# entries, and one is killed. If its snapshot names an entry that the state does not contain, the
-# restarted node never applies it. Counters show that for ever, because nothing overwrites them.
-# Expected verdict: valid; with `--plant applied-index-not-atomic` a violation of state-digests.
+# Detects the planted bug `applied-index-not-atomic`. Nodes take a snapshot every fifty entries, and
+# one is killed. If its snapshot's index covers an entry that the state lacks, the restarted node
+# never applies it. Counters show that permanently, because nothing overwrites them.
+# Expected verdict: pass; with `--plant applied-index-not-atomic` fail (state-digests).
 system: { kind: raft, nodes: 3, snapshot_entries: 50 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

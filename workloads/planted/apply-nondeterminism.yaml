@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `apply-nondeterminism`. No fault is needed. Each node's own clock decides
-# whether an entry is applied, so one log leads to different states. Expected verdict: valid; with
-# `--plant apply-nondeterminism` states that differ, and not linearizable.
+# Detects the planted bug `apply-nondeterminism`. No fault is needed. Each node's own clock decides
+# whether an entry is applied, so one log leads to different states. Expected verdict: pass; with
+# `--plant apply-nondeterminism` fail (state-digests and linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

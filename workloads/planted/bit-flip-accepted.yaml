@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `bit-flip-accepted`. A follower is killed, and some bits of its log are
-# flipped. A node that believes what it can still read starts without the rest, as if it had never
-# had it. Expected verdict: valid, because the node notices and gets back what it lost; with
-# `--plant bit-flip-accepted` a violation of commit-stability.
+# Detects the planted bug `bit-flip-accepted`. A follower is killed, and bits of its log are
+# flipped. With the bug, it starts on the readable part as if the rest had never existed. A correct
+# node detects the corruption and recovers the lost entries. Expected verdict: pass; with
+# `--plant bit-flip-accepted` fail (commit-stability).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `change-under-partition`. n4 has joined as a voter once and is now a
-# learner. n1 leads, and n1 and n4 are cut off from n2 and n3. Then an operator replaces n2 by n4.
-# n1 and n4 are two of the three new voters, but only one of the old ones, so the change must wait
-# for the heal. If only the new voters count, both sides go on. Expected verdict: valid; with
-# `--plant change-under-partition` a violation of commit-quorum, and mostly not linearizable.
+# Detects the planted bug `change-under-partition`. n4 was once a voter and is now a learner. n1
+# leads, and n1 and n4 are partitioned from n2 and n3. Then an operator replaces n2 by n4. n1 and n4
+# are two of the three new voters, but only one of the old ones, so the change must wait for the
+# heal. If only the new voters count, both sides make progress. Expected verdict: pass; with
+# `--plant change-under-partition` fail (commit-quorum, and usually linearizable).
 system: { kind: raft, nodes: 4, members: 3, election_timeout: 1s }
 clients: { count: 12, rate: 200/s, routing: pinned, timeout: 500ms }
 workload:

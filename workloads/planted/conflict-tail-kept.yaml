@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `conflict-tail-kept`. The leader is isolated, and its pinned clients go
-# on writing. So the end of its log conflicts with the log of its successor, which must replace it.
-# Expected verdict: valid; with `--plant conflict-tail-kept` a violation of log-matching and state
-# machine safety, and mostly not linearizable.
+# Detects the planted bug `conflict-tail-kept`. The leader is isolated, and its pinned clients keep
+# writing. The tail of its log then conflicts with its successor's log, which must overwrite it.
+# Expected verdict: pass; with `--plant conflict-tail-kept` fail (log-matching,
+# state-machine-safety, and usually linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 9, rate: 300/s, routing: pinned, timeout: 200ms }
 workload:

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `definite-failure-lie`. Followers receive the leader's entries, but their
-# answers are lost. So the leader commits nothing, and finally steps down. Its successor has the
-# pending writes and commits them. A leader that reported them to its clients as failed has lied.
-# Expected verdict: valid; with `--plant definite-failure-lie` not linearizable.
+# Detects the planted bug `definite-failure-lie`. Followers receive the leader's entries, but their
+# responses are lost. The leader commits nothing, and eventually steps down. Its successor has the
+# pending writes and commits them, so the old leader must not report them as failed.
+# Expected verdict: pass; with `--plant definite-failure-lie` fail (linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 9, rate: 300/s, routing: leader, timeout: 3s }
 workload:

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `double-vote`. All nodes become candidates of term 1 at the same instant.
-# The links are slow, so none hears of the others before that. A node that forgets its vote gives it
-# to each of them, and several win. Expected verdict: valid; with `--plant double-vote` a violation
-# of vote-once and election safety.
+# Detects the planted bug `double-vote`. All nodes become candidates of term 1 at the same instant,
+# before they hear from each other over the slow links. A node that forgets its vote grants it to
+# each of them, and several win. Expected verdict: pass; with `--plant double-vote` fail (vote-once
+# and election-safety).
 system: { kind: raft, nodes: 5, first_election_timeout: 2s }
 clients: { count: 5, rate: 100/s, routing: any }
 workload:

@@ -1,11 +1,10 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `duplicate-vote-counted`. Only n1 and n2 become candidates, both of term
-# 1. The other nodes never receive answers to their pre-votes, and n1 and n2 do not hear of each
-# other. Requests for votes are delayed until both have voted for themselves. n1 reaches only n3. n2
-# reaches n4 and n5, which make it the leader, but its messages are delayed, so nobody hears of it
-# for a while. Every vote reply arrives twice. If n1 counts replies instead of voters, two from n3
-# and its own vote are three of five. Expected verdict: valid; with `--plant duplicate-vote-counted`
-# a violation of election safety.
+# Detects the planted bug `duplicate-vote-counted`. Only n1 and n2 become candidates, both of term
+# 1: the other nodes get no pre-vote replies, and n1 and n2 cannot reach each other. Vote requests
+# are delayed until both have voted for themselves. n1 reaches only n3. n2 reaches n4 and n5 and
+# wins, but its messages are delayed, so no other node knows yet. Every vote reply arrives twice. If
+# n1 counts replies instead of voters, two from n3 and its own vote make three of five.
+# Expected verdict: pass; with `--plant duplicate-vote-counted` fail (election-safety).
 system: { kind: raft, nodes: 5, first_election_timeout: 4s, election_timeout: 5s }
 clients: { count: 5, rate: 100/s, routing: any }
 workload:

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `endless-stickiness`. The leader is killed for 8 s. The two other nodes
-# are healthy, and clients reach them, so they must elect a leader. With the bug, both still protect
-# the dead leader and refuse each other. The killed node forgets its leader when it restarts, and
-# may vote. So all is well after the heal, and no other check notices. Expected verdict: valid; with
-# `--plant endless-stickiness` a violation of progress.
+# Detects the planted bug `endless-stickiness`. The leader is killed for 8 s. The other two nodes
+# are healthy and reachable, so they must elect a leader. With the bug, both stay loyal to the dead
+# leader and reject each other. The killed node forgets its leader when it restarts, and can vote.
+# The cluster therefore recovers after the heal, and no other check detects the bug.
+# Expected verdict: pass; with `--plant endless-stickiness` fail (progress).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: any, timeout: 400ms }
 workload:

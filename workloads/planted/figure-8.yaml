@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `figure-8`. n1 leads. n3 receives its heartbeats, but none of its
-# entries. n2 receives all entries, but in the end its answers are lost, so the last entries are not
-# committed. Then n1 is killed. Only n2 can be elected, and it sends n3 the missing entries. The
-# last ones are of an earlier term. n2 may commit them only together with an entry of its own term,
-# which follows them. A leader that only counts replicas commits them before that. Expected verdict:
-# valid; with `--plant figure-8` a violation of commit-quorum.
+# Detects the planted bug `figure-8`. n1 leads. n3 receives its heartbeats, but none of its entries.
+# n2 receives all entries, but its last responses are lost, so the last entries are not committed.
+# Then n1 is killed. Only n2 can be elected, and it sends n3 the missing entries, which are of an
+# earlier term. n2 may commit them only together with a later entry of its own term. A leader that
+# only counts replicas commits them too early. Expected verdict: pass; with `--plant figure-8` fail
+# (commit-quorum).
 system: { kind: raft, nodes: 3, election_timeout: 500ms }
 clients: { count: 10, rate: 200/s, routing: leader }
 workload:

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `fixed-election-timeout`. Both nodes become candidates at the same
-# instant. The links are slow, so each votes for itself before it hears of the other. If both wait
-# equally long, they try again at the same instant, for ever. Random timeouts end this soon.
-# Expected verdict: valid; with `--plant fixed-election-timeout` a violation of availability.
+# Detects the planted bug `fixed-election-timeout`. Both nodes become candidates at the same
+# instant. The links are slow, so each votes for itself before it hears from the other. With equal
+# timeouts, the split vote repeats forever. Random timeouts soon resolve it. Expected verdict: pass;
+# with `--plant fixed-election-timeout` fail (availability).
 system: { kind: raft, nodes: 2, first_election_timeout: 2s, election_timeout: 800ms }
 clients: { count: 6, rate: 100/s, routing: any }
 workload:

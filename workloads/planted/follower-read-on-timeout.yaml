@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `follower-read-on-timeout`. Followers answer reads after they have asked
-# the leader how far it has committed. An isolated follower gets no reply, so it must refuse. Its
-# own state is old, because the other nodes go on writing. Expected verdict: valid; with
-# `--plant follower-read-on-timeout` not linearizable.
+# Detects the planted bug `follower-read-on-timeout`. Followers serve reads after asking the leader
+# for its commit index. An isolated follower gets no reply, so it must reject the read. Its own
+# state is stale, because the other nodes keep writing. Expected verdict: pass; with
+# `--plant follower-read-on-timeout` fail (linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 9, rate: 300/s, routing: pinned, follower_reads: true, timeout: 2s }
 workload:

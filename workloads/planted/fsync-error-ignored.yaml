@@ -1,10 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `fsync-error-ignored`. For a second and a half no disk can sync the log,
-# and what was written since the last sync is lost, as Linux loses it after such an error. In that
-# time all nodes are killed. A node that went on has acknowledged entries that it does not have any
-# more. A node without the bug stops at the first error, so there is nobody left to kill. Expected
-# verdict: valid; with `--plant fsync-error-ignored` a violation of commit-stability, and mostly
-# lost writes.
+# Detects the planted bug `fsync-error-ignored`. For 1.5 s, fsync of the log fails on every node and
+# discards the unsynced data, as on Linux. During that time all nodes are killed. A node that
+# continued has acknowledged entries that it no longer has. A correct node exits at the first error,
+# so the kill finds no running node. Expected verdict: pass; with `--plant fsync-error-ignored` fail
+# (commit-stability, and usually lost writes).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `io-out-of-order`. The disks of all nodes are slow for a while, so the
-# node has the next changes at hand while it waits for the last ones. Expected verdict: valid; with
-# `--plant io-out-of-order` a violation of state-digests, because nodes apply entries in different
-# orders. Lists keep the order for good.
+# Detects the planted bug `io-out-of-order`. All disks are slow for a while, so further log writes
+# queue up behind the pending ones. With the bug, nodes apply entries in different orders, which
+# lists preserve permanently. Expected verdict: pass; with `--plant io-out-of-order` fail
+# (state-digests).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

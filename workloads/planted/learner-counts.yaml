@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `learner-counts`. n4 has joined as a voter once and is now a learner. n1
-# leads. n2 and n3 receive its heartbeats, but none of its entries. So only n4 stores them, which
-# has no vote. Then n1 is killed, and its successor lacks them. Expected verdict: valid; with
-# `--plant learner-counts` a violation of commit-quorum, and mostly not linearizable.
+# Detects the planted bug `learner-counts`. n4 was once a voter and is now a learner. n1 leads. n2
+# and n3 receive its heartbeats, but none of its entries, so only n4 replicates them. Then n1 is
+# killed, and its successor lacks them. Expected verdict: pass; with `--plant learner-counts` fail
+# (commit-quorum, and usually linearizable).
 system: { kind: raft, nodes: 4, members: 3 }
 clients: { count: 8, rate: 200/s, routing: leader, timeout: 400ms }
 workload:

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `local-leader-read`. The leader is isolated from the other nodes, but not
-# from its clients. Its pinned clients go on reading, while the others write through its successor.
-# There are many of them, because each one waits after its first write. A leader that answers reads
-# without asking a majority returns stale values. Expected verdict: valid; with `--plant
-# local-leader-read` not linearizable.
+# Detects the planted bug `local-leader-read`. The leader is isolated from its peers, but not from
+# its clients. Its pinned clients keep reading, while the others write through its successor. There
+# are many clients, because each blocks on its first write. A leader that serves reads without
+# asking a majority returns stale values. Expected verdict: pass; with `--plant local-leader-read`
+# fail (linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 30, rate: 600/s, routing: pinned }
 workload:

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `minority-quorum`. Two of five nodes are cut off from the other three. If
-# two count as a majority, both sides elect leaders and acknowledge writes. Expected verdict: valid;
-# with `--plant minority-quorum` commits without a quorum, and not linearizable or two leaders in
-# one term.
+# Detects the planted bug `minority-quorum`. Two of five nodes are partitioned from the other three.
+# If two count as a majority, both sides elect leaders and acknowledge writes (split brain).
+# Expected verdict: pass; with `--plant minority-quorum` fail (commit-quorum, and linearizable or
+# election-safety).
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 300/s, routing: pinned }
 workload:

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `no-noop`. n1 leads over slow links and is isolated. The other nodes have
-# its last writes, but have not heard that these are committed. Then no entries get through any
-# more, only heartbeats. So a new leader can confirm its leadership, but commit nothing, and must
-# not answer reads. Expected verdict: valid; with `--plant no-noop` not linearizable.
+# Detects the planted bug `no-noop`. n1 leads over slow links and is isolated. The other nodes have
+# its last writes, but do not know that they are committed. Then only heartbeats get through. A new
+# leader can confirm its leadership but cannot commit, so it must not serve reads.
+# Expected verdict: pass; with `--plant no-noop` fail (linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 30, rate: 600/s, routing: pinned, timeout: 500ms }
 workload:

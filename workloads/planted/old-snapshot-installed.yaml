@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `old-snapshot-installed`. A follower is isolated until the entries that
-# it lacks are only in the leader's snapshot. It receives the snapshot, and a second later a copy of
-# it, when it has applied much more. A node that installs every snapshot returns to the old state.
-# Expected verdict: valid; with `--plant old-snapshot-installed` a violation of index order.
+# Detects the planted bug `old-snapshot-installed`. A follower is isolated until the entries that it
+# lacks are only in the leader's snapshot. It receives the snapshot, and a duplicate a second later,
+# when it has applied much more. A node that installs every snapshot reverts to the old state.
+# Expected verdict: pass; with `--plant old-snapshot-installed` fail (index-order).
 system: { kind: raft, nodes: 3, snapshot_entries: 100 }
 clients: { count: 10, rate: 300/s, routing: leader }
 workload:

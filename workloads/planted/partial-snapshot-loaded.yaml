@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `partial-snapshot-loaded`. Nodes take a snapshot after every hundred
-# entries. A follower is killed, and its snapshot ends in the middle, as after a write that a crash
-# interrupted. Counters show for ever what was missing, because nothing overwrites them. Expected
-# verdict: valid; with `--plant partial-snapshot-loaded` a violation of state-digests.
+# Detects the planted bug `partial-snapshot-loaded`. Nodes take a snapshot every hundred entries. A
+# follower is killed, and its snapshot is truncated, as if a crash had interrupted the write.
+# Counters show the missing part permanently, because nothing overwrites them.
+# Expected verdict: pass; with `--plant partial-snapshot-loaded` fail (state-digests).
 system: { kind: raft, nodes: 3, snapshot_entries: 100 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `prev-log-unchecked`. n1 leads and is isolated, and its pinned clients go
-# on writing. Its successor writes a little, and hands the leadership over. After the heal the new
-# leader assumes that n1 has all earlier entries. n1 has others in their place, and must refuse.
-# Expected verdict: valid; with `--plant prev-log-unchecked` a violation of log-matching and state
-# machine safety.
+# Detects the planted bug `prev-log-unchecked`. n1 leads and is isolated, and its pinned clients
+# keep writing. Its successor writes a little, and transfers leadership. After the heal, the new
+# leader assumes that n1 has all earlier entries. n1 has conflicting ones, and must reject the
+# append. Expected verdict: pass; with `--plant prev-log-unchecked` fail (log-matching and
+# state-machine-safety).
 system: { kind: raft, nodes: 3, election_timeout: 700ms }
 clients: { count: 12, rate: 300/s, routing: pinned, timeout: 100ms }
 workload:

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `prevote-deadlock`. At first only n3 can become a candidate, and its
-# requests for votes are lost. So it reaches a high term with an empty log. Then n3 is isolated, and
-# the two others elect a leader and serve. Finally n2 is killed for good, and n3 returns. n1 has a
-# lower term. It sends n3 a pre-vote request, and must learn the higher term from the answer. n3
-# cannot be elected, because its log is too short. If nodes do not answer requests of lower terms,
-# both ask forever. Expected verdict: valid; with `--plant prevote-deadlock` no recovery.
+# Detects the planted bug `prevote-deadlock`. At first only n3 can become a candidate, and its vote
+# requests are lost, so it reaches a high term with an empty log. Then n3 is isolated, and the other
+# two elect a leader. Finally n2 is killed permanently, and n3 rejoins. n3 cannot be elected,
+# because its log is too short. n1 has a lower term, and must learn the higher one from n3's
+# pre-vote reply. If nodes ignore requests of lower terms, both retry forever.
+# Expected verdict: pass; with `--plant prevote-deadlock` fail (recovery).
 system: { kind: raft, nodes: 3, first_election_timeout: 2s }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

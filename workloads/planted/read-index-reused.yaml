@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `read-index-reused`. n1 leads, and reads are in progress. The answers of
-# its peers are held back. A moment later its messages to them are lost, and theirs to it. They
-# elect another leader, which serves writes. Before n1 steps down, its clients send new reads, and
-# then the held answers arrive. They confirm the leadership at an earlier time. A leader that uses
-# them for the new reads returns old values. (There is no pause: a connection to a stopped process
-# ends, and loses the held messages.) Expected verdict: valid; with `--plant read-index-reused` not
-# linearizable.
+# Detects the planted bug `read-index-reused`. n1 leads, and reads are in progress. Its peers'
+# responses are held, and a moment later all messages between it and them are dropped. They elect
+# another leader, which serves writes. Before n1 steps down, its clients send new reads, and then
+# the held responses arrive. These confirm leadership at an earlier time, so using them for the new
+# reads returns stale values. (A pause would not work: connections to a paused process close, which
+# loses the held messages.) Expected verdict: pass; with `--plant read-index-reused` fail
+# (linearizable).
 system: { kind: raft, nodes: 5, election_timeout: 2s }
 clients: { count: 30, rate: 300/s, routing: pinned, timeout: 500ms }
 workload:

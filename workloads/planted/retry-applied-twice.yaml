@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `retry-applied-twice`. Links between nodes are so slow that many answers
-# arrive too late, and leaders are isolated while they work. So clients retry within their sessions.
-# A node that ignores sessions adds again what it has already added. Expected verdict: valid; with
-# `--plant retry-applied-twice` not linearizable, and out of bounds.
+# Detects the planted bug `retry-applied-twice`. Links between nodes are so slow that many requests
+# time out, and busy leaders are isolated. Clients therefore retry within their sessions. A node
+# that ignores sessions applies an addition twice. Expected verdict: pass; with
+# `--plant retry-applied-twice` fail (linearizable and counter-bounds).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: leader, timeout: 150ms, retry_for: 5s }
 workload:

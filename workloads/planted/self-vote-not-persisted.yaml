@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `self-vote-not-persisted`. n1 and n2 become candidates of term 1 at the
-# same instant, before they hear of each other. They remain candidates, because the votes of n3 are
-# lost. Then n1 is killed and restarts, and n2 asks it again for its vote. A candidate that did not
-# persist its own vote gives it to n2. Expected verdict: valid; with
-# `--plant self-vote-not-persisted` a violation of vote-once.
+# Detects the planted bug `self-vote-not-persisted`. n1 and n2 become candidates of term 1 at the
+# same instant, before they hear from each other. They remain candidates, because n3's votes are
+# lost. Then n1 is killed and restarts, and n2 requests its vote again. A candidate that did not
+# persist its own vote grants it to n2. Expected verdict: pass; with
+# `--plant self-vote-not-persisted` fail (vote-once).
 system: { kind: raft, nodes: 3, first_election_timeout: 3s, election_timeout: 8s }
 clients: { count: 5, rate: 100/s, routing: any }
 workload:

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `single-server-change-2015`. n4 has joined as a voter once and is now a
-# learner. n1 leads, and n1 and n4 are cut off from n2 and n3. Then an operator replaces n2 by n4.
-# If the members change in one step, n1 and n4 are two of the three new voters, while n2 and n3 are
-# two of the three old ones. Both pairs go on. Joint consensus makes the change wait for the heal.
-# Expected verdict: valid; with `--plant single-server-change-2015` a violation of linearizability
-# and state machine safety.
+# Detects the planted bug `single-server-change-2015`. n4 was once a voter and is now a learner. n1
+# leads, and n1 and n4 are partitioned from n2 and n3. Then an operator replaces n2 by n4. If the
+# members change in one step, n1 and n4 are two of the three new voters, while n2 and n3 are two of
+# the three old ones, so both pairs make progress. Joint consensus makes the change wait for the
+# heal. Expected verdict: pass; with `--plant single-server-change-2015` fail (linearizable and
+# state-machine-safety).
 system: { kind: raft, nodes: 4, members: 3, election_timeout: 1s }
 clients: { count: 12, rate: 200/s, routing: pinned, timeout: 500ms }
 workload:

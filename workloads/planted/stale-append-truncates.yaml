@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `stale-append-truncates`. Every append arrives a second time, when many
-# others have followed it. A node that truncates its log there loses entries that it has
-# acknowledged, and that it does not know to be committed. The other follower does the same. When
-# the leader is killed, nobody has these entries any more. Expected verdict: valid; with
-# `--plant stale-append-truncates` a violation of state machine safety, and mostly not linearizable.
+# Detects the planted bug `stale-append-truncates`. Every append arrives a second time, after many
+# later ones. A follower that truncates its log there loses entries that it has acknowledged but
+# does not yet know to be committed. Both followers do so, and when the leader is killed, no running
+# node has these entries. Expected verdict: pass; with `--plant stale-append-truncates` fail
+# (state-machine-safety, and usually linearizable).
 system: { kind: raft, nodes: 3 }
 clients: { count: 10, rate: 300/s, routing: leader }
 workload:

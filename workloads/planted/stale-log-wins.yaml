@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `stale-log-wins`. n1 leads. n3 receives its heartbeats, but none of its
-# entries. When n3 lacks twenty committed entries, n1 is killed. n2 has all entries, but its
-# requests for votes are lost, so only n3 can be elected. It needs the vote of n2, which must refuse
-# it because the log of n3 is too short. If n3 wins, n1 later replaces its own log by that of n3.
-# Expected verdict: valid; with `--plant stale-log-wins` not linearizable.
+# Detects the planted bug `stale-log-wins`. n1 leads. n3 receives its heartbeats, but none of its
+# entries. When n3 lacks twenty committed entries, n1 is killed. n2 has all entries, but its vote
+# requests are lost, so only n3 can be elected. It needs the vote of n2, which must refuse because
+# n3's log is too short. If n3 wins, its log later overwrites that of n1. Expected verdict: pass;
+# with `--plant stale-log-wins` fail (linearizable).
 system: { kind: raft, nodes: 3, election_timeout: 1s }
 clients: { count: 9, rate: 200/s, routing: leader }
 workload:

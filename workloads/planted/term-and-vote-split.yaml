@@ -1,9 +1,8 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `term-and-vote-split`. n1 and n2 become candidates of term 1 at the same
-# instant, before they hear of each other. They remain candidates, because the votes of n3 are lost.
-# So nobody appends an entry. Then n1 is killed. If it has written the new term, but not yet its
-# vote, it has a vote to give again. Expected verdict: valid; with `--plant term-and-vote-split` a
-# violation of vote-once.
+# Detects the planted bug `term-and-vote-split`. n1 and n2 become candidates of term 1 at the same
+# instant, before they hear from each other. They remain candidates, because n3's votes are lost, so
+# no entry is appended. Then n1 is killed. If it has written the new term but not yet its vote, it
+# can vote again. Expected verdict: pass; with `--plant term-and-vote-split` fail (vote-once).
 system: { kind: raft, nodes: 3, first_election_timeout: 3s, election_timeout: 8s }
 clients: { count: 5, rate: 100/s, routing: any }
 workload:

@@ -1,9 +1,9 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `term-regresses`. n3 hears neither from a leader nor from candidates. It
-# sends pre-vote requests. Meanwhile the leadership is transferred, so the refusals tell it of the
-# new term. It neither votes nor follows a leader in that term. Then it is killed. A node that
-# persists a term only together with a vote or a leader returns in an earlier term. Expected
-# verdict: valid; with `--plant term-regresses` a violation of term-monotone.
+# Detects the planted bug `term-regresses`. n3 hears from neither a leader nor candidates, and sends
+# pre-vote requests. Meanwhile leadership is transferred, so n3 learns the new term from the
+# rejections. It neither votes nor follows a leader in that term. Then it is killed. A node that
+# persists a term only together with a vote or a leader restarts in an earlier term.
+# Expected verdict: pass; with `--plant term-regresses` fail (term-monotone).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `torn-tail-fatal`. A follower is killed, and the last record of its log
-# is torn. The others have everything that it lacks, so that must not keep it down. Expected
-# verdict: valid; with `--plant torn-tail-fatal` a violation of nodes-alive.
+# Detects the planted bug `torn-tail-fatal`. A follower is killed, and the last record of its log is
+# torn. Its peers have everything that it lacks, so it must still restart. Expected verdict: pass;
+# with `--plant torn-tail-fatal` fail (nodes-alive).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `vote-not-persisted`. The links form a ring n1-n2-n3-n4-n5, and all
-# others are cut. So n1 needs the votes of n5 and n2, and n3 those of n2 and n4. At one instant all
-# nodes send pre-vote requests. The links are slow, so all of them become candidates of term 1, and
-# remain so for seconds. Then n2 is killed and restarted over and over. If it forgets its vote, it
-# votes for n1 and for n3. Later n4 and n5 are killed, too, and vote for the neighbour that still
-# asks. Mostly both n1 and n3 win term 1. Expected verdict: valid; with `--plant vote-not-persisted`
-# a violation of vote-once, and mostly of election safety.
+# Detects the planted bug `vote-not-persisted`. The links form a ring n1-n2-n3-n4-n5, and all others
+# are blocked. So n1 needs the votes of n5 and n2, and n3 those of n2 and n4. All nodes send
+# pre-vote requests at the same instant. The links are slow, so all become candidates of term 1, and
+# remain so for seconds. Then n2 is repeatedly killed and restarted. If it forgets its vote, it
+# votes for both n1 and n3. Later n4 and n5 are killed too, and vote for the neighbour that is still
+# a candidate. Usually both n1 and n3 win term 1. Expected verdict: pass; with
+# `--plant vote-not-persisted` fail (vote-once, and usually election-safety).
 system: { kind: raft, nodes: 5, first_election_timeout: 2s, election_timeout: 8s }
 clients: { count: 5, rate: 100/s, routing: any }
 workload:
@@ -40,5 +40,5 @@ faults:
   - { at: 8s, for: 100ms, all_of: [kill: { node: n4 }, kill: { node: n5 }] }
   - { at: 9s, for: 100ms, all_of: [kill: { node: n4 }, kill: { node: n5 }] }
 expect:
-  ok: { read: 1 } # Almost nothing succeeds before the heal: what this proves is about votes.
+  ok: { read: 1 } # Almost nothing succeeds before the heal: this workload tests votes.
   recovers_within: 40s

@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Convicts the planted bug `wiped-node-votes`. n3 votes for n1, and is then demoted to a learner.
-# While it is one, it is killed. It must remember its vote all the same: the change may be undone,
-# and other nodes may still count it as a voter. Expected verdict: valid; with
-# `--plant wiped-node-votes` a violation of vote-once.
+# Detects the planted bug `wiped-node-votes`. n3 votes for n1, is demoted to a learner, and is then
+# killed. It must still remember its vote: the change may be rolled back, and other nodes may still
+# count it as a voter. Expected verdict: pass; with `--plant wiped-node-votes` fail (vote-once).
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader }
 workload:

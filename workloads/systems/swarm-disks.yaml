@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Searches for what full, failing and slow disks do to any system that a system file describes. Name
-# your system, and run many seeds:
+# A random search with full, failing and slow disks, for any system with a system file. Name your
+# system, and run many seeds:
 #
 #   faultline campaign workloads/systems/swarm-disks.yaml \
 #     --set system.file=$PWD/system.yaml --seeds 1..100
 #
-# Expected verdict: valid. A node may end when its disk fails, but it must start again.
+# Expected verdict: pass. A node may exit when its disk fails, but it must restart.
 system: { file: etcd/system.yaml, nodes: 3 }
 clients:
   count: { draw: 4..10 }
@@ -19,7 +19,7 @@ workload:
 duration: 25s
 swarm: true
 faults:
-  # A disk fails for seconds. Then its node starts again, and reads what it has written meanwhile.
+  # A disk fails for seconds. Then its node restarts, and reads the data that it wrote meanwhile.
   - every: 10s
     sequence:
       - for: { draw: 500ms..3000ms }
@@ -29,7 +29,7 @@ faults:
           - disk: { node: n1, on: fsync, error: EIO, share: 20% }
       - { wait: 1s }
       - { for: 200ms, all_of: [kill: { node: n1 }] }
-  # A deposed leader returns, and replaces the end of its log on a slow disk.
+  # A deposed leader rejoins, and overwrites the tail of its log on a slow disk.
   - every: 12s
     sequence:
       - for: 6s
@@ -39,7 +39,7 @@ faults:
           - disk: { node: leader, on: write, delay: 100ms }
           - disk: { node: leader, on: fsync, stall: true }
       - { for: { draw: 2s..5s }, all_of: [partition: { isolate: leader }] }
-  # Other nodes get to lead, and show what they have.
+  # Other nodes become leader, which exposes their state.
   - every: 8s
     for: { draw: 500ms..3000ms }
     one_of: [kill: { node: leader }, terminate: { node: leader }]

@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Searches for acknowledged writes that a power failure takes away, in any system that a system file
-# describes. Each seed draws who loses power, when, and what else fails at that time. Name your
+# A random search for acknowledged writes lost in a power failure, for any system with a system
+# file. Each seed chooses which nodes lose power, when, and what else fails at that time. Name your
 # system, and run many seeds:
 #
 #   faultline campaign workloads/systems/swarm-power.yaml \
 #     --set system.file=$PWD/system.yaml --seeds 1..100
 #
-# Expected verdict: valid, if the system syncs before it acknowledges.
+# Expected verdict: pass, if the system syncs before it acknowledges.
 system: { file: etcd/system.yaml, nodes: 3, writeback: 30s }
 clients:
   count: { draw: 4..10 }
@@ -30,7 +30,7 @@ faults:
       - power_loss: { node: leader }
       - power_loss: { node: majority }
       - power_loss: { node: any }
-  # A node that was cut off has to replace what it had alone, and loses power while it does.
+  # A previously isolated node loses power while it overwrites its unreplicated writes.
   - every: 9s
     sequence:
       - { for: { draw: 1s..4s }, all_of: [partition: { isolate: leader }] }

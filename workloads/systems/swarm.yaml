@@ -1,17 +1,18 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
-# Searches for unknown bugs in any system that a system file describes. Each seed draws other
-# clients and some of the faults below, with other lengths. Name your system, and run many seeds:
+# A random search for unknown bugs, for any system with a system file. Each seed chooses the
+# clients, and a subset of the faults below with their durations. Name your system, and run many
+# seeds:
 #
 #   faultline campaign workloads/systems/swarm.yaml \
 #     --set system.file=$PWD/system.yaml --seeds 1..100
 #
-# Expected verdict: valid.
+# Expected verdict: pass.
 system: { file: etcd/system.yaml, nodes: 3 }
 clients:
   count: { draw: 6..15 }
   rate: { draw: 100/s..600/s }
   routing: { draw: [pinned, pinned, leader, any] }
-  # Reads soon after a write of somebody else see most mistakes; others see what lasts.
+  # Reads soon after another client's write detect the most anomalies; others see lasting ones.
   read_after_write: { draw: [50%, 95%, 95%] }
   timeout: { draw: 300ms..2000ms }
 workload:
@@ -20,10 +21,10 @@ workload:
   mix: { read: 2, write: 1 }
 duration: 25s
 swarm: true
-# Mostly, a majority stays able to answer.
+# In most runs, a majority stays available.
 budget: { draw: [minority, minority, unlimited] }
 faults:
-  # A node misses writes. Just when it is back, the leader is struck, and the node may have to lead.
+  # A node misses writes. Just as it rejoins, a fault hits the leader, so the node may have to lead.
   - every: 8s
     sequence:
       - for: { draw: 1s..2s }
@@ -36,7 +37,7 @@ faults:
           - kill: { node: leader }
           - pause: { node: leader }
           - partition: { isolate: leader }
-  # Cuts. Some are too short for a leader to notice, others long enough for a successor.
+  # Partitions. Some are too short for a leader to notice, others long enough for an election.
   - every: 7s
     for: { draw: [{ draw: 100ms..1000ms }, { draw: 2s..4s }] }
     one_of:
@@ -46,13 +47,13 @@ faults:
       - partition: { isolate: any, mode: hold }
       - partition: { shape: halves }
       - partition: { isolate: follower, flapping: { up: 300ms, down: 500ms } }
-  # Some systems take ten seconds to elect another leader. The old one must not answer reads then.
+  # Some systems take ten seconds to elect a new leader. The old one must not serve reads then.
   - at: { draw: 1s..8s }
     for: { draw: 10s..15s }
     one_of:
       - partition: { isolate: leader }
       - pause: { node: leader }
-  # Processes that end, stop or crawl.
+  # Process faults.
   - every: 7s
     for: { draw: 100ms..3000ms }
     one_of:
@@ -63,7 +64,7 @@ faults:
       - terminate: { node: leader }
       - pause: { node: leader }
       - pause: { node: minority }
-  # The next leader is struck as soon as it leads.
+  # A fault hits the next leader as soon as it is elected.
   - on: { leader: elected }
     times: 2
     for: { draw: 100ms..2000ms }
@@ -80,4 +81,4 @@ faults:
 expect:
   faults: 0
   recovers_within: 40s
-  progress: off   # some systems elect a leader after ten seconds only
+  progress: off   # some systems take ten seconds to elect a leader

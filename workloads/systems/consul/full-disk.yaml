@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Some writes of n1 fail, as on a disk that is nearly full. Consul 1.7.3 goes on with a hole in its
-# log, and never starts again. Expected verdict: mostly invalid with 1.7.3 (nodes-alive).
+# Some writes of n1 fail, as on a nearly full disk. Consul 1.7.3 continues with a hole in its log,
+# and can never restart. Expected verdict: usually fail with 1.7.3 (nodes-alive).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 10, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: register, keys: 20, mix: { write: 1 } }

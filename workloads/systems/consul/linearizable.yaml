@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Whoever leads is cut off from the others, killed and paused, while each client stays with its
-# server. Reads ask for the mode `consistent`. Expected verdict: valid.
+# The leader is isolated, killed and paused, with clients pinned to their servers. Reads use the
+# mode `consistent`. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 12, rate: 400/s, routing: pinned, read_after_write: 95%, timeout: 1s }
 workload:

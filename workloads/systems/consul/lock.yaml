@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients take locks and release them, while leaders are killed, cut off and paused. Expected
-# verdict: valid.
+# Clients acquire and release locks, while leaders are killed, isolated and paused.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 60/s, routing: pinned, timeout: 3s }
 workload: { kind: lock, keys: 2 }

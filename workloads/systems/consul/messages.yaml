@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Single requests between servers come late or are lost: the entries of the leader, the votes for
-# its successor, and the answers that the successor needs to commit. Expected verdict: valid.
+# Individual requests between servers are delayed or dropped: the leader's entries, the votes for
+# its successor, and the responses that the successor needs to commit. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 100/s, routing: pinned, timeout: 1s }
 workload: { kind: register, keys: 4, mix: { read: 1, write: 1 } }

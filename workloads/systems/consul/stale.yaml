@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Reads ask for the mode `stale`, which each server answers from its own state. One is cut off from
-# the others and goes on answering. Expected verdict: invalid (linearizable: stale reads). Consul
-# documents this.
+# Reads use the mode `stale`, which each server serves from its local state. One server is isolated
+# and keeps responding. Expected verdict: fail (linearizable: stale reads), as Consul documents.
 system: { file: system.yaml, nodes: 3, with: { consistency: stale } }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 1s }
 workload:

@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# Consul's key-value store, over HTTP. Tried with 1.7.3.
+# Consul's key-value store, over HTTP. Tested with 1.7.3.
 name: consul
 install: "micromamba create -p DIR -c conda-forge consul, or <https://developer.hashicorp.com/consul/install>"
 
 with:
   program: consul
-  consistency: consistent   # `stale`: any node answers reads from its own state
+  consistency: consistent   # `stale`: any node serves reads from its local state
 
 promises:
   linearizable: >-
@@ -41,8 +41,8 @@ leader:
   http: { url: "http://{{ node.address }}:8500/v1/status/leader" }
   leads: status == 200 and body == node.address ~ ":8300"
 
-# All keys with their values and indexes, as the server itself has them. Without keys it
-# responds with an empty 404.
+# All keys with their values and indexes, from the server's local state. Without keys it responds
+# with an empty 404.
 digest:
   http: { url: "http://{{ node.address }}:8500/v1/kv/?recurse&stale" }
   value: text if status == 200 or status == 404 and not text else none

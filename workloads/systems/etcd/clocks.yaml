@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clocks of single nodes jump, back and forth as well, and run at other speeds. etcd measures
-# elections and leases with durations, so this may cost leaders, but must not change what is true.
-# Expected verdict: valid.
+# Clock skew on individual nodes: jumps, strobing and drift. etcd times elections and leases by
+# durations, so skew may cause elections, but must not violate safety. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 1s }
 workload:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# TCP connections break in every way, between nodes and to clients: they are reset, half open, cut
-# off after some data, and slow to close. A request on a broken connection may have taken effect or
-# not. Expected verdict: valid.
+# TCP connections between nodes and to clients are reset, left half open, broken after some data,
+# and slow to close. A request on a broken connection may or may not have taken effect.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 1s }
 workload: { kind: register, keys: 4, mix: { read: 1, write: 1 } }

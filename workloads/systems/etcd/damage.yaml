@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Flips bits in the log of a follower. etcd refuses such a log and panics, as it should, and the
-# others serve. Expected verdict: valid.
+# Flips bits in a follower's log. etcd correctly rejects the log and panics, and the other nodes
+# keep serving. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: any, timeout: 1s }
 workload: { kind: register, keys: 5, mix: { read: 1, write: 2 } }

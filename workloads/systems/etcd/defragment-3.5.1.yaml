@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A node is defragmented and killed, again and again, while clients write. etcd 3.5.0 to 3.5.5 may
-# then apply some entries a second time (etcd-io/etcd#14685). No client needs to notice, but the
-# states of the nodes differ for good. Expected verdict: invalid (state-digests). defragment.yaml is
-# the control.
+# A node is repeatedly defragmented and killed while clients write. etcd 3.5.0 to 3.5.5 may then
+# apply some entries twice (etcd-io/etcd#14685). Clients may not notice, but the nodes' states
+# diverge permanently. Expected verdict: fail (state-digests). defragment.yaml is the control.
 system: { file: system.yaml, nodes: 3, version: "3.5.1" }
 clients: { count: 9, rate: 400/s, routing: any, timeout: 1s }
 workload:

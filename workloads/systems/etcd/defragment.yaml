@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A node is defragmented and killed, again and again, while clients write. The installed version
-# must bear it. Expected verdict: valid; with etcd 3.5.1 invalid (defragment-3.5.1.yaml).
+# A node is repeatedly defragmented and killed while clients write. The installed version must
+# tolerate this. Expected verdict: pass; fail with etcd 3.5.1 (defragment-3.5.1.yaml).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 9, rate: 400/s, routing: any, timeout: 1s }
 workload:

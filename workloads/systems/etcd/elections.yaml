@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The leader fails every few seconds, on links that lose, delay, double and reorder packets. It is
-# short, to be run hundreds of times: what the nodes tell each other is judged by the rules of Raft.
-# Expected verdict: valid.
+# The leader fails every few seconds, on links that drop, delay, duplicate and reorder packets. The
+# messages between nodes are checked against Raft's invariants. The workload is short, so that it
+# can run hundreds of times. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 5, rate: 100/s, routing: any, timeout: 1s }
 workload: { kind: register, keys: 10 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The revision of each write serves as an identifier or timestamp. It grows, whoever leads. Expected
-# verdict: valid.
+# The revision of each write serves as an ID or timestamp. It must increase across leader changes.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: pinned, timeout: 1s }
 workload: { kind: unique-ids, keys: 1 }

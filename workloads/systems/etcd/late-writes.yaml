@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients give up early, while the leader is cut off for a moment. What followers forwarded to it
-# sits in the buffers of a connection, and takes effect after the heal, seconds after the clients
-# gave up. A judge that takes such a write for failed convicts a sound system. Expected verdict:
-# valid.
+# Clients time out early, while the leader is briefly isolated. Writes that followers forwarded to
+# it wait in connection buffers, and take effect after the heal, seconds after the timeout. A
+# checker that treats such writes as failed reports false positives. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 9, rate: 200/s, routing: pinned, timeout: 300ms }
 workload:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients take leases: a key that goes when the lease of etcd expires, whose revision is the fencing
-# token. Leaders are cut off, killed and paused. A new leader gives every lease its whole time to
-# live again, so none expires too early. Expected verdict: valid.
+# Clients acquire leases, while leaders are isolated, killed and paused. A lease is a key attached
+# to an etcd lease, and its revision is the fencing token. A new leader resets every lease to its
+# full TTL, so none expires early. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 60/s, routing: pinned, timeout: 1s }
 workload: { kind: lease, keys: 6, ttl: 2s }

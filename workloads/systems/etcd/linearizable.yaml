@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Whoever leads is cut off from the others, killed and paused, while each client stays with its
-# node. Reads are linearizable by default: a leader that was cut off must not answer any. Writes
-# that timed out may still take effect after the heal. Expected verdict: valid.
+# The leader is isolated, killed and paused, with clients pinned to their nodes. Reads are
+# linearizable by default, so an isolated leader must not serve any. Writes that timed out may still
+# take effect after the heal. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 12, rate: 800/s, routing: pinned, read_after_write: 95%, timeout: 1s }
 workload:

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Single messages between members come late, twice or never: the entries of the leader, and the
-# votes for its successor. What was held arrives when others have long moved on. Expected verdict:
-# valid.
+# Individual messages between members are delayed, duplicated or dropped: the leader's entries, and
+# the votes for its successor. Held messages arrive long after they became obsolete.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: pinned, timeout: 1s }
 workload: { kind: register, keys: 4, mix: { read: 4, write: 4, cas: 1 } }
@@ -9,7 +9,7 @@ duration: 16s
 faults:
   - { at: 1s, for: 2s, all_of: [messages: { type: append_entries, from: leader, to: follower, hold: true }] }
   - { at: 4s, for: 2s, all_of: [messages: { type: append_entries, drop: 30%, duplicate: 30% }] }
-  # The votes for the next leader come late, and what it appends first is held.
+  # The votes for the next leader are delayed, and its first appends are held.
   - at: 7s
     for: 2s
     all_of:

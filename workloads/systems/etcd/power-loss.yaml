@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The leader loses its power, then a majority, then all nodes at the same moment. Each write was
-# synced by a majority before it was acknowledged. Expected verdict: valid.
+# The leader loses power, then a majority, then all nodes at the same moment. Each write was synced
+# by a majority before it was acknowledged. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 1s }
 workload:

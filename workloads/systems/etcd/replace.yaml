@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Broken machines are replaced while clients go on: a node is killed and removed from the members,
-# and joins again with an empty disk. Then the leader is killed, so that the new member has to count
-# for a majority. Expected verdict: valid.
+# Failed machines are replaced under load: a node is killed, removed from the members, and rejoins
+# with an empty disk. Then the leader is killed, so the quorum needs the new member.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 5, rate: 100/s, timeout: 1s }
 workload: { kind: register, keys: 20, mix: { read: 4, write: 4, cas: 2 } }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients ask for serializable reads, which each node answers from its own state. One node is cut
-# off from the others and goes on answering, while they go on writing. Expected verdict: invalid
-# (linearizable: stale reads). etcd documents this; the default is linearizable.yaml.
+# Clients use serializable reads, which each node serves from its local state. One node is isolated
+# and keeps responding, while the others keep writing. Expected verdict: fail (linearizable: stale
+# reads), as etcd documents. linearizable.yaml uses the default reads.
 system: { file: system.yaml, nodes: 3, with: { serializable: true } }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 1s }
 workload:

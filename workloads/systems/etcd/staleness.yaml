@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Nothing limits the age of serializable reads: a node that is cut off for 5 s answers with what it
-# had. Expected verdict: invalid (bounded-staleness); valid with `--set expect.staleness.time=8s`.
+# The staleness of serializable reads is unbounded: a node that is isolated for 5 s serves its old
+# state. Expected verdict: fail (bounded-staleness); pass with `--set expect.staleness.time=8s`.
 system: { file: system.yaml, nodes: 3, with: { serializable: true } }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 1s }
 workload: { kind: register, keys: 2, mix: { read: 1, write: 1 } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Nodes are cut off, killed and paused at random, mostly the leader, while each client stays with
-# its node. For many seeds: `faultline run storm.yaml --repeat 10`. Expected verdict: valid.
+# Random nodes, usually the leader, are isolated, killed and paused, with clients pinned to their
+# nodes. Run it with many seeds: `faultline run storm.yaml --repeat 10`. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 12, rate: 600/s, routing: pinned, read_after_write: 95%, timeout: 1s }
 workload: { kind: register, keys: 100, mix: { read: 2, write: 1 } }

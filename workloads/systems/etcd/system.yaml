@@ -1,12 +1,12 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# etcd, spoken to through the JSON gateway of its v3 API. Tried with 3.4.23 and 3.5.1.
+# etcd, through the JSON gateway of its v3 API. Tested with 3.4.23 and 3.5.1.
 name: etcd
 install: "apt install etcd-server; for 3.5.1 see workloads/systems/etcd/README.md"
 
 with:
   program: etcd         # on PATH, or a path
   pre_vote: true        # without it, 3.4 may stall for seconds after a partition
-  serializable: false   # true: each node answers reads from its own state
+  serializable: false   # true: each node serves reads from its local state
 versions:
   "3.5.1": { program: etcd-3.5.1 }   # README.md says where it comes from
 
@@ -39,17 +39,17 @@ ready:
   when: status == 200 and body.leader is defined
   agree: body.leader
 
-# The log line is written by the new leader itself. The status tells the term too late.
+# The new leader logs this line itself. The status reports the term too late.
 leader: { log: 'became leader at term (\d+)' }
 
 # The hash covers every revision of every key. A node that lacks an entry never catches up with the
-# others, so there is no `index`: the digests must be equal when the cluster is quiet.
+# others, so there is no `index`: the digests must be equal when the cluster is idle.
 digest:
   http: { url: "http://{{ node.address }}:2380/members/hashkv", json: { revision: 0 } }
   value: body.hash ~ " at revision " ~ body.header.revision
 
-# A member is known by its address: it has no name until it has started. Before 3.5 the list may be
-# stale, so a member with a name is not the one that is being added, but the one that was removed.
+# A member is identified by its address, because it has no name until it has started. Before 3.5 the
+# list may be stale, so a member with a name is the removed one, not the one being added.
 members:
   id:
     http:
@@ -79,7 +79,7 @@ hooks:
 
 logs: { convict: ['^panic: ', '"level":"panic"', 'WARNING: DATA RACE'] }
 
-# Every answer has a header. What is missing beside it is false, zero or empty.
+# Every response has a header. Other fields are omitted if they are false, zero or empty.
 clients:
   register:
     read:
@@ -89,7 +89,7 @@ clients:
         json: { key: "{{ key | base64 }}", serializable: "{{ with.serializable }}" }
       ok: status == 200 and body.header is defined
       value: body.kvs[0].value | unbase64 | int if body.kvs is defined else none
-      fail: status != 200   # a read without an answer changed nothing
+      fail: status != 200   # a failed read has no effect
     write:
       http:
         method: POST
@@ -101,7 +101,7 @@ clients:
         method: POST
         url: "http://{{ node.address }}:2379/v3/kv/txn"
         json:
-          # `old` is none where the client expects that there is no such key.
+          # `old` is none if the client expects a missing key.
           compare:
             - key: "{{ key | base64 }}"
               target: "{{ 'CREATE' if old is none else 'VALUE' }}"
@@ -124,14 +124,14 @@ clients:
         url: "http://{{ node.address }}:2379/v3/kv/range"
         json:
           key: "{{ (key ~ '/') | base64 }}"
-          range_end: "{{ (key ~ '0') | base64 }}"   # the character after the slash: all keys with this beginning
+          range_end: "{{ (key ~ '0') | base64 }}"   # the character after the slash: all keys with this prefix
           serializable: "{{ with.serializable }}"
       ok: status == 200 and body.header is defined
       value: body.kvs | map(attribute="value") | map("unbase64") | map("int") | list if body.kvs is defined else []
       fail: status != 200
 
-  # Who creates the key has the lock. The revision grows with every change, so it is a fencing
-  # token.
+  # The client that creates the key holds the lock. The revision increases with every change, so it
+  # is a fencing token.
   lock:
     acquire:
       http:
@@ -142,7 +142,7 @@ clients:
           success: [{ request_put: { key: "{{ key | base64 }}", value: "{{ owner | base64 }}" } }]
       ok: status == 200 and body.succeeded is true
       value: body.header.revision | int
-      fail: status == 200 and body.header is defined   # somebody else has it
+      fail: status == 200 and body.header is defined   # another client holds it
     release:
       http:
         method: POST

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients change keys and watch them. Each resumes its watch at the revision after the last change
-# that it saw, often on another node, while nodes are cut off, killed and paused. A watch must show
-# every change once, in order, and none of the future. Expected verdict: valid.
+# Clients change keys and watch them, while nodes are isolated, killed and paused. Each client
+# resumes its watch after the last revision that it saw, often on another node. A watch must deliver
+# every change once and in order, and none from the future. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 4, rate: 100/s, routing: any, timeout: 1s }
 workload: { kind: stream, keys: 3, mix: { send: 1, poll: 1 } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A write counts as soon as the primary has it. What the old primary acknowledged while it was cut
-# off is rolled back later. Expected verdict: invalid (linearizable: writes lost).
+# Writes are acknowledged by the primary alone. Those that an isolated primary acknowledged are
+# later rolled back. Expected verdict: fail (linearizable: lost writes).
 system: { file: system.yaml, nodes: 3, with: { write_concern: 1, read_concern: local } }
 clients: { count: 6, rate: 120/s, routing: leader, timeout: 2s }
 workload: { kind: register, keys: 3, mix: { read: 2, write: 1 } }

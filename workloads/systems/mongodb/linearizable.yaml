@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Writes for a majority and linearizable reads, while the primary is cut off, killed and paused.
-# Expected verdict: valid.
+# Majority writes and linearizable reads, while the primary is isolated, killed and paused.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 9, rate: 300/s, routing: pinned, read_after_write: 95%, timeout: 2s }
 workload: { kind: register, keys: 30, mix: { read: 6, write: 3, cas: 1 } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The same, but each node answers reads from its own state, as drivers ask for by default when they
-# read from secondaries. Expected verdict: invalid (linearizable: stale reads).
+# As linearizable.yaml, but each node serves reads from its local state. That is the drivers'
+# default for reads from secondaries. Expected verdict: fail (linearizable: stale reads).
 system: { file: system.yaml, nodes: 3, with: { read_concern: local } }
 clients: { count: 9, rate: 300/s, routing: pinned, timeout: 2s }
 workload: { kind: register, keys: 3, mix: { read: 2, write: 1 } }

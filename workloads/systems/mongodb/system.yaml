@@ -1,11 +1,11 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# MongoDB as a replica set, spoken to through a bridge.
+# A MongoDB replica set, through a client adapter.
 name: mongodb
 install: see workloads/systems/mongodb/README.md
 
 with:
-  write_concern: majority      # who must have a write before it counts; 1: the primary alone
-  read_concern: linearizable   # with another one, such as `local`, every node answers reads
+  write_concern: majority      # the nodes that must acknowledge a write; 1: the primary alone
+  read_concern: linearizable   # with another one, such as `local`, every node serves reads
   election_timeout: 2000       # in milliseconds; MongoDB's own default is 10000
 
 node:
@@ -20,8 +20,8 @@ node:
     - --nounixsocket
     - --wiredTigerCacheSizeGB=0.25
     - --setParameter=diagnosticDataCollectionEnabled=false
-    - --setParameter=transactionLifetimeLimitSeconds=3   # a client that has gone leaves its locks
-  stop: { grace: 20s }   # a primary that ends hands over first
+    - --setParameter=transactionLifetimeLimitSeconds=3   # a disconnected client leaves its locks behind
+  stop: { grace: 20s }   # a terminated primary steps down first
 
 ready:
   command:
@@ -34,7 +34,7 @@ ready:
   when: exit == 0
   within: 60s
 
-# The new primary says so itself, once it accepts writes.
+# The new primary logs this once it accepts writes.
 leader: { log: '"Transition to primary complete.*"term":(\d+)' }
 
 clients:

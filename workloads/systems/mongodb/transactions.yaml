@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Transactions read and append to lists, while the primary is cut off, killed and paused. MongoDB
-# promises snapshot isolation. Expected verdict: invalid (strict-serializable), by write skew
-# (G2-item) and nothing weaker.
+# List-append transactions, while the primary is isolated, killed and paused. MongoDB guarantees
+# snapshot isolation. Expected verdict: fail (strict-serializable), by write skew (G2-item) and
+# nothing weaker.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 10, rate: 200/s, routing: leader, timeout: 2s }
 workload: { kind: list-append, keys: 30, txn_length: 4, mix: { r: 1, append: 1 } }

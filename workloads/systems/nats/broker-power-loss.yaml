@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# All nodes lose their power at the same moment, with messages that no disk has yet.
-# Expected verdict: invalid (delivery: lost messages).
+# All nodes lose power at the same moment, with messages that are not yet on any disk.
+# Expected verdict: fail (delivery: lost messages).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }
 workload: { kind: broker, keys: 3, mix: { publish: 2, receive: 1 } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Consumers acknowledge messages, and some crash or forget one. The leader of the stream is killed,
-# cut off and paused. Expected verdict: valid.
+# isolated and paused. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }
 workload: { kind: broker, keys: 3 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The clocks of the leader and of all nodes jump, and others run slowly or flicker. No link breaks.
-# Expected verdict: valid.
+# Clock skew: the clocks of the leader and of all nodes jump, and others run slowly or strobe. There
+# are no network faults. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }
 workload: { kind: register, keys: 10, mix: { read: 2, write: 1 } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Any replica answers reads, and what is sent to one of them is late. It may lack what the leader
-# has acknowledged. Expected verdict: invalid (linearizable: stale reads), as documented.
+# Any replica serves reads, and traffic to one of them is delayed. It may lack writes that the
+# leader has acknowledged. Expected verdict: fail (linearizable: stale reads), as documented.
 system: { file: system.yaml, nodes: 3, with: { direct: true } }
 clients: { count: 6, rate: 300/s, routing: pinned, timeout: 2s }
 workload: { kind: register, keys: 2, mix: { read: 2, write: 1 } }

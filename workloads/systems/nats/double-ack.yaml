@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Acknowledgements are confirmed ("double ack"), and no message should come again after that. A
-# leader that is cut off confirms some alone, and its successor does not know them. Expected
-# verdict: invalid in some runs (delivery: messages that come after their ack).
+# Acknowledgements are confirmed ("double ack"), after which a message should not be redelivered. An
+# isolated leader confirms some on its own, and its successor does not know them.
+# Expected verdict: fail in some runs (delivery: redelivery after an ack).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }
 workload: { kind: broker, keys: 3, delivery: exactly-once }

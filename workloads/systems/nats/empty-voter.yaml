@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Two nodes of five miss messages. Of the three that have them, two are killed and one is replaced
 # (nats-server#7545). The new server has an empty disk, and must not elect one of the first two.
-# Every message is synced before it is acknowledged, which needs 2.10 or later. Expected verdict:
-# sometimes invalid with 2.12.1 (lost writes); valid with 2.15.1.
+# Every message is synced before it is acknowledged, which needs 2.10 or later.
+# Expected verdict: sometimes fail with 2.12.1 (lost writes); pass with 2.15.1.
 system: { file: system.yaml, nodes: 5, with: { sync: always, replicas: 5 } }
 clients: { count: 5, rate: 20/s, routing: pinned, timeout: 2s }
 workload: { kind: stream, keys: 1, mix: { send: 1 } }   # nothing is read before the end

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Only the leader of the stream answers reads, but it does not ask the others whether it still
-# leads. It is cut off from them until they elect another, and answers for a moment longer. Expected
-# verdict: invalid (linearizable: stale reads), in most runs.
+# Only the stream's leader serves reads, but it does not confirm its leadership. It is isolated
+# until the others elect a new leader, and keeps responding a little longer. Expected verdict: fail
+# in most runs (linearizable: stale reads).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 12, rate: 240/s, routing: pinned, timeout: 2s }
 workload: { kind: register, keys: 2, mix: { read: 6, write: 1 } }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# One node misses writes, which the other two acknowledge. Then one of these loses its power, and
-# with it what it has not synced, while the last one is down. The two that are left elect a leader
-# without the writes (nats-server#7567). Expected verdict: invalid (linearizable: lost writes);
-# valid with `system.with.sync=always`.
+# One node misses writes that the other two acknowledge. Then one of those loses power and its
+# unsynced writes, while the other is down. The two remaining nodes elect a leader without the
+# writes (nats-server#7567). Expected verdict: fail (linearizable: lost writes); pass with
+# `system.with.sync=always`.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: any, timeout: 2s }
 workload: { kind: register, keys: 20, mix: { read: 1, write: 1 } }

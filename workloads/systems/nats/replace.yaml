@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# One node of five is cut off, three are killed, and another one is removed, in quick succession
-# (nats-server#7545). That one joins again with an empty disk. Every message is synced before it is
-# acknowledged, which needs 2.10 or later. Expected verdict: valid.
+# One node of five is isolated, three are killed, and another one is removed, in quick succession
+# (nats-server#7545). That one rejoins with an empty disk. Every message is synced before it is
+# acknowledged, which needs 2.10 or later. Expected verdict: pass.
 system: { file: system.yaml, nodes: 5, with: { sync: always, replicas: 5 } }
 clients: { count: 5, rate: 20/s, routing: pinned, timeout: 2s }
 workload: { kind: stream, keys: 1, mix: { send: 1 } }   # nothing is read before the end

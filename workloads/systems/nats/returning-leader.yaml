@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A leader is cut off, and appends messages that it cannot commit. Its successor is killed just when
-# it returns. The two that are left are a majority, but the old leader takes two seconds to give up
-# each of those messages. Expected verdict: invalid with 2.15.1 (recovery).
+# An isolated leader appends messages that it cannot commit. Its successor is killed just as it
+# rejoins. The two remaining nodes are a majority, but the old leader takes two seconds to discard
+# each of those messages. Expected verdict: fail with 2.15.1 (recovery).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 9, rate: 20/s, routing: pinned, timeout: 2s }
 workload: { kind: stream, keys: 1, mix: { send: 1 } }   # nothing is read before the end

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A stream and its consumers, while all nodes lose their power at once. NATS acknowledges messages
-# before they are on disk, and gives the numbers of the lost ones to others. Expected verdict:
-# invalid (stream: inconsistent offsets).
+# A stream and its consumers, while all nodes lose power at once. NATS acknowledges messages before
+# they are on disk, and reuses the sequence numbers of lost ones. Expected verdict: fail (stream:
+# inconsistent offsets).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 4, rate: 100/s, routing: pinned, timeout: 2s }
 workload: { kind: stream, keys: 1, mix: { send: 1, poll: 1 } }

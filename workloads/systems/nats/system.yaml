@@ -5,7 +5,7 @@ name: nats
 install: apt install nats-server
 with:
   program: nats-server   # on PATH, or a path
-  direct: false          # true: any replica answers reads, not only the leader of the stream
+  direct: false          # true: any replica serves reads, not only the stream's leader
   sync: ''               # `always`, from 2.10 on: sync before each acknowledgement
   replicas: 3            # of the stream with registers and logs
   new_name: true         # whether a replaced server gets another name, as NATS demands
@@ -43,7 +43,7 @@ members:   # a run can replace each node once, because there is one new name for
     command: [python3, "{{ here }}/remove.py", "{{ node.address }}", "{{ member.name }}"]
     when: exit == 0
   add: { tcp: { port: 4222 } }   # a new server joins by itself
-clients:   # Python starts faster with -S, and a bridge starts again after each time-out
+clients:   # Python starts faster with -S, and an adapter restarts after each timeout
   register:
     stdio:
       program: python3

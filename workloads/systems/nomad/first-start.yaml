@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The power fails seconds after the first start of a server. Nomad 1.11.3 does not sync the file
-# with its ID, finds it empty, and ends at every start. Linux writes such a file back after half a
-# minute. Expected verdict: invalid (nodes-alive).
+# A server loses power seconds after its first start. Nomad 1.11.3 does not sync its node ID file,
+# finds it empty, and exits at every start. Linux writes such a file back after half a minute.
+# Expected verdict: fail (nodes-alive).
 system: { file: system.yaml, nodes: 3, writeback: 30s }
 clients: { count: 3, rate: 20/s, timeout: 2s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }

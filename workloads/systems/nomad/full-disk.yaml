@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Some writes of the followers fail, as on disks that are nearly full. The leader then never sends
-# them an entry again, only heartbeats (like hashicorp/raft#612). Expected verdict: invalid with
-# 1.11.3 (state-digests; recovery if it strikes both followers).
+# Some writes of the followers fail, as on nearly full disks. The leader then sends them only
+# heartbeats, and never another entry (like hashicorp/raft#612). Expected verdict: fail with 1.11.3
+# (state-digests; recovery if both followers are affected).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 10, rate: 200/s, routing: leader, timeout: 2s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end

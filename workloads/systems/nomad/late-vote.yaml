@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The votes for n1 arrive after a heartbeat of the leader of the next term. n1 takes that term from
-# the heartbeat, counts the old votes, and leads it too (docs/findings.md). No node fails.
-# Expected verdict: mostly invalid with 1.11.3 (wire-leaders; often lost writes and unequal states).
+# The votes for n1 arrive after a heartbeat from the next term's leader. n1 adopts that term from
+# the heartbeat, counts the old votes, and becomes its second leader (docs/findings.md). No node
+# crashes. Expected verdict: usually fail with 1.11.3 (wire-leaders; often lost writes and divergent
+# states).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 9, rate: 30/s, routing: pinned, timeout: 2s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end
@@ -16,7 +17,7 @@ faults:
         next: 1ms
         until: { message: { type: request_vote, from: n1 } }
         all_of: [messages: { type: pre_vote, from: [n2, n3], drop: 100% }]
-      # Of the next election, it learns by heartbeats alone. Then its votes arrive.
+      # It learns of the next election only from heartbeats. Then its votes arrive.
       - for: 6s
         until: { message: { type: heartbeat, to: n1, nth: 2 } }
         all_of:

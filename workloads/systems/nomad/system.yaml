@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# The variables of Nomad's servers, over HTTP. Tried with 1.11.3.
+# Nomad Variables, over the servers' HTTP API. Tested with 1.11.3.
 name: nomad
 install: "micromamba create -p DIR -c conda-forge nomad, or <https://developer.hashicorp.com/nomad/install>"
 
@@ -32,7 +32,7 @@ node:
       # All clients have one address.
       limits { http_max_conns_per_client = 0 }
 
-# Variables are encrypted, by a key that the first leader makes.
+# Variables are encrypted with a key that the first leader generates.
 ready:
   http: { url: "http://{{ node.address }}:4646/v1/operator/keyring/keys?stale" }
   when: status == 200 and body
@@ -41,7 +41,7 @@ leader:
   http: { url: "http://{{ node.address }}:4646/v1/status/leader?stale" }
   leads: status == 200 and body == node.address ~ ":4647"
 
-# All variables with the indexes of their last changes, as the server itself has them.
+# All variables with the indexes of their last changes, from the server's local state.
 digest:
   http: { url: "http://{{ node.address }}:4646/v1/vars?stale" }
   value: text

@@ -1,6 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients write variables while whoever leads is cut off from the others, killed and paused.
-# Expected verdict: valid.
+# Clients write variables, while the leader is isolated, killed and paused. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 60/s, routing: pinned, timeout: 2s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end

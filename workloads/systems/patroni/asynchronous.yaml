@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The primary is cut off from the others, but not from its clients, until Patroni promotes a
-# replica. Without synchronous_mode, what it acknowledged meanwhile is lost. Expected verdict:
-# invalid (set-full: elements lost). synchronous.yaml is the control.
+# The primary is isolated from its peers, but not from its clients, until Patroni promotes a
+# replica. Without synchronous_mode, the writes that it acknowledged meanwhile are lost.
+# Expected verdict: fail (set-full: elements lost). synchronous.yaml is the control.
 system: { file: system.yaml, nodes: 3, with: { synchronous: false } }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # The schedule of asynchronous.yaml with synchronous_mode: a commit waits for a replica, and only
-# that one is promoted. The old primary stays away: returning-primary.yaml shows what its return can
-# do. Expected verdict: valid.
+# that one is promoted. The old primary does not rejoin; returning-primary.yaml shows what can
+# happen if it does. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end

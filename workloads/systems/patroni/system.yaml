@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# PostgreSQL that Patroni replicates and fails over, with a member of etcd beside each node.
+# PostgreSQL with replication and failover by Patroni, and an etcd member on each node.
 name: patroni
 install: apt install patroni postgresql etcd-server
 
 with:
   program: patroni
-  programs: /usr/lib/postgresql/15/bin   # where Debian puts those of PostgreSQL, not on PATH
+  programs: /usr/lib/postgresql/15/bin   # Debian's PostgreSQL binaries, which are not on PATH
   synchronous: true   # synchronous_mode: whether a commit waits for a replica
-  ttl: 5              # after so many seconds without its leader, a replica is promoted
+  ttl: 5              # seconds without a leader until a replica is promoted
 
 promises:
   set-full: >-
@@ -31,7 +31,7 @@ node:
     - "{{ with.program }}"
     - "{{ node.files }}/patroni.yml"
   version: ["{{ with.program }}", --version]
-  initialize: [["{{ with.program }}", --version]]   # so that it is missed before anything starts
+  initialize: [["{{ with.program }}", --version]]   # reports a missing binary before anything starts
   files:
     # Patroni ends if etcd has no majority while it starts, and relies on systemd to start it again.
     # This does so until Patroni listens. If it ends later, the node ends.
@@ -120,7 +120,7 @@ leader:
 
 logs: { convict: ['\bPANIC: '] }
 
-# Replicas refuse serializable transactions, so nobody reads old data there.
+# Replicas reject serializable transactions, so they serve no stale reads.
 clients:
   list-append: { postgres: { port: 5432, isolation: serializable } }
   register: { postgres: { port: 5432, isolation: serializable } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Money moves between accounts at SERIALIZABLE, while the server is killed and paused. The total
-# never changes. Expected verdict: valid; with `isolation: read-committed` invalid (bank).
+# never changes. Expected verdict: pass; fail (bank) with `isolation: read-committed`.
 system: { file: system.yaml, nodes: 1, with: { isolation: serializable } }
 clients: { count: 10, rate: 400/s, routing: any, timeout: 2s }
 workload:

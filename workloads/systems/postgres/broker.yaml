@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A table is a job queue: `for update skip locked` takes the first job that nobody has. The server
-# is killed and paused. Expected verdict: valid.
+# A table as a job queue: `for update skip locked` takes the first unclaimed job. The server is
+# killed and paused. Expected verdict: pass.
 system: { file: system.yaml, nodes: 1, with: { isolation: read-committed } }
 clients: { count: 6, rate: 200/s }
 workload: { kind: broker, keys: 2, delivery: exactly-once }

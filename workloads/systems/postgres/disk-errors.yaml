@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The disk fails to make data durable. PostgreSQL panics on purpose, and ends some seconds later. It
-# starts again, and has lost nothing that it acknowledged. Expected verdict: valid.
+# The disk fails to make data durable. PostgreSQL deliberately panics, and exits some seconds later.
+# It restarts without losing acknowledged transactions. Expected verdict: pass.
 system: { file: system.yaml, nodes: 1, with: { isolation: serializable, fsync: true } }
 clients: { count: 6, rate: 100/s, routing: any, timeout: 1s }
 workload: { kind: list-append, keys: 60 }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The server loses its power again and again. With `fsync: true` each transaction is on the disk
-# before COMMIT is answered. Expected verdict: valid; with `--set system.with.fsync=false` lost
-# transactions, or a server that does not start any more.
+# The server repeatedly loses power. With `fsync: true` each transaction is on disk before COMMIT
+# returns. Expected verdict: pass; with `--set system.with.fsync=false`, transactions are lost or
+# the server cannot restart.
 system: { file: system.yaml, nodes: 1, with: { fsync: true } }
 clients: { count: 8, rate: 200/s, routing: any, timeout: 1s }
 workload: { kind: list-append, keys: 60 }

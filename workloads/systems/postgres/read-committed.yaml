@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Transactions at READ COMMITTED read and append to lists, while the server is killed and paused.
-# Expected verdict: invalid (strict-serializable: read skew and lost updates).
+# Expected verdict: fail (strict-serializable: read skew and lost updates).
 system: { file: system.yaml, nodes: 1, with: { isolation: read-committed } }
 clients: { count: 10, rate: 400/s, routing: any, timeout: 2s }
 workload:

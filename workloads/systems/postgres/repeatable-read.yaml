@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Transactions at REPEATABLE READ read and append to lists, while the server is killed and paused.
-# Expected verdict: invalid (strict-serializable), by write skew (G2-item) and nothing weaker.
+# Expected verdict: fail (strict-serializable), by write skew (G2-item) and nothing weaker.
 system: { file: system.yaml, nodes: 1, with: { isolation: repeatable-read } }
 clients: { count: 10, rate: 400/s, routing: any, timeout: 2s }
 workload:

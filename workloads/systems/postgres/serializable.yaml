@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Transactions at SERIALIZABLE read and append to lists, while the server is killed and paused.
-# Expected verdict: valid.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 1, with: { isolation: serializable } }
 clients: { count: 10, rate: 400/s, routing: any, timeout: 2s }
 workload:

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The server is cut off from its clients, killed and paused at random, while transactions run at
-# SERIALIZABLE. For many seeds: `faultline run storm.yaml --repeat 10`. Expected verdict: valid.
+# The server is partitioned from its clients, killed and paused at random, while transactions run at
+# SERIALIZABLE. Run it with many seeds: `faultline run storm.yaml --repeat 10`.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 1, with: { isolation: serializable } }
 clients: { count: 8, rate: 200/s, routing: any, timeout: 1s }
 workload: { kind: list-append, keys: 60 }

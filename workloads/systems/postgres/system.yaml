@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# One PostgreSQL server. What is on trial is how it isolates transactions from each other.
+# A single PostgreSQL server, for testing transaction isolation.
 name: postgres
 install: apt install postgresql
 

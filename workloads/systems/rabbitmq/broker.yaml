@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Consumers acknowledge messages, and some crash or forget one. The leader of the first queue is
-# killed, cut off and paused. Expected verdict: valid, or invalid with 4.2.5 (node-logs): five
-# seconds are enough for the crash that returning-leader.yaml shows.
+# killed, isolated and paused. Expected verdict: pass, or fail with 4.2.5 (node-logs): five seconds
+# are enough for the crash that returning-leader.yaml shows.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 60/s, routing: pinned, timeout: 3s }
 workload: { kind: broker, keys: 3 }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# n1 leads and is cut off, while its only client goes on publishing. n2 leads. n1 returns with a
-# disk that hangs, while n3 is cut off: nothing can be on two disks now, so no message may be
-# confirmed. RabbitMQ 4.2.5 confirms them, because the answers of n1 still name the end of its old
-# log (fixed in RabbitMQ 4.3.3). Expected verdict: invalid (durable-copies).
+# n1 leads and is isolated, while its only client keeps publishing. n2 takes over. n1 rejoins with a
+# stalled disk, while n3 is isolated. No message can now reach two disks, so none may be confirmed.
+# RabbitMQ 4.2.5 confirms them, because n1's responses still report the end of its old log (fixed in
+# RabbitMQ 4.3.3). Expected verdict: fail (durable-copies).
 system: { file: system.yaml, nodes: 3, with: { queues: 1 } }
 clients: { count: 1, rate: 50/s, routing: pinned, timeout: 400ms }
 workload: { kind: broker, keys: 1, mix: { publish: 30, receive: 1 } }

@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A leader is cut off for ten seconds, with clients on both sides and slow disks. When it returns,
-# it has to replace the end of its log while old writes are still under way. In RabbitMQ 4.2.5 the
-# process that writes the log of all quorum queues crashes there (fixed in RabbitMQ 4.3.0). Expected
-# verdict: invalid (node-logs).
+# A leader is isolated for ten seconds, with clients on both sides and slow disks. When it rejoins,
+# it must overwrite the tail of its log while old writes are still in flight. In RabbitMQ 4.2.5 this
+# crashes the log writer of all quorum queues (fixed in RabbitMQ 4.3.0). Expected verdict: fail
+# (node-logs).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 18, rate: 150/s, routing: pinned, timeout: 1500ms }
 workload: { kind: broker, keys: 1 }

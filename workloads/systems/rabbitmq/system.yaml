@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
 # RabbitMQ with a quorum queue for each key, or a stream for each set. The nodes form a cluster by
-# themselves. Tried with 4.2.5.
+# themselves. Tested with 4.2.5.
 name: rabbitmq
 install: "micromamba create -p DIR -c conda-forge rabbitmq-server, or <https://www.rabbitmq.com/docs/download>"
 

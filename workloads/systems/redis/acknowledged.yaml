@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The master is cut off from the others, but not from its clients, until Sentinel replaces it. What
-# it acknowledged meanwhile is thrown away when it comes back as a replica. Expected verdict:
-# invalid (set-full: elements lost). wait.yaml is the control.
+# The master is isolated from its peers, but not from its clients, until Sentinel replaces it. The
+# writes that it acknowledged meanwhile are discarded when it rejoins as a replica.
+# Expected verdict: fail (set-full: elements lost). wait.yaml is the control.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end

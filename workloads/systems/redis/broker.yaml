@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A stream with a group of consumers. The master is cut off from the others, but not from its
-# clients, until Sentinel replaces it. What it acknowledged meanwhile is thrown away. Expected
-# verdict: invalid (delivery: lost messages).
+# A stream with a consumer group. The master is isolated from its peers, but not from its clients,
+# until Sentinel replaces it. The messages that it acknowledged meanwhile are discarded.
+# Expected verdict: fail (delivery: lost messages).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: broker, keys: 2, mix: { publish: 2, receive: 1 } }

@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# `INCR` generates identifiers, until the master is cut off and replaced. The old one goes on
-# counting, and the new one gives the same numbers again. Expected verdict: invalid (unique-ids,
-# monotonic-ids).
+# `INCR` generates IDs, until the master is isolated and replaced. The old master keeps counting,
+# and the new one returns the same numbers. Expected verdict: fail (unique-ids, monotonic-ids).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: pinned, timeout: 1s }
 workload: { kind: unique-ids, keys: 1 }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients take leases by `SET key owner NX PX 2000`, renew them, release them or let them expire.
-# The master is cut off and replaced. Then both the old and the new one give the same lease.
-# Expected verdict: invalid (lease: two holders).
+# Clients acquire leases by `SET key owner NX PX 2000`, and renew them, release them or let them
+# expire. The master is isolated and replaced. The old and the new master then grant the same lease.
+# Expected verdict: fail (lease: two holders).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 60/s, routing: pinned, timeout: 1s }
 workload: { kind: lease, keys: 6, ttl: 2s }

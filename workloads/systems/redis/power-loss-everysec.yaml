@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# All nodes lose their power at the same moment, again and again. With `appendfsync everysec` Redis
-# acknowledges additions that reach the disk up to a second later. Expected verdict: invalid
-# (set-full: elements lost). power-loss-always.yaml is the control.
+# All nodes lose power at the same moment, repeatedly. With `appendfsync everysec` Redis
+# acknowledges additions that reach the disk up to a second later. Expected verdict: fail (set-full:
+# elements lost). power-loss-always.yaml is the control.
 system: { file: system.yaml, nodes: 3, with: { fsync: everysec } }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end

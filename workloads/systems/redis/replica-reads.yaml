@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Each client stays with its node: those of the master write, all of them read. A replica that is
-# cut off goes on answering with what it had. Expected verdict: invalid (linearizable: stale reads).
+# Clients are pinned to their nodes: all of them read, and those at the master write. An isolated
+# replica keeps serving its old state. Expected verdict: fail (linearizable: stale reads).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 1s }
 workload:

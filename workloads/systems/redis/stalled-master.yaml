@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # The disk of the master stalls, twice, and Sentinel replaces it. No epoch may have two masters.
-# Expected verdict: valid.
+# Expected verdict: pass.
 system: { file: system.yaml, nodes: 3, with: { wait: 1 } }
 clients: { count: 3, rate: 60/s, routing: leader, timeout: 1s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Redis Streams, in the schedule of acknowledged.yaml. What the old master acknowledged while it was
-# cut off is missing in the stream of the new one, and the consumer at the end gets past it.
-# Expected verdict: invalid (stream: lost writes).
+# Redis Streams, with the schedule of acknowledged.yaml. Entries that the isolated master
+# acknowledged are missing from its successor's stream, and the final consumer reads past them.
+# Expected verdict: fail (stream: lost writes).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: stream, keys: 1, mix: { send: 1 } }   # nothing is polled before the end

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# Redis, or Valkey, with a Sentinel beside each node. Sentinels replace a master that they cannot
-# reach. Replication is asynchronous: what the old master acknowledged meanwhile is lost.
+# Redis, or Valkey, with a Sentinel on each node. Sentinels replace a master that they cannot reach.
+# Replication is asynchronous, so writes that the old master acknowledged meanwhile are lost.
 name: redis
 install: apt install redis-server redis-sentinel
 
 with:
-  name: redis     # the programs are called NAME-server, NAME-sentinel and NAME-cli
+  name: redis     # the binaries are called NAME-server, NAME-sentinel and NAME-cli
   fsync: always   # when its log reaches the disk: always, everysec, or no
-  wait: 0   # a change counts only if so many replicas have it (the command WAIT); 0: at once
+  wait: 0   # the replicas that must acknowledge a write (the command WAIT); 0: none
 
 versions:
   valkey: { name: valkey }
@@ -17,7 +17,7 @@ node:
   version: [--version]
   working_directory: "{{ node.data }}"
   arguments: ["{{ node.files }}/redis.conf"]
-  initial_files:   # both programs rewrite their files, so these are written only once
+  initial_files:   # both processes rewrite their files, so these are written only once
     redis.conf: |
       port 6379
       bind 0.0.0.0
@@ -58,11 +58,10 @@ ready:
     and ("\nnum-slaves\n" ~ (nodes | length - 1) ~ "\n") in output
     and ("\nnum-other-sentinels\n" ~ (nodes | length - 1) ~ "\n") in output
 
-# A node leads if its own Sentinel says so. Each replacement of the master gets an epoch of its own.
-# While it is under way, the Sentinel in charge tells the new epoch with the address of the old
-# master.
+# A node leads if its own Sentinel says so. Each failover gets a new epoch. During a failover, the
+# Sentinel in charge reports the new epoch with the address of the old master.
 leader:
-  tcp: { port: 26379, send: "SENTINEL MASTER main\r\n*\r\n" }   # it has no QUIT, and hangs up on nonsense
+  tcp: { port: 26379, send: "SENTINEL MASTER main\r\n*\r\n" }   # it has no QUIT, and disconnects on a protocol error
   leads: ("\r\n" ~ node.address ~ "\r\n") in output and "failover_in_progress" not in output
   term: (output | split("config-epoch\r\n") | last | split("\r\n"))[1] | int
 
@@ -72,7 +71,7 @@ clients:
   set: { redis: { port: 6379, wait: "{{ with.wait }}" } }
   set-full: { redis: { port: 6379, wait: "{{ with.wait }}" } }
   queue: { redis: { port: 6379, wait: "{{ with.wait }}" } }
-  broker: { redis: { port: 6379, wait: "{{ with.wait }}" } }   # a stream with a group of consumers
+  broker: { redis: { port: 6379, wait: "{{ with.wait }}" } }   # a stream with a consumer group
   lock: { redis: { port: 6379, wait: "{{ with.wait }}" } }
   list-append: { redis: { port: 6379, wait: "{{ with.wait }}" } }
   rw-register: { redis: { port: 6379, wait: "{{ with.wait }}" } }

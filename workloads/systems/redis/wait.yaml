@@ -1,8 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The same as acknowledged.yaml, but an addition counts only if the command WAIT says that a replica
-# has it, too. The master that was cut off has none, so its additions have an unknown outcome. This
-# does not make Redis safe in general, but in this schedule nothing is lost. Expected verdict:
-# valid.
+# As acknowledged.yaml, but an addition succeeds only if WAIT confirms it on a replica. The isolated
+# master has no replica, so its additions are indeterminate. This does not make Redis safe in
+# general, but nothing is lost in this schedule. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3, with: { wait: 1 } }
 clients: { count: 6, rate: 200/s, routing: leader, timeout: 1s }
 workload: { kind: set-full, keys: 1, mix: { add: 1 } }   # nothing is read before the end

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
 # SeaweedFS: each node is a master and a volume server. An element of a set is a file of its own.
-# Tried with 4.18.
+# Tested with 4.18.
 name: seaweedfs
 install: "micromamba create -p DIR -c conda-forge seaweedfs, or <https://github.com/seaweedfs/seaweedfs/releases>"
 

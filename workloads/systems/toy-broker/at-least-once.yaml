@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Some consumers crash or forget a message, which must come again.
-# Expected verdict: valid; invalid with `--set system.with.mistake=forgetful`.
+# Some consumers crash or forget a message, which must be redelivered. Expected verdict: pass; fail
+# with `--set system.with.mistake=forgetful`.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned }
 workload: { kind: broker, keys: 2 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# No message may come again after its acknowledgement.
-# Expected verdict: valid; invalid with `--set system.with.mistake=repeating`.
+# No message may be redelivered after its acknowledgement. Expected verdict: pass; fail with
+# `--set system.with.mistake=repeating`.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned }
 workload: { kind: broker, keys: 2, delivery: exactly-once }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients read at backups, and one of these is cut off from the primary. It goes on answering with
-# what it had. Expected verdict: invalid (linearizable: stale reads).
+# Clients read at backups, one of which is partitioned from the primary. It keeps serving its old
+# state. Expected verdict: fail (linearizable: stale reads).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned }
 workload: { kind: register, keys: 2, mix: { read: 2, write: 1 } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# Registers with a primary and backups, in JavaScript. The server speaks a protocol of its own, so a
-# bridge translates for the clients.
+# Primary-backup registers in JavaScript. The server has its own protocol, so clients use an
+# adapter.
 name: toy-js
 install: apt install nodejs
 node:

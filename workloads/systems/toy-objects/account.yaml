@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients pay in and out, and nobody may spend what is not there.
-# Expected verdict: valid; invalid with `--set system.with.mistake=hasty`.
+# Clients deposit and withdraw, and no account may be overdrawn. Expected verdict: pass; fail with
+# `--set system.with.mistake=hasty`.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned }
 workload: { object: ../../objects/account.yaml, keys: 2 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients submit jobs, and take the most urgent one.
-# Expected verdict: valid; invalid with `--set system.with.mistake=hasty`.
+# Clients submit jobs, and take the most urgent one. Expected verdict: pass; fail with
+# `--set system.with.mistake=hasty`.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned }
 workload: { object: ../../objects/priority-queue.yaml, keys: 2 }

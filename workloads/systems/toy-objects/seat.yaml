@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients reserve seats and give them back.
-# Expected verdict: valid; invalid with `--set system.with.mistake=hasty`.
+# Clients reserve and release seats. Expected verdict: pass; fail with
+# `--set system.with.mistake=hasty`.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned }
 workload: { object: ../../objects/seat.yaml, keys: 2 }

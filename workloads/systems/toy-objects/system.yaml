@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# Six small services in Python. All but the lease are described in ../../objects.
+# Six small services in Python. All but the lease are custom objects from ../../objects.
 name: toy-objects
 with: { mistake: "" }   # `hasty`: two requests can act on the same old state; `early`: leases expire too early
 node:

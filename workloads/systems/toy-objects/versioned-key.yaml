@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients replace a value only if they know its revision.
-# Expected verdict: valid; invalid with `--set system.with.mistake=hasty`.
+# Clients replace a value only if they know its revision. Expected verdict: pass; fail with
+# `--set system.with.mistake=hasty`.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned }
 workload: { object: ../../objects/versioned-key.yaml, keys: 2, mix: { get: 1, put: 1 } }

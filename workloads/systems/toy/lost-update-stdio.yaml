@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The same as lost-update.yaml, but clients speak through bridge.py. Expected verdict: invalid
+# As lost-update.yaml, but through the client adapter bridge.py. Expected verdict: fail
 # (linearizable, counter-bounds).
 system: { file: system-stdio.yaml, nodes: 3 }
 clients: { count: 6, rate: 100/s, routing: pinned }

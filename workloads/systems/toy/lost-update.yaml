@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients add to counters, each at its node. Nothing is broken on purpose, and additions are lost
-# all the same. Expected verdict: invalid (linearizable, counter-bounds).
+# Clients add to counters, each at its own node. Additions are lost even without faults.
+# Expected verdict: fail (linearizable, counter-bounds).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 100/s, routing: pinned }
 workload: { kind: counter, keys: 1 }

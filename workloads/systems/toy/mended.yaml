@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# One node decides everything, one thing at a time, while the others are cut off from it and paused.
-# Expected verdict: valid.
+# The fixed server: one node serializes all operations, while the others are partitioned from it and
+# paused. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3, with: { server: mended.py } }
 clients: { count: 6, rate: 100/s, routing: pinned }
 workload: { kind: counter, keys: 1 }

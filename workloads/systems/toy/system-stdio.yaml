@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# The same as system.yaml, but a bridge speaks for the clients.
+# As system.yaml, but with a client adapter.
 name: toy
 with: { server: server.py }
 node:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clocks of single nodes jump and run too fast or too slow, with a write before each read. Sessions
-# and elections may suffer, but no read may be stale. Expected verdict: valid.
+# Clock skew on individual nodes, with a write before each read. Jumps and drift may disturb
+# sessions and elections, but no read may be stale. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }
 workload: { kind: register, keys: 2, mix: { read: 2, write: 1 } }

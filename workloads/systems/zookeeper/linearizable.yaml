@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # The same as stale-reads.yaml, but clients write to another key before each read, which makes their
-# nodes catch up. Expected verdict: valid.
+# nodes catch up. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 12, rate: 600/s, routing: pinned, read_after_write: 95%, timeout: 2s }
 workload:

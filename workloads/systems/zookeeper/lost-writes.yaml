@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # A follower misses writes. Just after its return the leader is killed, so that it must get them
 # from the next one. Before it has them, it may become the leader, and the others delete them as
-# well. Expected verdict: sometimes invalid with 3.8.0; fixed in 3.8.5 and 3.9.2 (docs/findings.md).
+# well. Expected verdict: sometimes fail with 3.8.0; fixed in 3.8.5 and 3.9.2 (docs/findings.md).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 200/s, routing: pinned, timeout: 1s }
 workload: { kind: register, keys: 3, mix: { read: 1, write: 2 } }

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# A follower loses its power, then all nodes at the same moment. Each write was synced by a majority
+# A follower loses power, then all nodes at the same moment. Each write was synced by a majority
 # before it was acknowledged. But ZooKeeper does not sync the snapshot that it takes at its first
-# start, and without one it refuses its own log. Expected verdict: invalid (nodes-alive).
+# start, and without one it refuses its own log. Expected verdict: fail (nodes-alive).
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }
 workload:

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Clients only read at their nodes, while messages to one node after the other are late
-# and a follower is cut off. Expected verdict: invalid (linearizable: stale reads), as documented.
+# Clients only read at their nodes, while messages to one node after another are delayed and a
+# follower is isolated. Expected verdict: fail (linearizable: stale reads), as documented.
 # linearizable.yaml is the control.
 system: { file: system.yaml, nodes: 3, with: { before_reads: nothing } }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }

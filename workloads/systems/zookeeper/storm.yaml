@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# Nodes are cut off, killed and paused at random, mostly the leader, while each client stays with
-# its node. For many seeds: `faultline run storm.yaml --repeat 10`. Expected verdict: valid, but for
-# the bug of lost-writes.yaml, which about one of ten seeds meets.
+# Random nodes, usually the leader, are isolated, killed and paused, with clients pinned to their
+# nodes. Run it with many seeds: `faultline run storm.yaml --repeat 10`. Expected verdict: pass,
+# except that about one seed in ten hits the bug of lost-writes.yaml.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 1s }
 workload: { kind: register, keys: 3, mix: { read: 2, write: 1 } }

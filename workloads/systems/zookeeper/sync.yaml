@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The same as stale-reads.yaml, but clients send a `sync` before each read. Expected verdict: valid,
-# and once in a while invalid: ZooKeeper documents that `sync` does not guarantee a current read.
+# The same as stale-reads.yaml, but clients send a `sync` before each read. Expected verdict: pass,
+# and occasionally fail: ZooKeeper documents that `sync` does not guarantee a current read.
 system: { file: system.yaml, nodes: 3, with: { before_reads: sync } }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }
 workload:

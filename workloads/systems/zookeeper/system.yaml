@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# ZooKeeper, spoken to through a bridge. Every node answers reads from its own state. A write of the
+# ZooKeeper, through a client adapter. Every node serves reads from its local state. A write by the
 # same client before the read makes the node catch up.
 name: zookeeper
 install: apt install zookeeper
@@ -46,7 +46,7 @@ ready:
   tcp: { port: 2181, send: srvr }
   when: >-
     "Mode: leader" in output or "Mode: follower" in output
-  within: 60s   # a Java machine starts slowly where others want the processor, too
+  within: 60s   # the JVM starts slowly under CPU contention
 
 # The new leader prints the first transaction of its epoch, in hexadecimal digits.
 leader: { log: 'setting last processed zxid: 0x([0-9a-f]+)00000000$' }

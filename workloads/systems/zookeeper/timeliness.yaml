@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# ZooKeeper promises that what a client sees is up to date within a time bound, or that it notices
-# an outage. A follower that is cut off answers for `syncLimit` ticks, which are 2 s here, and then
-# closes its connections. Expected verdict: valid; invalid with `--set expect.staleness.time=500ms`.
+# ZooKeeper guarantees that a client's view is up to date within a time bound, or that the client
+# detects an outage. An isolated follower responds for `syncLimit` ticks, 2 s here, and then closes
+# its connections. Expected verdict: pass; fail with `--set expect.staleness.time=500ms`.
 system: { file: system.yaml, nodes: 3, with: { before_reads: nothing } }
 clients: { count: 12, rate: 240/s, routing: pinned, timeout: 2s }
 workload: { kind: register, keys: 2, mix: { read: 20, write: 1 } }   # a write blocks its client

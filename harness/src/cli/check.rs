@@ -24,7 +24,7 @@ use super::output::OutputArguments;
 #[derive(Debug, Args)]
 #[command(after_help = super::EXIT_CODES)]
 pub(super) struct CheckArguments {
-    /// A run directory, or a history file in any supported format (docs/recordings.md)
+    /// A run directory, or a history file in any supported format (docs/histories.md)
     path: PathBuf,
     #[command(flatten)]
     judging: JudgeArguments,

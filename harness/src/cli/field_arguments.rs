@@ -7,7 +7,7 @@ use clap::Args;
 /// Says which field has which meaning.
 #[derive(Clone, Debug, Args)]
 pub(super) struct FieldArguments {
-    /// Name of a field in the history file, such as op=verb or start_ms=t0 (docs/recordings.md);
+    /// Name of a field in the history file, such as op=verb or start_ms=t0 (docs/histories.md);
     /// repeatable
     #[arg(long = "field", value_name = "MEANING=NAME")]
     fields: Vec<String>,

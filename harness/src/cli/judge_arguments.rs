@@ -28,7 +28,7 @@ pub(super) struct JudgeArguments {
     /// Options of the check (docs/checks.md): '{"negative_balances":true}'
     #[arg(long, value_name = "JSON", default_value = "{}")]
     options: CheckOptions,
-    /// Initial value of every key, or only of KEY (docs/recordings.md); repeatable [default: empty]
+    /// Initial value of every key, or only of KEY (docs/histories.md); repeatable [default: empty]
     #[arg(long, value_name = "[KEY=]VALUE")]
     initial: Vec<String>,
     #[command(flatten)]

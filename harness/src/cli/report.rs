@@ -23,7 +23,7 @@ use super::judge_arguments::JudgeArguments;
         written. `faultline check` returns the verdict")]
 pub(super) struct ReportArguments {
     /// The directory of a run or a campaign, or a history file in any supported format
-    /// (docs/recordings.md)
+    /// (docs/histories.md)
     path: PathBuf,
     /// Write only the HTML report, to this file [default: report.html and summary.md in a run
     /// directory, or an HTML file next to a history file]

@@ -39,7 +39,7 @@ pub enum Error {
 /// The readable forms, for messages.
 const READABLE: &str = "supported formats are JSON (lines or an array), Jepsen's EDN, history.txt \
                         and logs, and CSV with the start and end of each operation: \
-                        docs/recordings.md";
+                        docs/histories.md";
 
 impl Error {
     /// Adds what can be read to the error for a file that looks like none of it.

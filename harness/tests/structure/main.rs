@@ -1,19 +1,20 @@
-//! Rules of the workspace that a machine can check: no circular dependencies between files, lines
-//! that fit, a code map that is complete, tests in their place, and one room for our own node.
+//! Rules of the workspace that Cargo does not enforce: no cycles between modules, lines that fit, a
+//! code map that is complete, and tests in their place.
 
-mod cycles;
 mod documents;
+mod layers;
 mod line_width;
 mod links;
-mod modules;
-mod references;
-mod system_room;
 mod tests_in_place;
 
 use std::path::{Path, PathBuf};
 
-/// The crates whose sources must obey the rules.
-const CRATES: [&str; 3] = ["checker", "harness", "node"];
+/// The directories of the crates with a `src/`.
+fn crates() -> Vec<PathBuf> {
+    let tops = ["checker", "harness", "node"].map(|name| workspace().join(name));
+    let layers = std::fs::read_dir(&tops[1]).unwrap().map(|entry| entry.unwrap().path());
+    layers.chain(tops).filter(|path| path.join("src").is_dir()).collect()
+}
 
 /// The top of the workspace.
 fn workspace() -> PathBuf {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::{CRATES, files, workspace};
+use crate::{crates, files, workspace};
 
 /// The most lines of tests in a source file.
 const OWN_LINES_MAX: usize = 200;
@@ -12,8 +12,7 @@ const LISTED: [&str; 4] =
 
 #[test]
 fn tests_end_their_source_file_or_have_one_of_their_own() {
-    let folders = CRATES.map(|name| workspace().join(name).join("src"));
-    let sources = folders.iter().flat_map(|folder| files(folder, &["rs"]));
+    let sources = crates().into_iter().flat_map(|path| files(&path.join("src"), &["rs"]));
     let objections: Vec<_> = sources
         .filter_map(|file| Some((objection(&std::fs::read_to_string(&file).unwrap())?, file)))
         .collect();

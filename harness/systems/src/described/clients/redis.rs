@@ -3,16 +3,19 @@
 #[cfg(test)]
 mod tests;
 
+mod resp;
+
 use async_trait::async_trait;
+use bytes::{Buf, BytesMut};
 use checker::history::EventType;
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
 use faultline_spec::template::{Scope, Template};
-use redis::{Arg, Cmd, Value as Reply, cmd, parse_redis_value};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
+use self::resp::{Command, Parser, Reply};
 use super::super::request::port;
 use super::super::requester::NODE_ADDRESS;
 use super::answer::{forbidden, succeeded};
@@ -136,7 +139,7 @@ impl Session for RedisSession {
         }
         // Redis gives up before the client does, and 0 would be forever.
         let limit = (deadline - Instant::now()).as_millis() as u64 * 3 / 4;
-        let reply = self.call(cmd("WAIT").arg(self.wait).arg(limit.max(1))).await?;
+        let reply = self.call(&Command::new("WAIT").arg(self.wait).arg(limit.max(1))).await?;
         Ok(match reply {
             Reply::Int(replicas) if replicas >= i64::from(self.wait) => outcome,
             // It is done on this node, and may be lost with it.
@@ -150,53 +153,18 @@ impl Session for RedisSession {
 }
 
 impl RedisSession {
-    async fn call(&mut self, command: &Cmd) -> Result<Reply, String> {
-        self.wire.send(&command.get_packed_command()).await?;
-        let mut end = ReplyEnd { at: 0, missing: 1 };
-        self.wire
-            .receive(|received| {
-                if !end.is_reached(received) {
-                    return Ok(None);
-                }
-                let reply = parse_redis_value(received);
-                received.clear();
-                reply.map(Some).map_err(|error| format!("not an answer of Redis: {error}"))
-            })
-            .await
-    }
-}
-
-/// Looks for the end of a reply while it arrives. So a long one is parsed once.
-struct ReplyEnd {
-    /// Where the next value begins.
-    at: usize,
-    /// How many values are still to come.
-    missing: usize,
-}
-
-impl ReplyEnd {
-    fn is_reached(&mut self, received: &[u8]) -> bool {
-        while self.missing > 0 {
-            let value = received.get(self.at..).unwrap_or_default();
-            let Some(line) = value.iter().position(|byte| *byte == b'\n') else { return false };
-            let count = std::str::from_utf8(&value[1.min(line)..line]).unwrap_or_default();
-            let count = count.trim_end().parse::<usize>().unwrap_or(0);
-            let mut length = line + 1;
-            match value[0] {
-                b'*' => self.missing = self.missing.saturating_add(count),
-                // The line of a null has the length -1.
-                b'$' if !value.starts_with(b"$-") => {
-                    length = length.saturating_add(count).saturating_add(2)
-                }
-                _ => {}
-            }
-            if value.len() < length {
-                return false;
-            }
-            self.at += length;
-            self.missing -= 1;
-        }
-        true
+    async fn call(&mut self, command: &Command) -> Result<Reply, String> {
+        self.wire.send(command.encode().as_bytes()).await?;
+        let mut parser = Parser::default();
+        let parse = |received: &mut BytesMut| {
+            let parsed = parser.parse(received);
+            let parsed = parsed.map_err(|error| format!("not an answer of Redis: {error}"))?;
+            Ok(parsed.map(|(reply, length)| {
+                received.advance(length);
+                reply
+            }))
+        };
+        self.wire.receive(parse).await
     }
 }
 
@@ -211,30 +179,25 @@ fn is_change(operation: &Operation) -> bool {
 
 /// Returns a command as people write it.
 pub(super) fn shown(operation: &Operation) -> String {
-    let command = command(operation);
-    let words = command.args_iter().map(|word| match word {
-        Arg::Simple(bytes) => String::from_utf8_lossy(bytes).into_owned(),
-        _ => "0".into(), // a cursor
-    });
-    words.collect::<Vec<_>>().join(" ")
+    command(operation).words()
 }
 
-fn command(operation: &Operation) -> Cmd {
+fn command(operation: &Operation) -> Command {
     let key = operation.key.clone().unwrap_or_default();
-    let on = |name: &str| cmd(name).arg(&key).take();
+    let on = |name: &str| Command::new(name).arg(&key);
     match &operation.action {
         Action::Read { missing: Value::Array(_) } => on("SMEMBERS"),
         Action::Read { .. } => on("GET"),
-        Action::Write(value) => on("SET").arg(value).take(),
+        Action::Write(value) => on("SET").arg(value),
         Action::Cas { old, new } => {
             let old = old.map_or_else(String::new, |old| old.to_string());
             script(CAS, &[key], &[old, new.to_string()])
         }
-        Action::Add(amount) => on("INCRBY").arg(amount).take(),
-        Action::Insert { element, .. } => on("SADD").arg(element).take(),
-        Action::Remove(element) => on("SREM").arg(element).take(),
-        Action::Contains(element) => on("SISMEMBER").arg(element).take(),
-        Action::Enqueue(element) => on("RPUSH").arg(element).take(),
+        Action::Add(amount) => on("INCRBY").arg(amount),
+        Action::Insert { element, .. } => on("SADD").arg(element),
+        Action::Remove(element) => on("SREM").arg(element),
+        Action::Contains(element) => on("SISMEMBER").arg(element),
+        Action::Enqueue(element) => on("RPUSH").arg(element),
         Action::Dequeue => on("LPOP"),
         Action::Acquire(owner) => {
             let tokens = format!("{key}:tokens");
@@ -244,11 +207,11 @@ fn command(operation: &Operation) -> Cmd {
         Action::Lease(lease) => self::lease(&key, lease),
         Action::Generate => on("INCR"),
         Action::Commit(_) | Action::Committed => unreachable!("consumers of Redis commit nothing"),
-        Action::Echo(text) => cmd("ECHO").arg(text).take(),
-        Action::Send(value) => on("XADD").arg("*").arg("value").arg(value).take(),
+        Action::Echo(text) => Command::new("ECHO").arg(text),
+        Action::Send(value) => on("XADD").arg("*").arg("value").arg(value),
         Action::Poll { from } => {
             let from = from.as_str().map_or_else(|| from.to_string(), str::to_string);
-            on("XRANGE").arg(from).arg("+").arg("COUNT").arg(POLL_MAX).take()
+            on("XRANGE").arg(from).arg("+").arg("COUNT").arg(POLL_MAX)
         }
         Action::Transaction(steps) => transaction(steps),
         Action::Transfer { from, to, amount } => {
@@ -256,17 +219,15 @@ fn command(operation: &Operation) -> Cmd {
         }
         Action::ReadAccounts(accounts) => {
             let keys: Vec<_> = (0..*accounts).map(|number| account(&key, number)).collect();
-            cmd("MGET").arg(keys).take()
+            Command::new("MGET").args(keys)
         }
         Action::FillAccounts { accounts, balance } => {
-            let fill = |number| (account(&key, number), *balance);
-            cmd("MSET").arg((0..*accounts).map(fill).collect::<Vec<_>>()).take()
+            let fill = |number| [account(&key, number), balance.to_string()];
+            Command::new("MSET").args((0..*accounts).flat_map(fill))
         }
-        Action::Publish(message) => on("XADD").arg("*").arg("message").arg(message).take(),
+        Action::Publish(message) => on("XADD").arg("*").arg("message").arg(message),
         Action::Receive(_) => script(RECEIVE, &[key], &[HOLD_MS.to_string()]),
-        Action::Ack(delivery) => {
-            on("XACK").arg("all").arg(delivery.as_str().unwrap_or_default()).take()
-        }
+        Action::Ack(delivery) => on("XACK").arg("all").arg(delivery.as_str().unwrap_or_default()),
         Action::Call { .. } => unreachable!("described objects have requests or a bridge"),
     }
 }
@@ -275,20 +236,20 @@ fn account(bank: &str, number: u32) -> String {
     format!("{bank}/{number}")
 }
 
-fn script(source: &str, keys: &[String], values: &[String]) -> Cmd {
-    cmd("EVAL").arg(source).arg(keys.len()).arg(keys).arg(values).take()
+fn script(source: &str, keys: &[String], values: &[String]) -> Command {
+    Command::new("EVAL").arg(source).arg(keys.len()).args(keys).args(values)
 }
 
-fn lease(key: &str, Lease { step, owner, ttl }: &Lease) -> Cmd {
+fn lease(key: &str, Lease { step, owner, ttl }: &Lease) -> Command {
     let ttl = ttl.as_millis().to_string();
     match step {
-        LeaseStep::Acquire => cmd("SET").arg(key).arg(owner).arg("NX").arg("PX").arg(ttl).take(),
+        LeaseStep::Acquire => Command::new("SET").arg(key).arg(owner).arg("NX").arg("PX").arg(ttl),
         LeaseStep::Renew => script(RENEW, &[key.into()], &[owner.clone(), ttl]),
         LeaseStep::Release => script(RELEASE, &[key.into()], std::slice::from_ref(owner)),
     }
 }
 
-fn transaction(steps: &[Micro]) -> Cmd {
+fn transaction(steps: &[Micro]) -> Command {
     let (mut keys, mut values) = (Vec::new(), Vec::new());
     for step in steps {
         let (f, key, value) = match step {
@@ -303,10 +264,9 @@ fn transaction(steps: &[Micro]) -> Cmd {
 }
 
 fn classify(operation: &Operation, reply: Reply) -> Outcome {
-    if let Reply::ServerError(error) = &reply {
-        let is_refused = REFUSALS.contains(&error.code());
+    if let Reply::Error(error) = reply {
+        let is_refused = REFUSALS.contains(&error.split(' ').next().unwrap_or_default());
         let event_type = if is_refused { EventType::Fail } else { EventType::Info };
-        let error = format!("{} {}", error.code(), error.details().unwrap_or_default());
         return Outcome::unanswered(event_type, operation, error);
     }
     if !is_expected(&operation.action, &reply) {
@@ -386,7 +346,6 @@ fn json_of(reply: Reply) -> Value {
         Reply::Nil => Value::Null,
         Reply::Int(number) => json!(number),
         Reply::BulkString(text) => {
-            let text = String::from_utf8_lossy(&text);
             text.parse::<i64>().map_or_else(|_| json!(text), |number| json!(number))
         }
         Reply::Array(items) => items.into_iter().map(json_of).collect(),

@@ -1,6 +1,6 @@
 //! Validates what a workload says of a program for Maelstrom.
 
-use faultline_spec::workload::{Fault, Mode, ObjectKind, Packets, Target, Trigger};
+use faultline_spec::workload::{ObjectKind, Target};
 use faultline_spec::yaml::Segment;
 
 use super::Validation;
@@ -77,40 +77,4 @@ impl Validation<'_> {
         let message = "messages are counted only for `kind: maelstrom`";
         self.require(!is_limited, &path!["expect", "messages_per_operation"], message);
     }
-}
-
-/// Returns why a fault cannot strike programs for Maelstrom, or the messages between them.
-pub(super) fn objection(fault: &Fault) -> Option<&'static str> {
-    match fault {
-        _ if fault.needs_leader() || fault.needs_candidate() => {
-            Some("Maelstrom programs do not report a leader: use node names or `any`")
-        }
-        Fault::Partition(partition) if partition.mode == Mode::Reject => {
-            Some("Maelstrom messages can be dropped or held, but not rejected")
-        }
-        Fault::Packets(packets) => of_packets(packets),
-        Fault::Connections(_) => Some("Maelstrom programs have no connections"),
-        Fault::Members(_) | Fault::Replace(_) | Fault::Transfer(_) => {
-            Some("Maelstrom programs support neither membership changes nor operator actions")
-        }
-        Fault::Upgrade(_) => Some("Maelstrom programs cannot be upgraded"),
-        Fault::Hook(_) => Some("hooks need a system file"),
-        _ => None,
-    }
-}
-
-fn of_packets(packets: &Packets) -> Option<&'static str> {
-    let Packets { corrupt, undetected, mtu, ecn, rebind, .. } = packets;
-    let needs_packets = *corrupt > 0.0 || *undetected || *rebind;
-    (needs_packets || mtu.is_some() || ecn.is_some()).then_some(
-        "Maelstrom messages can be dropped, delayed, duplicated or reordered, but not corrupted: \
-         `corrupt`, `mtu`, `ecn` and `rebind` need packets",
-    )
-}
-
-/// Returns why nobody can wait for an event of programs for Maelstrom.
-pub(super) fn unobservable(trigger: &Trigger) -> Option<&'static str> {
-    let message = "Maelstrom programs report no leader and no log: wait for `operations` or \
-         `message` instead";
-    (!matches!(trigger, Trigger::Operations(_) | Trigger::Message(_))).then_some(message)
 }

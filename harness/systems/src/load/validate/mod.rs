@@ -3,10 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use faultline_spec::workload::{
-    Behind, CaughtUp, Choice, Fault, FaultRule, Lasts, NODES_MAX, ObjectKind, RuleStep, TIMES_MAX,
-    Target, Trigger, When, Workload, duration_words, latest_generator,
-};
+use faultline_spec::workload::{Fault, NODES_MAX, ObjectKind, Workload, latest_generator};
 use faultline_spec::yaml::{Diagnostic, Node, Segment, suggest};
 
 /// The most nodes of a program for Maelstrom, which are small.
@@ -76,23 +73,17 @@ macro_rules! path {
 
 mod checks;
 mod expectations;
+mod faults;
 mod initial;
 mod maelstrom;
-mod running;
+mod support;
 mod system;
+
+pub(super) use self::faults::step_path;
 
 /// Returns a path with more segments appended.
 fn extended<const N: usize>(path: &[Segment], more: [Segment; N]) -> Vec<Segment> {
     path.iter().cloned().chain(more).collect()
-}
-
-/// Returns the path of a step of a rule.
-pub(super) fn step_path(number: usize, rule: &FaultRule, place: usize) -> Vec<Segment> {
-    let path = path!["faults", number];
-    match rule.in_sequence {
-        true => extended(&path, ["sequence".into(), place.into()]),
-        false => path.to_vec(),
-    }
 }
 
 impl Validation<'_> {
@@ -265,131 +256,5 @@ impl Validation<'_> {
             _ => "at least one operation must have a weight above 0",
         };
         self.require(!nothing, &path!["workload", "mix"], message);
-    }
-
-    fn rule(&mut self, number: usize) {
-        let rule = &self.workload.faults[number];
-        let rule_path = path!["faults", number];
-        let key = |key: &str| extended(&rule_path, [key.into()]);
-        let (duration, length) = (self.workload.duration, rule.length());
-        let long = if rule.in_sequence { key("sequence") } else { key("for") };
-        match &rule.when {
-            When::Every(period) => {
-                let period_words = duration_words(*period);
-                let short = format!("a fault must be shorter than its period of {period_words}");
-                self.require(length < *period, &long, short);
-                let never = "the period is longer than the run: the fault would never happen";
-                self.require(*period <= duration, &key("every"), never);
-            }
-            When::At(at) => {
-                let late = "the fault must end within the run";
-                self.require(*at + length <= duration, &key("at"), late);
-            }
-            When::On(trigger, times) => {
-                self.trigger(&key("on"), trigger);
-                let some = (1..=TIMES_MAX).contains(times);
-                self.require(some, &key("times"), format!("must be from 1 to {TIMES_MAX}"));
-                let late = "the fault must be able to end within the run";
-                self.require(length <= duration, &long, late);
-            }
-        }
-        let nothing = rule.faults().next().is_none();
-        self.require(!(rule.in_sequence && nothing), &key("sequence"), "a fault is needed");
-        for (place, step) in rule.steps.iter().enumerate() {
-            self.step(&step_path(number, rule, place), step, rule.in_sequence);
-        }
-    }
-
-    fn step(&mut self, path: &[Segment], step: &RuleStep, in_sequence: bool) {
-        let key = |key: &str| extended(path, [key.into()]);
-        if let Some(trigger) = &step.on {
-            self.trigger(&key("on"), trigger);
-        }
-        if let Some(trigger) = &step.until {
-            self.trigger(&key("until"), trigger);
-        }
-        let waits = in_sequence && step.faults.is_empty();
-        let length_key = if waits { key("wait") } else { key("for") };
-        let zero = step.lasts == Lasts::For(Duration::ZERO);
-        self.require(!zero, &length_key, "a fault of length zero does nothing");
-        let stays = step.lasts == Lasts::Ever && self.workload.workload.is_eventual();
-        let message = "eventually consistent objects can be checked only after all nodes \
-             rejoin, because a node that stays down may hold the only copy of a write";
-        self.require(!stays, &length_key, message);
-        let choice = step.choice.key();
-        let chosen: u64 = step.faults.iter().map(|each| u64::from(each.weight)).sum();
-        self.require(chosen > 0 || waits, &key(choice), "at least one fault is needed");
-        for (index, weighted) in step.faults.iter().enumerate() {
-            let kind = weighted.fault.kind();
-            self.fault(
-                &extended(path, [choice.into(), index.into(), kind.into()]),
-                &weighted.fault,
-            );
-            let alone = step.choice == Choice::AllOf && weighted.weight != 1;
-            let weight = extended(path, [choice.into(), index.into(), "weight".into()]);
-            self.require(
-                !alone,
-                &weight,
-                "weights apply only to `one_of`: `all_of` injects every fault",
-            );
-        }
-    }
-
-    fn trigger(&mut self, path: &[Segment], trigger: &Trigger) {
-        self.observable(path, trigger);
-        let path = extended(path, [trigger.key().into()]);
-        for (key, target) in trigger.targets() {
-            self.target(&extended(&path, [key.into()]), target);
-        }
-        let one = Target::is_one;
-        match trigger {
-            Trigger::Operations(count) => {
-                self.require(
-                    *count > 0,
-                    &path,
-                    "a trigger after 0 operations fires immediately: write `at: 0s`",
-                );
-            }
-            Trigger::Message(event) => {
-                self.message_kinds(&path, &event.kinds);
-                let path = extended(&path, ["nth".into()]);
-                self.require(event.nth != Some(0), &path, "messages are counted from 1");
-            }
-            Trigger::Behind(Behind { node, entries }) => {
-                self.require(one(node), &path, "the target must be a single node");
-                self.require(*entries > 0, &path, "must be at least one entry");
-            }
-            Trigger::CaughtUp(CaughtUp { node }) => {
-                self.require(one(node), &path, "the target must be a single node");
-            }
-            Trigger::Leader(_) => {}
-        }
-    }
-
-    fn fault(&mut self, path: &[Segment], fault: &Fault) {
-        for (key, target) in fault.targets() {
-            let at = extended(path, [key.into()]);
-            match fault {
-                Fault::Packets(_) | Fault::Connections(_) if *target == Target::Clients => {}
-                // `partition` validates both sides of each grudge, at their own positions.
-                Fault::Partition(_) if key == "grudge" => {}
-                _ => self.target(&at, target),
-            }
-        }
-        if let Fault::Messages(messages) = fault {
-            self.message_kinds(path, &messages.kinds);
-        }
-        self.possible(path, fault);
-        for (keys, message) in fault.objections(&self.workload.system.node_names()) {
-            let keys = keys.iter().map(|key| Segment::from(key.as_str()));
-            let at: Vec<_> = path.iter().cloned().chain(keys).collect();
-            self.require(false, &at, message);
-        }
-    }
-
-    fn target(&mut self, path: &[Segment], target: &Target) {
-        for message in target.objections(&self.workload.system.node_names()) {
-            self.require(false, path, message);
-        }
     }
 }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
 # The clock of n1 is skewed while one of its threads waits for the disk. Both faults must have an
-# effect. Expected verdict: valid.
+# effect. Expected verdict: pass.
 system: { kind: raft, nodes: 3 }
 clients: { count: 6, rate: 100/s, routing: any }
 workload: { kind: register, keys: 5, mix: { read: 2, write: 2 } }

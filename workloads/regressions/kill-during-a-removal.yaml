@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
 # After nats-server#7545: n1 is isolated, three nodes are killed, and n4 is removed, in quick
-# succession. Each fault must be injected on time. Expected verdict: valid.
+# succession. Each fault must be injected on time. Expected verdict: pass.
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 300/s, routing: any, timeout: 400ms, retry_for: 8s }
 workload: { kind: set-full, keys: 1, mix: { add: 3, read: 1 } }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
 # After openraft#1796: the leader removes a live node while it reaches only one follower. Elections
-# must not deadlock. Expected verdict: valid.
+# must not deadlock. Expected verdict: pass.
 system: { kind: raft, nodes: 6 }
 clients: { count: 10, rate: 200/s, routing: any, timeout: 400ms }
 workload: { kind: register, keys: 4, mix: { read: 1, write: 1 } }

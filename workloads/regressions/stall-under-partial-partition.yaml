@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../docs/schema/workload.json
 # After openraft#2080: no leader is elected for 8 s, although three connected nodes are a majority.
 # Dropping all vote replies emulates the stall. The cluster recovers after the heal, so only
-# `gap_max` detects it. Expected verdict: a violation (availability).
+# `gap_max` detects it. Expected verdict: fail (availability).
 system: { kind: raft, nodes: 5 }
 clients: { count: 10, rate: 200/s, routing: any, timeout: 400ms }
 workload: { kind: register, keys: 4, mix: { read: 1, write: 1 } }

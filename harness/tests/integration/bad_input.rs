@@ -128,9 +128,9 @@ fn recordings() {
         &place,
         &["check", "empty.jsonl"],
         3,
-        &["there is no operation in empty.jsonl: nothing was proved"],
+        &["there is no operation in empty.jsonl, so the verdict is unknown"],
     );
-    check(&place, &["check", "open.jsonl"], 3, &["nothing was proved"]);
+    check(&place, &["check", "open.jsonl"], 3, &["the result is unknown"]);
     std::fs::create_dir(place.path().join("dir")).unwrap();
     check(&place, &["check", "dir"], 2, &["dir/run.json"]);
 }

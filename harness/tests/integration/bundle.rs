@@ -72,11 +72,11 @@ fn a_bundle_repeats_the_violation_in_an_empty_folder() {
     let elsewhere = Place::new();
     let folder = unpacked(&place.path().join(result["bundle"].as_str().unwrap()), &elsewhere);
     let report = std::fs::read_to_string(folder.join("bug-report.md")).unwrap();
-    let rate = format!("it came back in {} of 4 runs", result["came_back"]);
-    assert!(report.contains(&rate) && report.contains("## What was promised"), "{report}");
+    let rate = format!("it reproduced in {} of 4 runs", result["came_back"]);
+    assert!(report.contains(&rate) && report.contains("## Expected behaviour"), "{report}");
     let (code, said) = reproduce(&folder, &path_with_faultline());
     assert_eq!(code, Some(1), "{said}");
-    assert!(said.contains("It came back in run 1"), "{said}");
+    assert!(said.contains("Reproduced in run 1"), "{said}");
     let (code, said) = reproduce(&folder, "/usr/bin:/bin");
     assert_eq!(code, Some(4), "{said}");
     assert!(said.contains("there is no program `faultline` on the PATH"), "{said}");
@@ -165,7 +165,12 @@ fn a_recording_alone_starts_no_program_and_reads_no_other_file() {
 
     std::fs::remove_file(run.join("system/bridge.sh")).unwrap();
     std::os::unix::fs::symlink("/etc/hostname", run.join("system/bridge.sh")).unwrap();
-    check(&place, &["bundle", "runs/latest"], 2, &["bridge.sh is a link, which no run makes"]);
+    check(
+        &place,
+        &["bundle", "runs/latest"],
+        2,
+        &["bridge.sh is a symbolic link, which a run never creates"],
+    );
 }
 
 #[test]
@@ -179,13 +184,13 @@ fn the_files_of_a_run_are_found_from_any_folder_even_if_the_system_file_is_gone(
     let shrink = ["shrink", run, "--times", "2", "--time", "1s"];
     check(&elsewhere, &shrink, 2, &["add --trust"]);
     let shrink = [&shrink[..], &["--trust"]].concat();
-    check(&elsewhere, &shrink, 1, &["shrink: tried ", "came back in "]);
+    check(&elsewhere, &shrink, 1, &["shrink: tried ", "reproduced in "]);
 
     for name in ["system.yaml", "server.py"] {
         std::fs::remove_file(place.path().join(name)).unwrap();
     }
     let arguments = ["bundle", run, "--trust", "--no-shrink", "--tries", "2", "-o", "toy.tar.gz"];
-    check(&elsewhere, &arguments, 0, &["came back    "]);
+    check(&elsewhere, &arguments, 0, &["reproduced   "]);
     let empty = Place::new();
     let folder = unpacked(&elsewhere.path().join("toy.tar.gz"), &empty);
     let (code, said) = reproduce(&folder, &path_with_faultline());
@@ -197,7 +202,7 @@ fn repeats_elsewhere(place: Place) -> String {
     let (bundles, empty) = (Place::new(), Place::new());
     let bundle = bundles.path().join("b.tar.gz");
     let arguments = ["bundle", "runs/latest", "--trust", "--no-shrink", "--tries", "2", "-o"];
-    check(&place, &[&arguments[..], &[bundle.to_str().unwrap()]].concat(), 0, &["came back    "]);
+    check(&place, &[&arguments[..], &[bundle.to_str().unwrap()]].concat(), 0, &["reproduced   "]);
     drop(place);
     let folder = unpacked(&bundle, &empty);
     let (code, said) = reproduce(&folder, &path_with_faultline());

@@ -86,11 +86,11 @@ fn parts_merge_to_the_whole_and_a_lost_part_is_missing() {
         let arguments = ["campaign", "w.yaml", "--seeds", "1..2", "--shard", &shard, "--out", part];
         check(&place, &arguments, 0, &["PASS  1 passed"]);
     }
-    check(&place, &["merge", "1", "--out", "half"], 3, &["UNDECIDED  1 passed, 1 missing"]);
+    check(&place, &["merge", "1", "--out", "half"], 3, &["UNKNOWN  1 passed, 1 missing"]);
     check(&place, &["merge", "2", "1", "2", "--out", "whole"], 0, &["PASS  2 passed"]);
     check(&place, &["diff", "whole", "whole"], 3, &["too few"]);
     check(&place, &["diff", "whole", "nothing"], 2, &["nothing/trials.jsonl"]);
-    check(&place, &["campaign", "w.yaml", "--shard", "3/2"], 2, &["no part 3 of 2"]);
+    check(&place, &["campaign", "w.yaml", "--shard", "3/2"], 2, &["no shard 3 of 2"]);
     check(&place, &["campaign", "w.yaml", "--seeds", "5..1"], 2, &["FIRST..LAST"]);
 }
 
@@ -101,7 +101,7 @@ fn workload_that_does_not_start_is_given_up() {
     place.script("node.sh", "#!/bin/sh\nexit 7\n");
     let arguments =
         ["campaign", "w.yaml", "--node-bin", "./node.sh", "--jobs", "1", "--time", "1h"];
-    check(&place, &arguments, 4, &["no more trials of w", "3 failed to run", "exit status: 7"]);
+    check(&place, &arguments, 4, &["no more runs of w", "3 failed to run", "exit status: 7"]);
     let summary = std::fs::read(place.path().join("campaign/campaign.json")).unwrap();
     let summary: Value = serde_json::from_slice(&summary).unwrap();
     assert_eq!(summary["errors"][0]["trials"], 3, "{summary}");
@@ -119,7 +119,7 @@ fn trials_do_not_outlast_the_time_of_the_campaign() {
     place.file("short.yaml", WORKLOAD);
     let files = ["campaign", "never-ready.yaml", "long.yaml", "short.yaml"];
     let arguments = [files, ["--jobs", "3", "--time", "3s"]].concat();
-    let words = ["no trial of never-ready ended within --time", "no trial of long", " missing"];
+    let words = ["no run of never-ready finished within --time", "no run of long", " missing"];
     check(&place, &arguments, 3, &words);
 }
 
@@ -135,12 +135,12 @@ fn violation_of_a_check_that_is_left_out_is_shown_and_does_not_count() {
     for (checks, warns) in [("[election-safety]", true), ("{ skip: [linearizable] }", false)] {
         place.file("w.yaml", &format!("{workload}{checks}\n"));
         let validated = text(&place.output(&["validate", "w.yaml"]));
-        assert_eq!(validated.contains("leaves out linearizable"), warns, "{validated}");
+        assert_eq!(validated.contains("omits linearizable"), warns, "{validated}");
         check(&place, &simulate, 0, &[]);
         assert!(place.json("verdict.json").to_string().contains("violated: linearizable"));
         let output = place.output(&["check", "runs/latest"]);
         let report = text(&output);
-        assert!(output.status.success() && !report.contains("kept its"), "{report}");
+        assert!(output.status.success() && !report.contains("verdict      pass"), "{report}");
         assert!(report.trim_end().ends_with(shown), "{report}");
         for file in ["junit.xml", "summary.md", "report.html"] {
             let text =
@@ -149,12 +149,12 @@ fn violation_of_a_check_that_is_left_out_is_shown_and_does_not_count() {
         }
     }
     let campaign = ["campaign", "w.yaml", "--simulate", "--seeds", "1..1", "--plant", simulate[3]];
-    check(&place, &campaign, 0, &["VIOLATED in 1 of the trials: linearizable"]);
+    check(&place, &campaign, 0, &["VIOLATED in 1 of the runs: linearizable"]);
     place.file("w.yaml", &format!("{workload}{{ add: [election-safety] }}\n"));
     check(&place, &simulate, 1, &["linearizable"]);
     for (checks, words) in [
         ("{ skip: [bank] }", "6:18: `bank` cannot be skipped"),
-        ("{ add: [bank] }", "6:17: `bank` does not judge"),
+        ("{ add: [bank] }", "6:17: `bank` does not apply to"),
         ("{ add: [vote-once], skip: [vote-once] }", "named twice"),
         ("{ skp: [vote-once] }", "skip"),
     ] {

@@ -38,7 +38,7 @@ fn the_doctor_says_of_each_fault_whether_it_works_here() {
         assert_eq!(works("capabilities", capability), true, "{capability}: {found}");
     }
     assert!(
-        !text(&doctor).contains("the harness is gone"),
+        !text(&doctor).contains("the harness has exited"),
         "the guard was there in time: {}",
         text(&doctor)
     );
@@ -60,7 +60,7 @@ fn a_run_that_needs_what_is_missing_is_refused_before_it_starts() {
     let place = Place::new();
     place.file("pause.yaml", PAUSE);
     let words = [
-        "pause.yaml:5:44: `pause` needs stop: --pretend-missing says so",
+        "pause.yaml:5:44: `pause` needs stop: disabled by --pretend-missing",
         "5 | faults:",
         "faultline doctor",
     ];

@@ -12,15 +12,15 @@ fn names_are_listed_and_explained() {
     let place = Place::new();
     check(&place, &["list"], 0, &["Faults", "kill", "Planted bugs", "double-vote", "Exit codes"]);
     check(&place, &["list", "systems"], 0, &["etcd", "raft"]);
-    check(&place, &["list", "fault"], 2, &["known are workloads, faults"]);
+    check(&place, &["list", "fault"], 2, &["expected one of workloads, faults"]);
     check(&place, &["explain", "kill"], 0, &["SIGKILL", "node", "- kill: { node: leader }"]);
     check(&place, &["explain", "linearizable"], 0, &["Checks: linearizable"]);
-    check(&place, &["explain", "notices"], 0, &["What a pass is worth", "lost_write"]);
+    check(&place, &["explain", "notices"], 0, &["Mutation testing", "lost_write"]);
     for name in [&["lost_write"][..], &["lost write"], &["lost", "write"]] {
         check(&place, &[&["explain"], name].concat(), 0, &["has no effect", "read_after_write"]);
     }
     check(&place, &["explain", "read 100 ms old"], 0, &["read_100ms_old"]);
-    check(&place, &["explain", "3"], 0, &["Undecided"]);
+    check(&place, &["explain", "3"], 0, &["Unknown"]);
     check(&place, &["explain", "partitoin"], 2, &["did you mean `partition`?"]);
     check(&place, &["explain", "xyzzy"], 2, &["`faultline list` has all names"]);
 }
@@ -30,7 +30,7 @@ fn workloads_are_written_validated_and_planned_without_a_run() {
     let place = Place::new();
     let new = ["new", "w.yaml", "--nodes", "3", "--faults", "kill,pause", "--duration", "8s"];
     check(&place, &new, 0, &["w.yaml written", "faultline run w.yaml"]);
-    check(&place, &new, 4, &["it exists already"]);
+    check(&place, &new, 4, &["it already exists"]);
     check(&place, &["new", "x.yaml", "--faults", "kil"], 2, &["did you mean `kill`?"]);
     check(&place, &["validate", "w.yaml"], 0, &["w.yaml: valid"]);
     check(&place, &["validate", "*.yaml", "--set", "system.nodes=0"], 2, &["a cluster has 1 to 9"]);
@@ -119,7 +119,7 @@ fn reports_cover_all_runs_of_a_command() {
     check(&place, &["check", "runs/latest/history.jsonl.gz", "--quiet"], 0, &["PASS"]);
     check(&place, &["check", "runs/latest/history.jsonl", "--certificate", "c.json"], 0, &["PASS"]);
     check(&place, &["verify", "c.json", "runs/latest"], 0, &[]);
-    check(&place, &["replay", "runs/latest", "--quiet"], 0, &["came back in 1 of 1 runs"]);
+    check(&place, &["replay", "runs/latest", "--quiet"], 0, &["reproduced in 1 of 1 runs"]);
 
     let failed = output(&["--node-bin", "dies.sh", "--quiet", "--junit", "j.xml"]);
     assert_eq!(failed.status.code(), Some(4), "{}", text(&failed));

@@ -50,7 +50,7 @@ fn disk_that_may_lose_its_power_can_be_damaged() {
                   - { at: 2300ms, for: 300ms, all_of: [power_loss: { node: n1 }";
     let (code, said) = run(&place, faults, &[]);
     assert_eq!(code, Some(3), "{said}");
-    assert!(said.contains("files were damaged before"), "{said}");
+    assert!(said.contains("files were already damaged"), "{said}");
     assert_eq!(evidence(&place)["matched"], 1);
 }
 

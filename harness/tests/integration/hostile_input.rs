@@ -34,7 +34,7 @@ fn a_replay_runs_no_program_because_a_recording_names_it() {
     let replay = place.output(&["replay", "runs/latest", "--out", "again"]);
     assert_eq!(replay.status.code(), Some(0), "{}", text(&replay));
     rewrite(&place, "run.json", hash.as_str().unwrap(), &"0".repeat(64));
-    let words = ["the run had another program", "evil.sh", "name it with --node-bin PATH"];
+    let words = ["the run used a binary other than", "evil.sh", "pass --node-bin PATH"];
     check(&place, &["replay", "runs/latest"], 2, &words);
     assert!(!place.path().join("was-here").exists());
 
@@ -121,7 +121,7 @@ fn a_node_program_that_ends_at_once_is_told_what_is_expected_of_it() {
     place.file("w.yaml", GOOD);
     let words = [
         "node n1: its program ended before it was ready (exit status: 0)",
-        "The program printed nothing",
+        "The process printed nothing",
         r#"It prints the line {"ready":"#,
         "none: a node did not start",
     ];

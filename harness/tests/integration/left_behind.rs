@@ -134,7 +134,7 @@ fn without_pid_namespace_children_of_nodes_outlive_a_killed_harness_until_a_clea
         let mut child = place.start_until(&arguments, r#""phase":"drive""#);
         let living = place.output(&["cleanup"]);
         assert_eq!(living.status.code(), Some(0), "{}", text(&living));
-        assert!(text(&living).contains("still runs; left alone"), "{}", text(&living));
+        assert!(text(&living).contains("still running; skipped"), "{}", text(&living));
         assert!(child.try_wait().unwrap().is_none() && place.processes().len() == 6);
         signal(&child, Signal::KILL);
         child.wait().unwrap();
@@ -148,7 +148,7 @@ fn without_pid_namespace_children_of_nodes_outlive_a_killed_harness_until_a_clea
         };
         assert_eq!(undone.status.code(), Some(0), "{}", text(&undone));
         assert!(text(&undone).contains("the keys of the run: removed"), "{}", text(&undone));
-        let words = "process that a node had started";
+        let words = "process started by a node";
         assert_eq!(text(&undone).matches(words).count(), 3, "{}", text(&undone));
         place.assert_no_processes();
         let again = place.output(&["cleanup"]);

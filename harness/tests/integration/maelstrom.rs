@@ -51,12 +51,12 @@ fn cut_proves_something_of_nodes_that_never_talk() {
 #[test]
 fn loss_of_no_message_proves_nothing() {
     let loss = "\n  - { at: 1s, for: 1s, all_of: [packets: { loss: 50% }] }";
-    run("unique-ids, keys: 1", "none", loss, 3, &["faults-effective", "UNDECIDED"]);
+    run("unique-ids, keys: 1", "none", loss, 3, &["faults-effective", "UNKNOWN"]);
 }
 
 #[test]
 fn line_that_is_no_message_is_named() {
-    let words = ["no message", "`Hello!`", "UNDECIDED"];
+    let words = ["no message", "`Hello!`", "UNKNOWN"];
     run("unique-ids, keys: 1", "nonsense", "none", 3, &words);
     if !installed("python3") {
         return;

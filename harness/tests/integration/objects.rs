@@ -81,7 +81,7 @@ fn recording_is_judged_by_a_file_and_the_verdict_has_a_proof() {
     let judge = ["check", "history.jsonl", "--model", account.to_str().unwrap()];
     let words = ["FAIL  linearizable", "balance: 10", "`state.balance >= argument`"];
     check(&place, &[&judge[..], &["--certificate", "proof.json"]].concat(), 1, &words);
-    let words = ["proved: invalid", "if the objects do what the certificate says"];
+    let words = ["proved: invalid", "assuming the object definition in the certificate"];
     check(&place, &["verify", "proof.json", "history.jsonl"], 0, &words);
     let refused = OVERDRAWN.replace(
         r#""process":1,"type":"ok","f":"withdraw""#,
@@ -91,7 +91,7 @@ fn recording_is_judged_by_a_file_and_the_verdict_has_a_proof() {
     check(&place, &[&judge[..], &["--certificate", "proof.json"]].concat(), 0, &[]);
     check(&place, &["verify", "proof.json", "history.jsonl"], 0, &["proved: valid"]);
     place.file("history.jsonl", &OVERDRAWN.replace("withdraw", "steal"));
-    check(&place, &judge, 2, &["line 3: the file describes no operation `steal`"]);
+    check(&place, &judge, 2, &["line 3: the object file defines no operation `steal`"]);
 }
 
 #[test]
@@ -102,6 +102,6 @@ fn verification_ends_at_its_limits() {
     let model = account.to_str().unwrap();
     check(&place, &["check", "history.jsonl", "--model", model, "--certificate", "proof"], 1, &[]);
     for (flag, limit) in [("--memory-limit", "1"), ("--time-limit", "0s")] {
-        check(&place, &["verify", "proof", "history.jsonl", flag, limit], 3, &["undecided", flag]);
+        check(&place, &["verify", "proof", "history.jsonl", flag, limit], 3, &["unknown: ", flag]);
     }
 }

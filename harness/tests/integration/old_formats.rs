@@ -119,7 +119,7 @@ fn released_runs_are_replayed_with_their_verdicts() {
         let place = copy_of(release);
         let run = format!("{release}/pass");
         let this = env!("CARGO_BIN_EXE_faultline");
-        let words = ["valid came back in 1 of 1 runs"];
+        let words = ["valid reproduced in 1 of 1 runs"];
         check(&place, &["replay", &run, "--node-bin", this, "--quiet"], 0, &words);
         let recorded = |name| std::fs::read_to_string(place.path().join("runs/latest").join(name));
         assert!(recorded("workload.yaml").unwrap().contains("generator: 1"));
@@ -141,11 +141,11 @@ fn violation_of_a_released_run_is_looked_for_in_words_of_today() {
         let looks_for = |violation: &str, code, words: &str| {
             check(&place, &[&shrink[..], &[violation]].concat(), code, &[words]);
         };
-        looks_for("linearizable: stale read", 3, "stale read came back in no run");
+        looks_for("linearizable: stale read", 3, "stale read did not reproduce");
         // Without the history, only the name of the check is certain.
         let history = place.path().join(&run).join("history.jsonl");
         std::fs::remove_file(history).unwrap();
-        looks_for("linearizable", 3, "linearizable came back in no run");
+        looks_for("linearizable", 3, "linearizable did not reproduce");
         looks_for("linearizable: old answer", 2, "but: linearizable");
     }
 }
@@ -185,7 +185,7 @@ fn released_campaigns_are_merged_compared_and_reported() {
         &["3 passed, 3 with a violation"],
     );
     assert_kept(&then, &json(&place.path().join("whole/campaign.json")), "campaign");
-    check(&place, &["diff", campaign, "whole"], 3, &["too few trials"]);
+    check(&place, &["diff", campaign, "whole"], 3, &["too few runs"]);
     check(&place, &["report", campaign], 0, &[]);
 }
 

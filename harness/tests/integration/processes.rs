@@ -130,7 +130,12 @@ fn nodes_are_upgraded_in_turn_and_one_is_downgraded() {
                   \n      - { for: 500ms, all_of: [upgrade: { node: n1, to: original }] }\
                   \n      - { for: 30s, all_of: [pause: { node: n3 }] }";
     place.file("w.yaml", &workload("", "60s", faults));
-    check(&place, &["run", "w.yaml"], 2, &["w upgrades nodes: say with --next-bin"]);
+    check(
+        &place,
+        &["run", "w.yaml"],
+        2,
+        &["w upgrades nodes: name the new binary with --next-bin"],
+    );
     check(&place, &["run", "w.yaml", "--next-bin", "none"], 2, &["--next-bin none: No such file"]);
     check(
         &place,

@@ -86,7 +86,7 @@ fn each_rule_that_a_proxy_makes_etcd_break_is_found() {
         let said = std::fs::read_to_string(&path).unwrap();
         std::fs::write(path, said.split_inclusive('\n').next().unwrap()).unwrap();
     }
-    let words = ["UNDECIDED  election-quorum", "nothing was proved, by what the nodes sent"];
+    let words = ["UNKNOWN  election-quorum", "the result is unknown (observed on the wire)"];
     check(&place, &["check", "runs/latest"], 3, &words);
 
     for (mistake, rule) in [

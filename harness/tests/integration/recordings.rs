@@ -26,7 +26,7 @@ fn certificate_never_replaces_its_recording() {
     let place = Place::new();
     let text = history(&[(0, "write", "1", "1"), (1, "read", "null", "1")]);
     let path = place.file("h.jsonl", &text);
-    let refusal = "the certificate would replace it";
+    let refusal = "the certificate would overwrite it";
     check(&place, &["check", "h.jsonl", "--certificate", "h.jsonl"], 2, &[refusal]);
     check(&place, &["check", "h.jsonl", "--certificate", "./h.jsonl"], 2, &[refusal]);
     assert_eq!(std::fs::read_to_string(path).unwrap(), text);
@@ -38,12 +38,17 @@ fn initial_values_are_given_or_suggested() {
     let text =
         history(&[(0, "read", "null", "0"), (1, "write", "31", "31"), (0, "read", "null", "31")]);
     place.file("h.jsonl", &text);
-    check(&place, &["check", "h.jsonl"], 1, &["did not begin empty, add --initial 0"]);
+    check(&place, &["check", "h.jsonl"], 1, &["did not start empty, add --initial 0"]);
     let options = ["check", "h.jsonl", "--initial", "0", "--certificate", "c.json"];
     check(&place, &options, 0, &["PASS"]);
     check(&place, &["verify", "c.json", "h.jsonl"], 0, &["proved: valid", "--initial 0"]);
     check(&place, &["check", "h.jsonl", "--initial", "k=0"], 2, &["give the value alone"]);
-    check(&place, &["check", "h.jsonl", "--initial", "0", "--initial", "1"], 2, &["one value"]);
+    check(
+        &place,
+        &["check", "h.jsonl", "--initial", "0", "--initial", "1"],
+        2,
+        &["more than one initial value"],
+    );
 }
 
 #[test]
@@ -66,7 +71,7 @@ fn answer_in_the_place_of_an_argument_is_neither_judged_nor_proved() {
 fn history_has_a_page_and_junit() {
     let place = Place::new();
     place.file("h.jsonl", &history(&[(0, "write", "1", "1"), (1, "read", "null", "2")]));
-    check(&place, &["report", "h.jsonl", "--junit", "h.jsonl"], 2, &["would replace it"]);
+    check(&place, &["report", "h.jsonl", "--junit", "h.jsonl"], 2, &["would overwrite it"]);
     check(&place, &["report", "h.jsonl", "--junit", "j.xml"], 0, &["h.jsonl.html"]);
     let junit = std::fs::read_to_string(place.path().join("j.xml")).unwrap();
     for words in ["<testsuite name=\"h.jsonl\"", "failures=\"1\"", "faultline check h.jsonl"] {
@@ -86,7 +91,7 @@ fn a_certificate_proves_its_verdict_and_nothing_else() {
     place.file("stale.jsonl", &stale);
     place.file("right.jsonl", &right);
     for (file, code) in [("stale.jsonl", 1), ("right.jsonl", 0)] {
-        check(&place, &["check", file, "--certificate", "c.json"], code, &["judged as register"]);
+        check(&place, &["check", file, "--certificate", "c.json"], code, &["checked as register"]);
         check(&place, &["verify", "c.json", file], 0, &[]);
         let other = if code == 1 { "right.jsonl" } else { "stale.jsonl" };
         check(&place, &["verify", "c.json", other], 1, &["another history"]);
@@ -111,10 +116,10 @@ fn every_family_of_models_is_judged_from_the_command_line() {
             (1, "dequeue", "null", "1"),
         ]),
     );
-    check(&place, &["check", "queue.jsonl"], 1, &["judged as queue", "out of order"]);
+    check(&place, &["check", "queue.jsonl"], 1, &["checked as queue", "out of order"]);
     let stale_set = history(&[(0, "add", "1", "1"), (1, "read", "null", "[]")]);
     place.file("set.jsonl", &stale_set);
-    check(&place, &["check", "set.jsonl"], 1, &["judged as set"]);
+    check(&place, &["check", "set.jsonl"], 1, &["checked as set"]);
     let noted = ["check", "queue.jsonl", "--consistency", "serializable"];
     check(&place, &noted, 1, &["is for transactions and has no effect on a queue"]);
     let skew = history(&[
@@ -139,10 +144,15 @@ fn every_family_of_models_is_judged_from_the_command_line() {
     check(&place, &weaker, 0, &["PASS"]);
     place
         .file("ids.jsonl", &history(&[(0, "generate", "null", "7"), (1, "generate", "null", "7")]));
-    check(&place, &["check", "ids.jsonl"], 1, &["judged as unique-ids"]);
+    check(&place, &["check", "ids.jsonl"], 1, &["checked as unique-ids"]);
     // Refused before anything is judged: a found violation must not hide behind bad usage.
     let certified = ["check", "ids.jsonl", "--certificate", "c.json"];
-    check(&place, &certified, 2, &["no certificate: a check of unique-ids gives no proofs"]);
+    check(
+        &place,
+        &certified,
+        2,
+        &["no certificate: the checker for unique-ids produces no proofs"],
+    );
 }
 
 #[test]
@@ -158,7 +168,7 @@ fn converted_history_has_the_same_verdict() {
     check(&place, &["convert", "stale.jsonl", "--output", "stale.parquet"], 0, &[]);
     let parquet = std::fs::read(place.path().join("stale.parquet")).unwrap();
     assert!(parquet.starts_with(b"PAR1") && parquet.ends_with(b"PAR1"));
-    check(&place, &["check", "stale.parquet"], 2, &["a Parquet table is only written"]);
+    check(&place, &["check", "stale.parquet"], 2, &["Parquet is an output format only"]);
     check(&place, &["convert", "stale.jsonl", "--to", "porcupine"], 2, &["line 1"]);
 }
 

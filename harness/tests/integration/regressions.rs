@@ -11,9 +11,9 @@ fn promised(workload: &str) -> i32 {
     let comment = comment.concat();
     let (_, verdict) = comment.split_once("Expected verdict: ").expect("a verdict is promised");
     match verdict.split([' ', '.']).next() {
-        Some("valid") => 0,
-        Some("a") => 1, // a violation
-        Some("undecided") => 3,
+        Some("pass") => 0,
+        Some("fail") => 1,
+        Some("unknown") => 3,
         _ => panic!("unknown verdict: {verdict}"),
     }
 }

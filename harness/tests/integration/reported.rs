@@ -100,6 +100,6 @@ fn following_does_not_report_what_a_field_explains() {
     let end = r#"{"index":9,"time":9,"process":"nemesis","type":"info","f":"phase","value":{"phase":"end"}}"#;
     let mut file = std::fs::OpenOptions::new().append(true).open(path).unwrap();
     writeln!(file, "{end}").unwrap();
-    assert!(said.contains("checked at its end"), "{said}");
+    assert!(said.contains("checked when it ends"), "{said}");
     assert_eq!(child.wait().unwrap().code(), Some(0));
 }

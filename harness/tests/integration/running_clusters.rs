@@ -142,7 +142,7 @@ fn cluster_that_runs_already_is_judged_again_and_again_and_goes_on() {
     servers.place.file("quiet.yaml", WORKLOAD);
     // The second run finds the counters of the first.
     for seed in ["1", "2"] {
-        servers.check(&["run", "quiet.yaml", "--seed", seed], 0, &["kept its promises"]);
+        servers.check(&["run", "quiet.yaml", "--seed", seed], 0, &["verdict pass"]);
     }
     let checks = servers.place.json("verdict.json")["checks"].to_string();
     assert!(!checks.contains("nodes-alive"), "nobody saw their processes: {checks}");
@@ -191,7 +191,7 @@ fn three_machines_lead_to_a_verdict() {
     servers.run_with("partition: { grudge: { db-3: db-1 } }", 0, &["1 fault with effect"]);
     servers.run_with("partition: { isolate: db-3 }", 0, &["1 fault with effect"]);
     // The first node forgets its counters, and the tool is right to say so.
-    servers.run_with("kill: { node: db-1 }", 1, &["the system broke a promise"]);
+    servers.run_with("kill: { node: db-1 }", 1, &["verdict fail"]);
 }
 
 #[test]
@@ -205,8 +205,8 @@ fn command_without_effect_proves_nothing() {
     system["hooks"] = serde_yaml::from_str::<Value>(hooks).unwrap()["hooks"].clone();
     servers.place.file("system.yaml", &serde_yaml::to_string(&system).unwrap());
     for (fault, words) in [
-        ("restart: { node: db-2 }", ["in 0 of", "nothing proved"]),
-        ("hook: { name: slow, node: db-2 }", ["in 0 of", "nothing proved"]),
+        ("restart: { node: db-2 }", ["in 0 of", "faults not confirmed"]),
+        ("hook: { name: slow, node: db-2 }", ["in 0 of", "faults not confirmed"]),
         (PAUSE, ["not applied", "exit status: 1"]),
         // Nobody brings it back.
         ("kill: { node: db-2 }", ["no command ends it", "NOT ready again"]),
@@ -242,12 +242,12 @@ fn what_cannot_be_done_to_running_nodes_is_refused_with_its_line() {
     let Some(servers) = Servers::start() else { return };
     for (fault, word) in [
         ("disk: { node: db-1, on: fsync, error: EIO }", "`hooks: { disk: { begin:"),
-        ("clock: { node: db-1, jump: 1h }", "strike with `hook: { name: clock"),
+        ("clock: { node: db-1, jump: 1h }", "inject it with `hook: { name: clock"),
         ("terminate: { node: db-1 }", "`hooks: { terminate: { begin:"),
         ("pause: { node: db-9 }", "unknown target `db-9`; did you mean `db-1`?"),
-        ("pause: { node: leader }", "counters has no leaders"),
-        ("partition: { shape: halves }", "can only `isolate` one"),
-        ("partition: { isolate: db-1, mode: hold }", "links that Faultline carries"),
+        ("pause: { node: leader }", "counters has no leader"),
+        ("partition: { shape: halves }", "supports only `isolate`"),
+        ("partition: { isolate: db-1, mode: hold }", "links that Faultline controls"),
     ] {
         servers.write("wrong.yaml", fault, "1s");
         servers.check(&["validate", "wrong.yaml"], 2, &["wrong.yaml:5:", word]);

@@ -159,7 +159,7 @@ fn two_runs_at_once_do_not_disturb_each_other_and_the_worst_code_wins() {
     let run = place.output(&arguments);
     assert_eq!(run.status.code(), Some(3), "{}", text(&run));
     assert!(
-        text(&run).contains("2 runs: 1 valid, 0 with a violation, 1 undecided"),
+        text(&run).contains("2 runs: 1 passed, 0 with a violation, 1 unknown"),
         "{}",
         text(&run)
     );
@@ -229,7 +229,7 @@ fn a_second_signal_and_sigkill_leave_no_process_behind_not_even_a_paused_one() {
             // What was recorded up to that instant can be judged, and acquits nobody.
             let check = place.output(&["check", "runs/latest"]);
             assert_eq!(check.status.code(), Some(3), "{}", text(&check));
-            assert!(text(&check).contains("cut off"), "{}", text(&check));
+            assert!(text(&check).contains("truncated"), "{}", text(&check));
         }
     }
 }
@@ -281,7 +281,7 @@ fn the_first_violation_ends_a_run_that_fails_fast_and_only_a_violation_does() {
     );
     let run = place.output(&["run", "w.yaml", "--seed", "1", "--fail-fast"]);
     assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    assert!(!text(&run).contains("not followed online"), "{}", text(&run));
+    assert!(!text(&run).contains("not checked online"), "{}", text(&run));
 }
 
 #[test]
@@ -372,7 +372,7 @@ fn a_replay_of_what_the_workload_does_not_have_is_bad_input() {
             "run.json",
             "\"workload\": \"w\"",
             "\"workload\": \"../w\"",
-            "run.json: a name has letters",
+            "run.json: invalid workload name",
         ),
     ] {
         let path = place.path().join("runs/latest").join(file);
@@ -388,7 +388,7 @@ fn a_replay_of_what_the_workload_does_not_have_is_bad_input() {
     std::fs::remove_file(place.path().join("runs/latest/verdict.json")).unwrap();
     let replay = place.output(&["replay", "runs/latest"]);
     assert_eq!(replay.status.code(), Some(0), "{}", text(&replay));
-    assert!(text(&replay).contains("valid came back in 1 of 1 runs"), "{}", text(&replay));
+    assert!(text(&replay).contains("valid reproduced in 1 of 1 runs"), "{}", text(&replay));
 }
 
 #[test]

@@ -28,7 +28,7 @@ fn rule_strikes_on_events_that_came_while_its_own_fault_was_in_force() {
     place.file("w.yaml", &workload("8s", faults));
     let run = place.output(&["run", "w.yaml", "--seed", "1"]);
     assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    assert!(text(&run).contains("struck 3 of 3 times"), "{}", text(&run));
+    assert!(text(&run).contains("fired 3 of 3 times"), "{}", text(&run));
 }
 
 #[test]

@@ -152,7 +152,7 @@ fn strangers_and_hostile_run_directories_get_nothing() {
     }
     symlink(place.path().join("secret"), run.join("logs/n1.1.log")).unwrap();
     let (status, refusal) = server.get("/runs/%3Cb%3E-1/logs/n1.1.log");
-    assert!(status == 500 && refusal.contains("is a link"), "{refusal}");
+    assert!(status == 500 && refusal.contains("is a symbolic link"), "{refusal}");
     assert_eq!(server.ask("/", "Host: evil.example").0, 403);
 
     let guarded = Server::start(&place, Some("open sesame"));
@@ -160,5 +160,5 @@ fn strangers_and_hostile_run_directories_get_nothing() {
     assert_eq!(guarded.ask("/", "Host: x\r\nAuthorization: Bearer open sesame").0, 200);
     let others = ["serve", "runs", "--listen", "0.0.0.0:0"];
     check(&place, &others, 2, &["other machines", "FAULTLINE_TOKEN"]);
-    check(&place, &["serve", "nowhere"], 2, &["is no directory"]);
+    check(&place, &["serve", "nowhere"], 2, &["is not a directory"]);
 }

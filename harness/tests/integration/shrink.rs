@@ -56,7 +56,7 @@ fn a_violation_that_does_not_come_back_is_undecided() {
     let sound = recorded.replace("\"planted\": \"ack-before-commit\"", "\"planted\": null");
     assert_ne!(sound, recorded);
     std::fs::write(&info, sound).unwrap();
-    check(&place, &["shrink", "runs/latest", "--times", "3"], 3, &["came back in no run"]);
+    check(&place, &["shrink", "runs/latest", "--times", "3"], 3, &["did not reproduce"]);
     assert!(!place.path().join("shrunk/large.yaml").exists());
 }
 

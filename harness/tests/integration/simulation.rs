@@ -85,7 +85,7 @@ fn planted_bug_is_convicted_and_its_first_run_is_kept() {
 fn consumers_of_a_stream_notice_a_leader_that_answers_alone() {
     let (place, file) = (Place::new(), workload("stream.yaml"));
     let run = ["simulate", &file, "--seed", "1", "--repeat", "3"];
-    check(&place, &run, 0, &["3 valid"]);
+    check(&place, &run, 0, &["3 passed"]);
     let planted = [&run[..], &["--plant", "local-leader-read"]].concat();
     check(&place, &planted, 1, &["stream: violated in"]);
 }
@@ -106,7 +106,7 @@ fn fault_without_a_counterpart_is_refused_with_its_line() {
          \x20 - { at: 1s, for: 1s, all_of: [kill: { node: n1 }] }\n\
          \x20 - { at: 2s, for: 1s, all_of: [limit: { node: n1, open_files: 8 }] }\n",
     );
-    let words = ["w.yaml:7:33: a simulated node uses no resources of a kernel"];
+    let words = ["w.yaml:7:33: resource limits do not apply to simulated nodes"];
     check(&place, &["simulate", "w.yaml"], 2, &words);
     assert!(!place.path().join("runs").exists(), "nothing was simulated");
 }
@@ -124,7 +124,7 @@ fn node_that_was_paused_gets_messages_of_several_terms_at_once() {
          \x20 - { every: 2500ms, for: 2s, all_of: [ pause: { node: n1 } ] }\n\
          \x20 - { every: 800ms, for: 100ms, all_of: [ transfer: { to: follower } ] }\n",
     );
-    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "5"], 0, &["5 valid"]);
+    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "5"], 0, &["5 passed"]);
 }
 
 #[test]
@@ -137,7 +137,7 @@ fn members_are_changed_back_however_long_there_was_no_leader() {
          \x20 - { at: 1s, for: 1200ms, all_of: [ members: { demote: follower } ] }\n\
          \x20 - { at: 2s, for: 7s, all_of: [ kill: { node: all } ] }\n",
     );
-    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "3"], 0, &["3 valid"]);
+    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "3"], 0, &["3 passed"]);
 }
 
 #[test]
@@ -215,7 +215,7 @@ fn run_ends_when_every_kind_of_operation_has_succeeded() {
          workload: { kind: register, keys: 1, mix: { read: 9, write: 1 } }\nduration: 1s\n\
          faults: [{ at: 100ms, for: 500ms, all_of: [ kill: { node: n1 } ] }]\n",
     );
-    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "5"], 0, &["5 valid"]);
+    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "5"], 0, &["5 passed"]);
 }
 
 #[test]

@@ -142,7 +142,7 @@ fn node_that_does_not_serve_in_the_end_does_not_pass() {
             scope.spawn(move || {
                 let Some((code, report)) = run_with_bug(bug, ready, faults) else { return };
                 assert!(code == 3 && report.contains(words), "{bug}: {report}");
-                assert!(report.contains("UNDECIDED nodes-alive"), "{bug}: {report}");
+                assert!(report.contains("UNKNOWN nodes-alive"), "{bug}: {report}");
                 assert!(!report.contains("all healed"), "{bug}: {report}");
             });
         }

@@ -35,7 +35,7 @@ fn missing_program_is_named_with_what_to_install() {
          node: { program: no-such-db }\nready: { tcp: { port: 1 } }\n\
          clients: { counter: { stdio: { program: cat } } }\n";
     place.file("system.yaml", system);
-    let words = ["no program `no-such-db`", "apt install no-such-db"];
+    let words = ["cannot find the executable `no-such-db`", "apt install no-such-db"];
     check(&place, &["run", "toy.yaml"], 4, &words);
 }
 
@@ -44,7 +44,7 @@ fn new_workload_is_written_for_a_system_file() {
     let Some(place) = toy() else { return };
     let new = ["new", "own.yaml", "--system", "system.yaml", "--kind", "counter", "--faults"];
     let with = |faults| [&new[..], &[faults]].concat();
-    check(&place, &with("kill"), 2, &["toy has no leaders"]);
+    check(&place, &with("kill"), 2, &["toy has no leader"]);
     check(&place, &with("none"), 0, &["next: faultline run own.yaml"]);
     check(&place, &["validate", "own.yaml"], 0, &[]);
 }
@@ -54,13 +54,13 @@ fn fault_on_a_leader_that_nobody_knows_is_refused_with_its_place() {
     let Some(place) = toy() else { return };
     let fault = "faults: [{ at: 1s, for: 500ms, all_of: [kill: { node: leader }] }]";
     place.file("leader.yaml", &WORKLOAD.replace("faults: none", fault));
-    check(&place, &["run", "leader.yaml"], 2, &["leader.yaml:5:", "toy has no leaders"]);
+    check(&place, &["run", "leader.yaml"], 2, &["leader.yaml:5:", "toy has no leader"]);
     let fault = "faults: [{ at: 1s, for: 500ms, all_of: [hook: { name: compact, node: n1 }] }]";
     place.file("hook.yaml", &WORKLOAD.replace("faults: none", fault));
     check(&place, &["run", "hook.yaml"], 2, &["hook.yaml:5:", "toy has no hook `compact`"]);
     let kind = WORKLOAD.replace("counter", "queue");
     place.file("kind.yaml", &kind);
-    check(&place, &["run", "kind.yaml"], 2, &["toy does not say how clients use a `queue`"]);
+    check(&place, &["run", "kind.yaml"], 2, &["toy defines no client for `queue`"]);
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn clients_that_never_reach_the_server_prove_nothing() {
     let wrong = system.replace("}}:8000/", "}}:8001/");
     assert_ne!(system, wrong);
     place.file("system.yaml", &wrong);
-    let words = ["the commonest error", "Connection refused", "nothing was proved"];
+    let words = ["the most common error", "Connection refused", "the result is unknown"];
     check(&place, &["run", "toy.yaml", "--seed", "1"], 3, &words);
 }
 
@@ -105,7 +105,7 @@ fn run_without_a_known_leader_shows_what_nodes_answered() {
     let asked = system.replace("leader: none", source);
     assert_ne!(system, asked);
     place.file("system.yaml", &asked);
-    let words = ["no leader is known", "n1 answered: status 200, text 0", "nothing was proved"];
+    let words = ["no leader is known", "n1 answered: status 200, text 0", "verdict      unknown"];
     check(&place, &["run", "toy.yaml"], 3, &words);
 }
 
@@ -168,17 +168,17 @@ fn nodes_that_are_only_ready_together_come_back_together() {
 fn recording_starts_the_programs_of_its_system_file_only_on_trust() {
     let Some(place) = toy() else { return };
     place.file("toy.yaml", &WORKLOAD.replace("nodes: 3", "nodes: 3, with: { server: mended.py }"));
-    check(&place, &["run", "toy.yaml", "--seed", "1"], 0, &["the system kept its promises"]);
+    check(&place, &["run", "toy.yaml", "--seed", "1"], 0, &["verdict      pass"]);
     let run = place.path().join("runs/latest").canonicalize().unwrap();
     let run = run.to_str().unwrap();
-    check(&place, &["replay", run], 2, &["A recording alone starts no program", "--trust"]);
-    check(&place, &["replay", run, "--trust"], 0, &["came back in 1 of 1 runs"]);
+    check(&place, &["replay", run], 2, &["are not started automatically", "--trust"]);
+    check(&place, &["replay", run, "--trust"], 0, &["reproduced in 1 of 1 runs"]);
     // A recording that hides where its system file was has one all the same.
     let info = std::fs::read_to_string(format!("{run}/run.json")).unwrap();
     let line = info.lines().find(|line| line.contains("\"folder\"")).unwrap();
     std::fs::write(format!("{run}/run.json"), info.replace(line, "")).unwrap();
     std::fs::copy(place.path().join("system.yaml"), format!("{run}/system.yaml")).unwrap();
-    check(&place, &["replay", run], 2, &["A recording alone starts no program"]);
+    check(&place, &["replay", run], 2, &["are not started automatically"]);
 }
 
 /// A run of the mended server with one fault.
@@ -207,7 +207,7 @@ fn partition_works_without_network_namespaces() {
     let run = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
     check(&place, &run, 0, &["data kept waiting"]);
     mended(&place, ", links: proxy", "packets: { loss: 10% }");
-    check(&place, &["run", "toy.yaml"], 2, &["toy.yaml:5:", "needs the switch"]);
+    check(&place, &["run", "toy.yaml"], 2, &["toy.yaml:5:", "need the switch"]);
 }
 
 #[test]
@@ -215,7 +215,7 @@ fn replaced_node_is_removed_and_joins_with_an_empty_disk() {
     let Some(place) = toy() else { return };
     mended(&place, "", "replace: { node: n2 }");
     let run = ["run", "toy.yaml", "--seed", "1"];
-    check(&place, &run, 2, &["toy.yaml:5:", "say by `members` in the file of toy"]);
+    check(&place, &run, 2, &["toy.yaml:5:", "under `members` in the system file of toy"]);
     let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
     let members = |remove: &str| {
         let members = "node:\n  files: { joins: \"{{ node.joins }}\" }\n  program:";

@@ -13,7 +13,7 @@ fn tutorial_finds_three_bugs() {
     let output = follow("tutorial.md");
     let violations = [
         "FAIL  linearizable",
-        "a violation (linearizable) came back in ", // Once is enough: threads run as they like.
+        "a violation (linearizable) reproduced in ", // Once is enough: threads run as they like.
         "FAIL  commit-quorum",
         "FAIL  progress",
     ];

@@ -120,5 +120,5 @@ fn a_member_without_an_address_is_bad_usage() {
     ]);
     let told = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(2), "{told}");
-    assert!(told.contains("there is no address of n2 among --peers"), "{told}");
+    assert!(told.contains("n2 has no address in --peers"), "{told}");
 }

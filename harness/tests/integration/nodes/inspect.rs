@@ -82,7 +82,7 @@ fn a_damaged_directory_is_shown_and_no_node_starts_on_it() {
     bytes[200] ^= 1;
     std::fs::write(&segment, bytes).unwrap();
     let what = "00000000000000000001.wal is damaged at byte ";
-    check(&place, &["node", "inspect", "data"], 1, &["DAMAGED", what, "what stands before it"]);
+    check(&place, &["node", "inspect", "data"], 1, &["DAMAGED", what, "covers the data before it"]);
     check(&place, &["node", "inspect", "data", "--json"], 1, &["\"sound\": false"]);
     let serve = ["node", "--id", "n1", "--listen", "127.0.0.1:0", "--data-dir", "data"];
     let rest = ["--certs", "certs", "--trace", "trace.jsonl", "--seed", "1"];

@@ -57,7 +57,8 @@ for line in sys.stdin:
     if body["type"] == "init":
         me, nodes = body["node_id"], body["node_ids"]
         if os.path.exists(path):
-            store = json.load(open(path))
+            with open(path) as stored:
+                store = json.load(stored)
         print(f"{me} starts", file=sys.stderr, flush=True)
         send(source, {"type": "init_ok", "in_reply_to": body["msg_id"]})
         continue

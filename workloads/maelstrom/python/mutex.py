@@ -3,6 +3,8 @@
 
 With `--without-cas` two nodes may grant it at the same time."""
 
+from __future__ import annotations
+
 from lin_kv import MISMATCH, replace, stored
 from node import Body, Node, Refusal
 

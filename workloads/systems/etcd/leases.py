@@ -2,6 +2,8 @@
 requests: for a lease of etcd, and for a key that lives as long. If anything goes wrong, this program
 ends: then the outcome of the operation is unknown, which is always true."""
 
+from __future__ import annotations
+
 import base64
 import hashlib
 import json

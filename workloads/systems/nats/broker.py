@@ -2,6 +2,8 @@
 subject of a stream with a consumer of its own. Each acknowledgement is confirmed. If anything goes
 wrong, this program ends, and the outcome of the operation is unknown."""
 
+from __future__ import annotations
+
 import json
 import socket
 import sys

@@ -2,6 +2,8 @@
 master gives the id of a new file, and applications keep it in their database. Here all clients
 append it to a file in the folder for temporary files, and delete nothing there."""
 
+from __future__ import annotations
+
 import http.client
 import json
 import pathlib

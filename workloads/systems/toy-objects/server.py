@@ -13,16 +13,18 @@ import time
 from contextlib import nullcontext
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
 
 address, peers = sys.argv[1], sys.argv[2].split(",")
 first = min([address, *peers])
 is_hasty, is_early = ("hasty" in sys.argv[3:]), ("early" in sys.argv[3:])
 lock = nullcontext() if is_hasty else threading.Lock()
-states = {}
+states: dict[tuple[str, str], Any] = {}
 REFUSED = object()
+Step = tuple[Any, Any]  # the result, and the next state
 
 
-def account(balance, f, amount):
+def account(balance: Any, f: str, amount: Any) -> Step:
     balance = balance or 0
     if f == "balance":
         return balance, balance
@@ -31,14 +33,14 @@ def account(balance, f, amount):
     return None, balance + (amount if f == "deposit" else -amount)
 
 
-def jobs(waiting, f, job):
+def jobs(waiting: Any, f: str, job: Any) -> Step:
     waiting = waiting or []
     if f == "submit":
         return None, sorted([*waiting, job])
     return (waiting[0], waiting[1:]) if waiting else (None, waiting)
 
 
-def versioned(entry, f, change):
+def versioned(entry: Any, f: str, change: Any) -> Step:
     entry = entry or {"value": None, "revision": 0}
     if f == "get":
         return entry, entry
@@ -47,14 +49,14 @@ def versioned(entry, f, change):
     return None, {"value": change["value"], "revision": entry["revision"] + 1}
 
 
-def limiter(used, f, _):
+def limiter(used: Any, f: str, _: Any) -> Step:
     used = used or 0
     if f == "request":
         return (None, used + 1) if used < 5 else (REFUSED, used)
     return (used, used) if f == "used" else (None, 0)
 
 
-def seat(holder, f, client):
+def seat(holder: Any, f: str, client: Any) -> Step:
     if f == "holder":
         return holder, holder
     if f == "reserve":
@@ -62,7 +64,7 @@ def seat(holder, f, client):
     return (None, None) if holder == client else (REFUSED, holder)
 
 
-def lease(state, f, request):
+def lease(state: Any, f: str, request: Any) -> Step:
     state = state or {"owner": None, "until": 0, "token": 0}
     now = time.monotonic()
     end = now + request["ttl"] / 1000 / (2 if is_early else 1)
@@ -89,7 +91,7 @@ class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"  # Connections stay open.
     wbufsize = -1  # An answer leaves as one packet.
 
-    def do_POST(self):
+    def do_POST(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
         if address == first:
             status, answer = self.decide(json.loads(body))
@@ -103,7 +105,7 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(answer)
 
-    def decide(self, argument):
+    def decide(self, argument: Any) -> tuple[int, bytes]:
         _, service, key, f = self.path.split("/")
         with lock:
             result, state = SERVICES[service](states.get((service, key)), f, argument)

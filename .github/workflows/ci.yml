@@ -6,12 +6,18 @@ jobs:
   ci:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
+    # Debian 12 has the pinned versions of the systems. Privileged, for namespaces and FUSE.
+    container:
+      image: rust:1.95.0-bookworm
+      options: --privileged --init
+    env:
+      PIP_BREAK_SYSTEM_PACKAGES: 1
     steps:
+      - run: apt-get -qq update && apt-get -qq install -y python3-pip
       - uses: actions/checkout@v7
       - uses: Swatinem/rust-cache@v2
       - uses: mamba-org/setup-micromamba@v2 # for programs that Debian does not have
-      # As root, for it installs packages and tries what only root may do.
-      - run: sudo -E env "PATH=$PATH" "HOME=$HOME" bash .ci/run
+      - run: bash .ci/run
   deny:
     runs-on: ubuntu-24.04
     steps:

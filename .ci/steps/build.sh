@@ -1,0 +1,72 @@
+# The steps that compile, and the tests.
+
+step_build() {
+  cargo test --workspace --no-run
+  faultline=$out/bin/faultline # a copy, because `packages` replaces the original
+  install -D target/debug/faultline "$faultline"
+}
+
+step_tests() {
+  needs systems browser build
+  # Nothing may be skipped, except that a public clone lacks the recordings of other projects.
+  local required=(FAULTLINE_REQUIRE_SYSTEMS=1 FAULTLINE_REQUIRE_BROWSER=1)
+  if [ -d ../shared/data ]; then required+=(FAULTLINE_REQUIRE_DATA=1); fi
+  env "${required[@]}" cargo test --workspace
+}
+
+export RUST_TEST_THREADS=$((2 * $(nproc))) # most tests wait for a cluster half of the time
+
+# As on a machine with rustup and a C compiler only.
+step_bare() {
+  needs build
+  local essential bare=$out/essential
+  mkdir "$bare"
+  essential=$(dpkg-query --show --showformat='${Essential} ${Package}\n' | sed -n 's/^yes //p')
+  # shellcheck disable=SC2086
+  dpkg --listfiles $essential | grep -E '^(/usr)?/s?bin/' | xargs ln -sft "$bare"
+  ln -s "$(command -v cc)" "$(command -v as)" "$(command -v ld)" "$bare"
+  PATH="$bare:$(dirname "$(rustup which cargo)")" \
+    env --unset=FAULTLINE_REQUIRE_SYSTEMS --unset=FAULTLINE_REQUIRE_BROWSER cargo test --workspace \
+    -- clients::tests redis:: postgres:: protocols:: systems:: own_system report_page static \
+    go_program memory_maps of_a_described_system 2>&1 | tee "$out/bare"
+  grep -q 'skipped: .* needs etcd' "$out/bare" || fail "no test said that it lacks etcd"
+  grep -q 'skipped: .* needs chromium' "$out/bare" || fail "no test said that it lacks chromium"
+}
+
+step_static() { cargo static; }
+
+static_binary() { echo "target/$(rustc -vV | sed -n 's/^host: //p')/dist/faultline"; }
+
+step_docs() {
+  RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked
+  .ci/api
+}
+
+# With the profile and the versions of the workspace, they can use much that is compiled already.
+# Tests run the fuzz targets' entry points; CONTRIBUTING.md has the command to fuzz them.
+step_outside() {
+  local package
+  local -x CARGO_PROFILE_DEV_DEBUG=false
+  cargo clippy --manifest-path checker/bench/Cargo.toml --target-dir target --locked -- -D warnings
+  for package in {checker,node}/fuzz; do
+    cp Cargo.lock "$package"
+    cargo check --manifest-path "$package/Cargo.toml" --target-dir target
+  done
+}
+
+step_packages() {
+  local package packages=target/packages
+  rm -rf target/package $packages
+  cargo package --workspace --no-verify --allow-dirty
+  mkdir $packages
+  cp Cargo.lock $packages
+  # With new times, or cargo would take an older build for this one.
+  for package in target/package/*.crate; do tar -xzmf "$package" -C $packages; done
+  {
+    printf '[workspace]\nresolver = "3"\nmembers = ["faultline*"]\n[patch.crates-io]\n'
+    (cd $packages && printf '%s\n' faultline-*-[0-9]*) | sed -E 's/(.*)-[0-9.]+$/\1 = { path = "&" }/'
+    sed -n '/^\[profile/,$p' Cargo.toml # with it, the dependencies are compiled already
+  } >$packages/Cargo.toml
+  cargo install --debug --locked --path $packages/faultline-[0-9]* --root target/installed \
+    --target-dir target
+}

@@ -1,0 +1,133 @@
+# The steps that use the binary, each command with the exit code that it must have.
+
+step_gate() {
+  needs build
+  expect_run 0 "$out" "$faultline" run workloads/ci.yaml --seed 1
+  expect 0 "$faultline" check "$out/latest" --certificate "$out/certificate"
+  expect 0 "$faultline" verify "$out/certificate" "$out/latest/history.jsonl"
+  expect 0 "$faultline" doctor --out "$out"
+  expect 0 "$faultline" cleanup --out "$out"
+}
+
+# The longest runs come first, so that none is left to run alone. docs/findings.md says what must be
+# found in each system. `unprivileged` has more faults of clocks and disks.
+step_verdicts() {
+  needs systems build
+  expect_runs 0 systems/{patroni/synchronous,mongodb/linearizable,consul/linearizable,nomad/variables} \
+    systems/{etcd/{linearizable,late-writes,connections,damage},redis/{wait,stalled-master}} \
+    systems/{postgres/{serializable,disk-errors},redis/power-loss-always,zookeeper/linearizable} \
+    list-append clocks counter disk-damage
+  expect_runs 1 systems/{zookeeper/power-loss,patroni/asynchronous,mongodb/local-reads,nats/power-loss} \
+    systems/etcd/serializable systems/postgres/{read-committed,repeatable-read} \
+    systems/redis/{acknowledged,replica-reads,power-loss-everysec} \
+    systems/{zookeeper/stale-reads,consul/stale,toy-js/stale-reads}
+  # Its kill has to hit a window of 100 ms, which a run may miss.
+  expect 1 "$faultline" campaign workloads/systems/etcd/defragment-3.5.1.yaml --seeds 1..10 --jobs 1 \
+    --until-failure --out "$out/defragment"
+  expect_run 0 "$out" "$faultline" run workloads/systems/redis/power-loss-always.yaml \
+    --set system.version=valkey --seed 1 --quiet
+}
+
+# Two minutes; docs/detection.md has the command for all planted bugs.
+step_planted() {
+  needs browser build
+  local audited=applied-index-not-atomic,bit-flip-accepted,conflict-tail-kept,follower-read-on-timeout
+  audited+=,fsync-error-ignored,term-and-vote-split,term-regresses,torn-tail-fatal
+  expect 0 "$faultline" audit workloads/audit.yaml --kind recipe --bugs "$audited" --seeds 1..3 \
+    --until-found --jobs 2 --out "$out/audit"
+  expect_run 1 "$out" "$faultline" run workloads/planted/retry-applied-twice.yaml \
+    --plant retry-applied-twice --seed 1
+  xmllint --noout "$out/junit.xml" \
+    --schema target/browser/node_modules/mocha-junit-reporter/test/resources/jenkins-junit.xsd
+  expect 1 "$faultline" check "$out/latest" --certificate "$out/certificate"
+  expect 0 "$faultline" verify "$out/certificate" "$out/latest/history.jsonl"
+}
+
+step_unprivileged() {
+  if [ "$(id -u)" != 0 ] || ! command -v setpriv >/dev/null; then
+    echo "skipped: needs root and setpriv"
+    return
+  fi
+  needs systems build
+  local place=$out/unprivileged runs=$out/unprivileged/runs
+  mkdir "$place"
+  cp -r "$faultline" workloads/{ci,slow-clock,power-loss,disk-errors}.yaml workloads/systems "$place"
+  chmod -R a+rX "$place"
+  mkdir -m 777 "$runs"
+  # With a device for file systems in user space that everybody may open, whatever the machine has.
+  # shellcheck disable=SC2016
+  local as_nobody=(unshare --mount sh -euc 'mount -t tmpfs none /mnt; mknod -m 666 /mnt/fuse c 10 229
+    mount --bind /mnt/fuse /dev/fuse; exec setpriv --reuid=65534 --regid=65534 --clear-groups "$0" "$@"'
+    "$place/faultline")
+  expect 0 "${as_nobody[@]}" doctor --out "$runs"
+  expect_run 0 "$runs" "${as_nobody[@]}" run "$place/ci.yaml" --seed 2
+  expect_run 0 "$runs" "${as_nobody[@]}" run "$place/systems/etcd/linearizable.yaml" --seed 2
+  expect_run 1 "$runs" "${as_nobody[@]}" run "$place/slow-clock.yaml" --seed 2
+  expect_run 0 "$runs" "${as_nobody[@]}" run "$place/"{power-loss,disk-errors}.yaml --seed 2
+  expect 0 "${as_nobody[@]}" cleanup --out "$runs"
+  rm -rf "$place"
+}
+
+step_quickstart() {
+  needs static
+  expect_quickstart "$(static_binary)"
+}
+
+step_installed() {
+  needs packages
+  expect_quickstart target/installed/bin/faultline
+}
+
+# Away from the repository, so that the workload comes from the binary.
+expect_quickstart() { expect_run 0 "$out" env --chdir="$out" "$PWD/$1" run quickstart --seed 6; }
+
+step_empty_root() {
+  if [ "$(id -u)" != 0 ]; then
+    echo "skipped: needs root"
+    return
+  fi
+  needs static
+  local empty=$out/root
+  mkdir "$empty"
+  cp -r "$(static_binary)" harness/tests/samples/run-v1 "$empty"
+  expect 0 chroot "$empty" /faultline check /run-v1/pass
+  expect 1 chroot "$empty" /faultline check /run-v1/violation
+}
+
+# expect CODE COMMAND...
+expect() {
+  local code=0
+  "${@:2}" || code=$?
+  [ $code = "$1" ] || fail "expected exit code $1, got $code: ${*:2}"
+}
+
+# expect_run CODE DIRECTORY COMMAND...
+# For `faultline run`, which gets the directory as `--out`. A run that a slow host left unknown says
+# nothing about the product, so it is repeated, at most twice. No other result is.
+expect_run() {
+  local attempt code start=$2/attempt-started
+  mkdir -p "$2"
+  for attempt in 1 2 3; do
+    code=0
+    touch "$start"
+    "${@:3}" --out "$2" || code=$?
+    if [ $code != 3 ] || [ $attempt = 3 ] || ! was_host_slow "$2" "$start"; then break; fi
+    echo "REPEATING ($attempt of 2), because a slow host left the verdict unknown: ${*:3}" >&2
+  done
+  [ $code = "$1" ] || fail "expected exit code $1, got $code: ${*:3}"
+}
+
+# was_host_slow DIRECTORY FILE: asks about the runs that have ended since the file was touched.
+was_host_slow() {
+  find "$1" -mindepth 2 -maxdepth 2 -name verdict.json -newer "$2" -print0 | xargs -0 .ci/slow-host
+}
+
+# expect_runs CODE WORKLOAD...
+# Three at a time. Each run is removed at once, because the data of the nodes would add up to 4 GB.
+expect_runs() {
+  export -f expect_run was_host_slow fail
+  # shellcheck disable=SC2016
+  printf '%s\n' "${@:2}" | xargs -P 3 -I '{}' bash -euc \
+    'expect_run "$0" "$2/$$" "$1" run "workloads/{}.yaml" --seed 1 --quiet; rm -rf "$2/$$"' \
+    "$1" "$faultline" "$out"
+}

@@ -1,57 +1,64 @@
-//! The documents for contributors match the sources: the code map is complete, and the files that
-//! the guide names exist.
+//! The documents for contributors match the sources: the code map is complete, its arrows are those
+//! of the manifests, and the files that the guide names exist.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
-use crate::{CRATES, workspace};
+use crate::{crates, workspace};
 
 #[test]
-fn code_map_names_every_folder_and_top_level_file() {
-    let document = std::fs::read_to_string(workspace().join("docs/ARCHITECTURE.md")).unwrap();
-    for name in CRATES {
-        let (listed, present) = (entries(&document, name), sources(name));
-        let missing: Vec<_> = present.difference(&listed).collect();
-        let obsolete: Vec<_> = listed.difference(&present).collect();
-        assert!(
-            missing.is_empty() && obsolete.is_empty(),
-            "the code map of docs/ARCHITECTURE.md differs from {name}/src: it lacks {missing:?}, \
-             and {obsolete:?} no longer exist"
-        );
+fn code_map_names_every_top_level_module() {
+    let document = read("docs/ARCHITECTURE.md");
+    for path in crates() {
+        let name = path.strip_prefix(workspace()).unwrap().display();
+        let section = document.lines().skip_while(|line| *line != format!("### `{name}/`"));
+        let rows = section.skip(1).take_while(|line| !line.starts_with('#'));
+        let cells = rows.filter_map(|row| row.strip_prefix('|')?.split('|').next());
+        let listed: BTreeSet<_> = cells.flat_map(code).map(str::to_owned).collect();
+        assert_eq!(listed, modules(&path), "the code map of {name} in docs/ARCHITECTURE.md");
+    }
+}
+
+#[test]
+fn table_of_layers_has_the_dependencies_of_the_manifests() {
+    let document = read("docs/ARCHITECTURE.md");
+    let harness = workspace().join("harness");
+    for path in crates().iter().filter(|path| path.parent() == Some(&harness)) {
+        let name = path.file_name().unwrap().display();
+        let row = document.lines().find(|line| line.starts_with(&format!("| `{name}` |")));
+        let uses = row.and_then(|row| row.split('|').nth(3)).unwrap_or_default();
+        let manifest = read(&format!("harness/{name}/Cargo.toml"));
+        let lines = manifest.lines().take_while(|line| *line != "[dev-dependencies]");
+        let used = lines.filter_map(|line| line.strip_prefix("faultline-")?.split('.').next());
+        // Every layer may use `base`, `spec` and the checker.
+        let used = used.filter(|name| !["base", "spec", "checker"].contains(name));
+        assert_eq!(code(uses).collect::<BTreeSet<_>>(), used.collect(), "what {name} uses");
     }
 }
 
 #[test]
 fn files_that_the_documents_name_exist() {
     for document in ["CONTRIBUTING.md", "docs/ARCHITECTURE.md", "docs/decisions.md"] {
-        let text = std::fs::read_to_string(workspace().join(document)).unwrap();
-        let code = text.split('`').skip(1).step_by(2);
-        let is_path = |name: &&str| CRATES.iter().any(|top| name.starts_with(&format!("{top}/")));
+        let text = read(document);
+        let is_path =
+            |name: &&str| ["checker/", "harness/", "node/"].iter().any(|top| name.starts_with(top));
         let missing: Vec<_> =
-            code.filter(is_path).filter(|path| !workspace().join(path).exists()).collect();
+            code(&text).filter(is_path).filter(|path| !workspace().join(path).exists()).collect();
         assert!(missing.is_empty(), "{document} names files that do not exist: {missing:?}");
     }
 }
 
-/// The names in the first column of the table that follows the line on this crate.
-fn entries(document: &str, name: &str) -> BTreeSet<String> {
-    let section = document.lines().skip_while(|line| !line.starts_with(&format!("`{name}/` (")));
-    let table = section.skip_while(|line| !line.starts_with('|'));
-    table
-        .take_while(|line| line.starts_with('|'))
-        .filter_map(|row| row.split('|').nth(1))
-        .flat_map(|cell| cell.split('`').skip(1).step_by(2))
-        .map(str::to_owned)
-        .collect()
+fn read(file: &str) -> String {
+    std::fs::read_to_string(workspace().join(file)).unwrap()
 }
 
-/// The folders (`name/`) and files at the top of a crate's sources.
-fn sources(name: &str) -> BTreeSet<String> {
-    let source = workspace().join(name).join("src");
-    let entries = std::fs::read_dir(source).unwrap().map(Result::unwrap);
-    entries
-        .map(|entry| {
-            let slash = if entry.file_type().unwrap().is_dir() { "/" } else { "" };
-            format!("{}{slash}", entry.file_name().display())
-        })
-        .collect()
+/// Returns what stands in backticks.
+fn code(text: &str) -> impl Iterator<Item = &str> {
+    text.split('`').skip(1).step_by(2)
+}
+
+fn modules(path: &Path) -> BTreeSet<String> {
+    let entries = std::fs::read_dir(path.join("src")).unwrap().map(|entry| entry.unwrap().path());
+    let names = entries.map(|path| path.file_stem().unwrap().display().to_string());
+    names.filter(|name| name != "lib" && name != "main").collect()
 }

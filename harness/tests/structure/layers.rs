@@ -28,6 +28,23 @@ fn crates_of_the_harness_have_few_modules() {
     }
 }
 
+/// Everything else sees systems through the traits of `faultline_systems`.
+#[test]
+fn few_modules_know_the_reference_node() {
+    let harness = crate::workspace().join("harness");
+    let allowed = ["systems/src/raft", "run/src/simulation", "bench", "src/cli/node", "src/cli/kv"];
+    let sources = crates().into_iter().filter(|path| path.starts_with(&harness));
+    for file in sources.flat_map(|path| files(&path.join("src"), &["rs"])) {
+        let name = file.strip_prefix(&harness).unwrap().with_extension("");
+        let is_allowed =
+            name.ends_with("cli/certs") || allowed.iter().any(|place| name.starts_with(place));
+        let text = code(&std::fs::read_to_string(&file).unwrap());
+        let mut paths = text.split(|c: char| !c.is_alphanumeric() && !"_:".contains(c));
+        let knows = paths.any(|path| path.starts_with("node::")) && !text.contains("mod node;");
+        assert!(is_allowed || !knows, "{} names the crate `node`", name.display());
+    }
+}
+
 #[test]
 fn cycle_through_different_files_of_two_modules_is_found() {
     let source = tempfile::tempdir().unwrap();

@@ -9,10 +9,14 @@ mod tests_in_place;
 
 use std::path::{Path, PathBuf};
 
-/// The directories of the crates with a `src/`.
+/// The crates that wrap one interface of the kernel each. They are no layers of the harness.
+const KERNEL_CRATES: [&str; 4] = ["lossyfs", "netns", "seccomp", "vdso"];
+
+/// The directories of the crates whose sources must obey the rules.
 fn crates() -> Vec<PathBuf> {
     let tops = ["checker", "harness", "node"].map(|name| workspace().join(name));
     let layers = std::fs::read_dir(&tops[1]).unwrap().map(|entry| entry.unwrap().path());
+    let layers = layers.filter(|path| !KERNEL_CRATES.iter().any(|name| path.ends_with(name)));
     layers.chain(tops).filter(|path| path.join("src").is_dir()).collect()
 }
 

@@ -8,7 +8,6 @@
 
 #[cfg(feature = "etcd")]
 mod etcd;
-mod http;
 mod links;
 mod load;
 mod messages;

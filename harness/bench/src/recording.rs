@@ -1,5 +1,7 @@
 //! Measures how many operations clients and recorder manage against a system that does nothing.
 
+mod http;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -19,7 +21,6 @@ use quinn::{Connection, Endpoint};
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use super::http;
 use super::links::cpu_time;
 
 /// A workload of writes in a closed loop.

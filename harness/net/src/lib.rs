@@ -5,10 +5,10 @@
 //!
 //! * The [`Switch`] joins network namespaces and passes any TCP or UDP packet.
 //! * [`PacketRelays`] forward UDP datagrams without looking into them, and need no namespaces. The
-//!   optional *message relay* of the reference system (`systems/raft/messages/`) sits above them.
+//!   optional *message relay* of the reference system (in `faultline_systems`) sits above them.
 //! * [`StreamRelays`] forward TCP connections, where there can be no namespaces.
 //! * A [`Mesh`] has no sockets: simulations have one, and programs for Maelstrom, whose messages
-//!   the harness reads and writes (`systems/maelstrom/`).
+//!   the harness reads and writes (`faultline_systems::maelstrom`).
 //!
 //! `messages` has what concerns single messages instead of packets, whoever carries them.
 //! `protocols` reads what nodes say to each other through the switch.

@@ -1,8 +1,8 @@
-//! Systems under test. The rest of the harness sees them through the traits of this module.
+//! The systems under test: how to start their nodes and talk to them. Higher layers see them
+//! through the traits [`System`] and [`Client`].
 //!
-//! `raft/` is our own node, and the only place that knows the crate `node`. `maelstrom/` is any
-//! program that was written for Maelstrom, and `described/` any other system, as a system file
-//! describes it.
+//! [`raft`] is the reference node, [`maelstrom`] any program for Maelstrom, and [`described`] any
+//! system with a system file. [`load`] reads a workload with the system that it names.
 
 mod client;
 pub mod described;

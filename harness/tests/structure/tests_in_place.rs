@@ -6,9 +6,8 @@ use crate::{crates, files, workspace};
 
 /// The most lines of tests in a source file.
 const OWN_LINES_MAX: usize = 200;
-/// The folders whose files and folders the table of `docs/ARCHITECTURE.md` names.
-const LISTED: [&str; 4] =
-    ["checker/tests", "node/tests", "harness/tests", "harness/tests/integration"];
+/// The directory whose entries the table of `docs/ARCHITECTURE.md` names.
+const LISTED: &str = "harness/tests";
 
 #[test]
 fn tests_end_their_source_file_or_have_one_of_their_own() {
@@ -60,8 +59,7 @@ fn table_of_tests_is_true_and_complete() {
         let name = entry.with_extension("");
         places.iter().any(|place| Path::new(place).with_extension("").starts_with(&name))
     };
-    let entries = LISTED.iter().flat_map(|folder| entries(folder));
-    let unlisted: Vec<_> = entries.filter(|entry| !is_listed(entry)).collect();
+    let unlisted: Vec<_> = entries(LISTED).into_iter().filter(|entry| !is_listed(entry)).collect();
     let gone = |place: &&&str| place.contains('/') && !workspace().join(place).exists();
     let gone: Vec<_> = places.iter().filter(gone).collect();
     assert!(

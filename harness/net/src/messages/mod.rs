@@ -2,7 +2,7 @@
 //!
 //! Whoever carries the messages of a run offers each of them to [`MessageLinks`], which says
 //! whether it passes now, and returns those that were late. That is the message relay of our own
-//! node (`systems/raft/messages/`) or a simulation.
+//! node (`faultline_systems::raft`) or a simulation.
 //!
 //! `link` applies faults on one directed link, `journal` writes `messages.jsonl`.
 

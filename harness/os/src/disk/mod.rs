@@ -6,9 +6,8 @@
 //! * `power_loss`: [`lossy`] runs nodes on a file system that can lose what they had not synced
 //!   (`harness/lossyfs/`). [`marks`] finds in the writes to it what clients wrote.
 //!
-//! `workload/fault/` defines these faults, `faults/process/` begins and heals them, and
-//! `cluster/disk.rs` reaches the disk of a node. A simulated node has its disk in memory
-//! (`simulation/disk.rs`), with the same faults.
+//! `faultline_spec` defines these faults, and `faultline_run` injects them. A simulated node has
+//! its disk in memory, with the same faults.
 
 mod calls;
 pub mod damage;

@@ -16,7 +16,7 @@
 //!
 //! The relay's observations are evidence that does not depend on the nodes' own reports. The
 //! history records which node sent messages as leader of which term, and `messages.jsonl` records
-//! all messages (`links/messages/`).
+//! all messages (`faultline_net`).
 
 mod message;
 mod pump;

@@ -4,7 +4,7 @@
 //! checker judges the clients' history. After the faults the cluster must elect a leader and serve
 //! every key.
 //!
-//! The harness simulates whole nodes (`harness/src/simulation/`). Here it is the core alone, so
+//! The harness simulates whole nodes (`faultline_run::simulation`). Here it is the core alone, so
 //! that a node can crash between any two effects.
 //!
 //! The test suite runs 1,000 seeds. For more: `FAULTLINE_SIM_SEEDS=10000 cargo test -p

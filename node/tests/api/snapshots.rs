@@ -1,7 +1,5 @@
 //! A leader sends a snapshot to a peer that reads slowly.
 
-mod support;
-
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -21,7 +19,7 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::sync::mpsc;
 
-use support::{options, serve};
+use crate::support::{options, serve};
 
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);

@@ -1,7 +1,5 @@
 //! A real node on real sockets: access control and answers.
 
-mod support;
-
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -14,7 +12,7 @@ use node::reads::Reads;
 use node::server::Options;
 use node::transport::{Authority, Identity, Peers, dialing, listening};
 
-use support::{options, serve};
+use crate::support::{options, serve};
 
 const N1: NodeId = NodeId(1);
 

@@ -2,22 +2,22 @@
 //! for as many cases as `FAULTLINE_CASES` says.
 
 #[expect(unreachable_pub, reason = "it is the library of the fuzz targets")]
-#[path = "../fuzz/src/lib.rs"]
+#[path = "../../fuzz/src/lib.rs"]
 mod readers;
 
 /// The seeds of the fuzz targets.
 const SEEDS: [&str; 11] = [
-    include_str!("../fuzz/seeds/any_form/line.jsonl"),
-    include_str!("../fuzz/seeds/any_form/array.json"),
-    include_str!("../fuzz/seeds/any_form/maps.edn"),
-    include_str!("../fuzz/seeds/any_form/records.edn"),
-    include_str!("../fuzz/seeds/any_form/tuples.edn"),
-    include_str!("../fuzz/seeds/any_form/log.txt"),
-    include_str!("../fuzz/seeds/any_form/keyed.edn"),
-    include_str!("../fuzz/seeds/any_form/history.txt"),
-    include_str!("../fuzz/seeds/any_form/operations.csv"),
-    include_str!("../fuzz/seeds/any_form/operations.json"),
-    include_str!("../fuzz/seeds/any_form/unnumbered.jsonl"),
+    include_str!("../../fuzz/seeds/any_form/line.jsonl"),
+    include_str!("../../fuzz/seeds/any_form/array.json"),
+    include_str!("../../fuzz/seeds/any_form/maps.edn"),
+    include_str!("../../fuzz/seeds/any_form/records.edn"),
+    include_str!("../../fuzz/seeds/any_form/tuples.edn"),
+    include_str!("../../fuzz/seeds/any_form/log.txt"),
+    include_str!("../../fuzz/seeds/any_form/keyed.edn"),
+    include_str!("../../fuzz/seeds/any_form/history.txt"),
+    include_str!("../../fuzz/seeds/any_form/operations.csv"),
+    include_str!("../../fuzz/seeds/any_form/operations.json"),
+    include_str!("../../fuzz/seeds/any_form/unnumbered.jsonl"),
 ];
 
 /// What means something to one of the readers.

@@ -1,8 +1,5 @@
 //! A data directory under changing internal limits.
 
-#[expect(dead_code, reason = "other tests serve")]
-mod support;
-
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,7 +9,7 @@ use node::limits::LowerLimits;
 use node::server::Options;
 use node::simulation::{SimulatedNode, VirtualClock};
 
-use support::options;
+use crate::support::options;
 
 const TICK: Duration = Duration::from_millis(10);
 

@@ -1,7 +1,5 @@
 //! The recordings of other projects, with known verdicts.
 
-mod shared_data;
-
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

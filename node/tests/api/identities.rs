@@ -1,7 +1,5 @@
 //! A certificate speaks for one node only, whatever frames its holder sends.
 
-mod support;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{SocketAddr, UdpSocket};
 use std::path::PathBuf;
@@ -13,7 +11,7 @@ use node::raft::{Body, LogIndex, Message, NodeId, RequestId, Term};
 use node::server::Options;
 use node::transport::{Authority, Identity, PEER_ALPN, client_config, connect, dialing, encode};
 
-use support::{options, serve};
+use crate::support::{options, serve};
 
 const N1: NodeId = NodeId(1);
 

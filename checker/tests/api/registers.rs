@@ -1,8 +1,6 @@
 //! Tests the verdict and the explanation on small histories of registers, and the verdict on
 //! recordings of real systems.
 
-mod shared_data;
-
 use std::time::Duration;
 
 use checker::judge::{self, JudgeOptions, Limits};

@@ -4,11 +4,9 @@
 //! They need no oracle, so the histories can be longer. `FAULTLINE_CASES` sets the number for each
 //! model.
 
-mod metamorphic {
-    mod changes;
-    mod initial;
-    mod objects;
-    mod operations;
-    mod random;
-    mod verdicts;
-}
+mod changes;
+mod initial;
+mod objects;
+mod operations;
+mod random;
+mod verdicts;

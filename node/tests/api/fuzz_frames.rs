@@ -2,7 +2,7 @@
 //! flipped.
 
 #[expect(unreachable_pub, reason = "it is the library of the fuzz targets")]
-#[path = "../fuzz/src/lib.rs"]
+#[path = "../../fuzz/src/lib.rs"]
 mod frames;
 
 use std::path::Path;

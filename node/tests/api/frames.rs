@@ -1,8 +1,6 @@
 //! Valid and invalid frames of a peer with a valid certificate: the node accepts the valid ones and
 //! keeps running.
 
-mod support;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -17,7 +15,7 @@ use node::transport::{
     Authority, FRAME_BYTES_MAX, Identity, PEER_ALPN, client_config, connect, dialing, encode,
 };
 
-use support::{options, serve};
+use crate::support::{options, serve};
 
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);

@@ -1,0 +1,20 @@
+//! The library as its users call it. One binary, because each one is linked and run in turn.
+
+mod certificates;
+mod cut_recordings;
+mod data;
+mod formats;
+mod fuzz_readers;
+mod inputs;
+mod meaning;
+mod metamorphic;
+mod objects;
+mod online;
+mod properties;
+mod recordings;
+mod registers;
+mod released_names;
+#[path = "../shared_data/mod.rs"]
+mod shared_data;
+mod transaction_certificates;
+mod transactions;

@@ -44,7 +44,9 @@ fn installed() -> Option<PathBuf> {
     }
     let missing = missing.join(", ");
     assert!(std::env::var_os("FAULTLINE_REQUIRE_BROWSER").is_none(), "{missing} is missing");
-    println!("skipped: {missing} is not installed");
+    // Test runners hide what a passing test prints, but not what it writes itself.
+    let notice = format!("skipped: report_page_works_in_a_browser needs {missing}\n");
+    let _ = std::io::Write::write_all(&mut std::io::stderr(), notice.as_bytes());
     None
 }
 

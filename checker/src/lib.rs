@@ -75,6 +75,8 @@ pub mod linearizability;
 #[doc(hidden)]
 pub mod models;
 #[doc(hidden)]
+pub mod nemesis;
+#[doc(hidden)]
 pub mod online;
 #[doc(hidden)]
 pub mod power;

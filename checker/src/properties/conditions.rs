@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::faults_effective::by_fault;
 use crate::history::{Event, History, Stage};
+use crate::nemesis::Effect;
 
 /// A fault that begins or ends is recorded in several lines. What they say in between lasts no
 /// longer than this, in nanoseconds, and deposes no leader.
@@ -187,18 +188,15 @@ impl Outage {
     /// What a fault stops altogether, from the lines that say what was done and what was planned.
     fn of(done: &Event, plan: Option<&Event>) -> Self {
         let mut outage = Self::default();
-        match done.f.as_str() {
-            "kill" | "power-loss" | "terminate" | "pause" | "wipe" => {
-                let nodes = done.value["nodes"].as_array().into_iter().flatten();
-                let names = nodes.filter_map(|node| node["node"].as_str());
-                outage.stopped = names.map(str::to_string).collect();
-            }
-            "start-partition" if plan.is_some_and(|plan| !is_flapping(plan)) => {
-                let links = done.value["cut"].as_array().into_iter().flatten();
-                let ends = links.filter_map(|link| link.as_str()?.split_once("->"));
-                outage.cut = ends.map(|(from, to)| (from.to_string(), to.to_string())).collect();
-            }
-            _ => {}
+        if Effect::StopsNodes.starts_with(&done.f) {
+            let nodes = done.value["nodes"].as_array().into_iter().flatten();
+            let names = nodes.filter_map(|node| node["node"].as_str());
+            outage.stopped = names.map(str::to_string).collect();
+        }
+        if Effect::CutsLinks.starts_with(&done.f) && plan.is_some_and(|plan| !is_flapping(plan)) {
+            let links = done.value["cut"].as_array().into_iter().flatten();
+            let ends = links.filter_map(|link| link.as_str()?.split_once("->"));
+            outage.cut = ends.map(|(from, to)| (from.to_string(), to.to_string())).collect();
         }
         outage
     }

@@ -14,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use crate::history::{Event, History, Stage};
+use crate::nemesis::Effect::{DisturbsCalls, ReplacesNodes};
 use crate::verdict::Verdict;
 
 /// The exit status of a node that cannot continue, by our table of exit codes.
@@ -77,13 +78,13 @@ impl<'a> FaultReactions<'a> {
             for line in nodes(event) {
                 let Some(node) = line["node"].as_str() else { continue };
                 let process = (node, reactions.incarnation(line));
-                let begins = matches!(event.f.as_str(), "start-disk" | "limit");
-                if begins && !without_effect.contains(&(fault, node)) {
+                if DisturbsCalls.starts_with(&event.f) && !without_effect.contains(&(fault, node)) {
                     let is_late = delays.contains(fault);
                     let since =
                         if is_late { &mut reactions.delayed } else { &mut reactions.failed };
                     since.entry(process).or_insert(event.time);
-                } else if matches!(event.f.as_str(), "remove-member" | "add-member") {
+                } else if ReplacesNodes.starts_with(&event.f) || ReplacesNodes.stops_with(&event.f)
+                {
                     reactions.data.insert(process, false);
                 } else if is_filled(&line["damaged"]) || line["aside"].is_string() {
                     reactions.data.insert(process, true);
@@ -135,7 +136,7 @@ impl<'a> FaultReactions<'a> {
     /// the last line of the fault, and started them again.
     pub(super) fn gave_up(&self, history: &'a History) -> impl Iterator<Item = Symptom<'a>> {
         let ends = history.nemesis().iter().filter(|event| event.stage == Some(Stage::End));
-        let ends = ends.filter(|end| matches!(end.f.as_str(), "stop-disk" | "lift-limit"));
+        let ends = ends.filter(|end| DisturbsCalls.stops_with(&end.f));
         ends.flat_map(|end| nodes(end).map(move |line| (end.time, line))).filter_map(
             |(time, line)| {
                 let (node, _) = (line["node"].as_str()?, line["status"].as_str()?);

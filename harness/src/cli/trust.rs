@@ -23,7 +23,7 @@ pub(super) fn ask_before_faults<'a>(
         };
         let faults = workload.faults.iter().flat_map(FaultRule::faults);
         let hooks: Vec<&str> = match workload.drawn.is_empty() {
-            true => faults.map(hook).collect(),
+            true => faults.map(Fault::hook_name).collect(),
             // Another seed may draw any of them.
             false => file.hooks.keys().map(String::as_str).collect(),
         };
@@ -40,14 +40,6 @@ pub(super) fn ask_before_faults<'a>(
             let reason = "nothing was started: add --trust to allow faults on this cluster";
             Err(super::fail(ExitCode::Usage, &reason))
         }
-    }
-}
-
-/// Returns the name of the hook that carries out a fault.
-fn hook(fault: &Fault) -> &str {
-    match fault {
-        Fault::Hook(hook) => &hook.name,
-        other => other.kind(),
     }
 }
 

@@ -181,17 +181,19 @@ mod tests {
         let all: Vec<_> = Fault::requirements().map(|fault| fault.name).collect();
         assert_eq!(works(&[]), all);
         assert!(works(&[Capability::Udp]).is_empty());
-        let without = |capability, names: &[&str]| {
+        let without = |capability, examples: &[&str]| {
             let working = works(&[capability]);
-            let expected = all.iter().copied().filter(|name| !names.contains(name));
-            assert_eq!(working, expected.collect::<Vec<_>>());
+            let others = Fault::requirements().filter(|fault| !fault.needs.contains(&capability));
+            assert_eq!(working, others.map(|fault| fault.name).collect::<Vec<_>>());
+            assert!(examples.iter().all(|name| all.contains(name) && !working.contains(name)));
+            assert!(["kill", "partition", "packets"].iter().all(|name| working.contains(name)));
         };
         without(Capability::Stop, &["pause", "starve"]);
         without(Capability::Refusal, &["partition, mode: reject"]);
         without(Capability::Ecn, &["packets, ecn"]);
         without(Capability::Limits, &["limit"]);
         without(Capability::Clocks, &["clock"]);
-        without(Capability::Wake, &[]);
+        assert_eq!(works(&[Capability::Wake]), all);
     }
 
     #[test]

@@ -8,11 +8,9 @@ use std::ops::RangeInclusive;
 
 use super::{Place, commit_quorum, term_monotone};
 use crate::history::{Event, History};
+use crate::nemesis::Effect;
 use crate::trace::Trace;
 use crate::verdict::CheckReport;
-
-/// The faults that take from a node what it had made durable.
-const DISK_LOSSES: [&str; 3] = ["wipe", "remove-member", "damage-files"];
 
 /// Checks the rule of that name, if there is one.
 pub(crate) fn check(name: &str, wire: &[Trace], history: &History) -> Option<CheckReport> {
@@ -45,7 +43,7 @@ fn disk_losses(history: &History) -> Vec<(&str, RangeInclusive<u64>)> {
         }
     }
     let mut losses = Vec::new();
-    for lines in faults.values().filter(|lines| DISK_LOSSES.contains(&lines[0].f.as_str())) {
+    for lines in faults.values().filter(|lines| Effect::LosesDurableData.starts_with(&lines[0].f)) {
         let during = lines[0].time..=lines[lines.len() - 1].time;
         let nodes = lines.iter().filter_map(|line| line.value["nodes"].as_array()).flatten();
         let names = nodes.filter_map(|node| node["node"].as_str());

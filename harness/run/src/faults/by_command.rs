@@ -16,7 +16,7 @@ use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::effect::Effect;
-use super::in_force::{InForce, Injection};
+use super::injection::{Injected, Injection};
 use super::operator::OperatorActions;
 use super::roles::Roles;
 use super::system::TestedSystem;
@@ -28,11 +28,11 @@ const LOOK_PAUSE: Duration = Duration::from_millis(100);
 const SILENCE: Duration = Duration::from_millis(200);
 /// The hook of the fault that lasts until it is ended.
 const PAUSE: &str = "pause";
-/// How long a node may look struck before it is.
+/// How long a node may show a fault before it is injected.
 const CALM_LIMIT: Duration = Duration::from_secs(2);
 
 /// What a fault is to do.
-pub(super) struct CommandStrike {
+pub(super) struct CommandPlan {
     /// In words.
     action: String,
     /// The name of the hook.
@@ -49,25 +49,18 @@ pub(super) fn resolve(
     commands: &FaultCommands,
     view: &ClusterView<'_>,
     roles: &Roles,
-) -> anyhow::Result<Option<CommandStrike>> {
-    let target = match fault {
-        Fault::Partition(partition) => return cut(partition, commands, view, roles).map(Some),
-        Fault::Hook(hook) if commands.find(&hook.name).is_none() => return Ok(None),
-        Fault::Hook(hook) => &hook.node,
-        Fault::Kill(kill) => &kill.node,
-        Fault::Terminate(terminate) => &terminate.node,
-        Fault::Restart(restart) => &restart.node,
-        Fault::Pause(pause) => &pause.node,
-        other => bail!("no command can do `{}`", other.kind()),
-    };
-    let (hook, silences) = match fault {
-        Fault::Hook(hook) => (hook.name.clone(), false),
-        other => (other.kind().to_string(), true),
+) -> anyhow::Result<Option<CommandPlan>> {
+    if let Fault::Partition(partition) = fault {
+        return cut(partition, commands, view, roles).map(Some);
+    }
+    let (hook, silences) = (fault.hook_name().to_string(), !matches!(fault, Fault::Hook(_)));
+    let (Some(_), &[(_, target)]) = (commands.find(&hook), fault.targets().as_slice()) else {
+        return Ok(None);
     };
     let nodes = plan::targets(target, view)?;
     let action = format!("{hook} {}", roles.describe_all(&nodes));
     let nodes = nodes.into_iter().map(|node| (node, Vec::new())).collect();
-    Ok(Some(CommandStrike { action, hook, nodes, silences }))
+    Ok(Some(CommandPlan { action, hook, nodes, silences }))
 }
 
 /// Resolves a partition. A command that knows the other nodes runs on each node that is to receive
@@ -77,7 +70,7 @@ fn cut(
     commands: &FaultCommands,
     view: &ClusterView<'_>,
     roles: &Roles,
-) -> anyhow::Result<CommandStrike> {
+) -> anyhow::Result<CommandPlan> {
     let cut = plan::partition(partition, view)?;
     let action = cut.describe(|node| roles.describe(node));
     let hook = "partition".to_string();
@@ -94,10 +87,10 @@ fn cut(
             deaf.into_iter().collect()
         }
     };
-    Ok(CommandStrike { action, hook, nodes, silences: false })
+    Ok(CommandPlan { action, hook, nodes, silences: false })
 }
 
-impl CommandStrike {
+impl CommandPlan {
     /// Runs the commands that begin the fault. If one fails, those that end it follow at once.
     pub(super) async fn begin(
         self,
@@ -113,7 +106,7 @@ impl CommandStrike {
             commands: commands.clone(),
             hook,
             silences,
-            struck: Vec::new(),
+            affected: Vec::new(),
             since: Duration::ZERO,
             leaders: observer.terms_led(),
             recorder,
@@ -133,21 +126,23 @@ impl CommandStrike {
                     if fault.hook == PAUSE {
                         watch.begin_again();
                     }
-                    failures.extend((!is_done).then(|| format!("{node}: {}", told(&begun.run))));
-                    fault.struck.push(Struck::new(node.clone(), begun, watch));
+                    failures.extend(
+                        (!is_done).then(|| format!("{node}: {}", describe_run(&begun.run))),
+                    );
+                    fault.affected.push(AffectedNode::new(node.clone(), begun, watch));
                 }
                 Err(why) => failures.push(format!("{node}: {why}")),
             }
         }
         if !failures.is_empty() {
             fault.end_all().await;
-            let ends = fault.struck.iter().filter_map(|struck| struck.end.as_ref());
+            let ends = fault.affected.iter().filter_map(|affected| affected.end.as_ref());
             let failed = ends.filter(|end| !end.succeeded());
-            failures.extend(failed.map(|end| format!("and {}", told(end))));
+            failures.extend(failed.map(|end| format!("and {}", describe_run(end))));
             bail!("{}: {}", fault.hook, failures.join("; "));
         }
         fault.since = fault.recorder.now();
-        let lines = fault.struck.iter().map(Struck::line).collect();
+        let lines = fault.affected.iter().map(AffectedNode::line).collect();
         Ok(Injection::on_nodes(action, lines, fault))
     }
 }
@@ -174,12 +169,12 @@ async fn calm(commands: &FaultCommands, hook: &str, node: &str) -> anyhow::Resul
     Ok(())
 }
 
-/// A fault in force.
+/// An active fault.
 struct CommandFault {
     commands: FaultCommands,
     hook: String,
     silences: bool,
-    struck: Vec<Struck>,
+    affected: Vec<AffectedNode>,
     /// When all commands had run, on the clock of the run.
     since: Duration,
     /// How many terms had had a leader before.
@@ -188,8 +183,8 @@ struct CommandFault {
     observer: Arc<Observer>,
 }
 
-/// A node that a fault has struck.
-struct Struck {
+/// A node on which the command ran.
+struct AffectedNode {
     node: String,
     begun: Begun,
     watch: Watch,
@@ -217,13 +212,13 @@ impl CommandFault {
 
     /// Runs the commands that end the fault.
     async fn end_all(&mut self) {
-        let ends = self.struck.iter().map(|struck| {
-            let (commands, begun) = (self.commands.clone(), struck.begun.clone());
+        let ends = self.affected.iter().map(|affected| {
+            let (commands, begun) = (self.commands.clone(), affected.begun.clone());
             async move { commands.end(&begun).await }
         });
         let ends = on_all(ends).await;
-        for (struck, end) in self.struck.iter_mut().zip(ends) {
-            struck.end = end;
+        for (affected, end) in self.affected.iter_mut().zip(ends) {
+            affected.end = end;
         }
     }
 
@@ -233,13 +228,13 @@ impl CommandFault {
     }
 
     /// Whether a node shows the fault.
-    fn shows(&self, struck: &Struck) -> bool {
-        let clients = struck.clients.filter(|_| !self.is_proved());
+    fn shows(&self, affected: &AffectedNode) -> bool {
+        let clients = affected.clients.filter(|_| !self.is_proved());
         let is_silent = |clients: Service| match self.silences {
             true => clients.unserved && !clients.served,
             false => clients.unserved,
         };
-        let Looks { count, showed, .. } = struck.watch.looks();
+        let Looks { count, showed, .. } = affected.watch.looks();
         // A killed node may be back at once. One that is paused shows it all the time, and one late
         // answer of a busy node is no pause.
         let least = if self.hook == PAUSE { count.div_ceil(2).max(1) } else { 1 };
@@ -248,57 +243,57 @@ impl CommandFault {
 }
 
 #[async_trait]
-impl InForce for CommandFault {
+impl Injected for CommandFault {
     fn must_ask(&self, _run_is_over: bool) -> bool {
         true
     }
 
     async fn ask(&mut self, _operator: &OperatorActions) {
         let silence_shows = !self.is_proved();
-        for struck in &mut self.struck {
-            struck.watch.stop(silence_shows);
-            struck.clients = Some(self.recorder.service(&struck.node, self.since));
+        for affected in &mut self.affected {
+            affected.watch.stop(silence_shows);
+            affected.clients = Some(self.recorder.service(&affected.node, self.since));
         }
         self.leaders = self.observer.terms_led() - self.leaders;
         self.end_all().await;
     }
 
     async fn settle(&mut self) {
-        let waits = self.struck.iter().map(|struck| {
+        let waits = self.affected.iter().map(|affected| {
             let (commands, hook) = (self.commands.clone(), self.hook.clone());
-            let (node, clock) = (struck.node.clone(), Instant::now());
+            let (node, clock) = (affected.node.clone(), Instant::now());
             async move { commands.comes_back(&hook, &node).await.then(|| clock.elapsed()) }
         });
         let waits = on_all(waits).await;
-        for (struck, back) in self.struck.iter_mut().zip(waits) {
-            struck.back = back;
+        for (affected, back) in self.affected.iter_mut().zip(waits) {
+            affected.back = back;
         }
     }
 
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
-        let shown = self.struck.iter().filter(|struck| self.shows(struck)).count();
+        let shown = self.affected.iter().filter(|affected| self.shows(affected)).count();
         let effective = match self.silences {
-            true => shown == self.struck.len(),
+            true => shown == self.affected.len(),
             false => shown > 0 || self.leaders > 0 && !self.is_proved(),
         };
-        let mut words: Vec<_> = self.struck.iter().map(Struck::describe).collect();
+        let mut words: Vec<_> = self.affected.iter().map(AffectedNode::describe).collect();
         if self.leaders > 0 {
             words.push("another node led then".into());
         }
-        for struck in self.struck.iter().filter(|struck| struck.back.is_none()) {
-            system.cluster.lost(&struck.node);
+        for affected in self.affected.iter().filter(|affected| affected.back.is_none()) {
+            system.cluster.lost(&affected.node);
         }
-        let nodes: Vec<_> = self.struck.iter().map(Struck::line).collect();
+        let nodes: Vec<_> = self.affected.iter().map(AffectedNode::line).collect();
         Effect {
             effective,
-            healed: self.struck.iter().all(Struck::is_healed),
+            healed: self.affected.iter().all(AffectedNode::is_healed),
             effect: words.join("; "),
             evidence: json!({ "nodes": nodes }),
         }
     }
 }
 
-impl Struck {
+impl AffectedNode {
     fn new(node: String, begun: Begun, watch: Watch) -> Self {
         Self { node, begun, watch, clients: None, end: None, back: None }
     }
@@ -312,14 +307,14 @@ impl Struck {
         let Self { node, begun, clients, end, back, .. } = self;
         let Looks { count, showed, .. } = self.watch.looks();
         let mut words =
-            format!("{}: {node} showed it in {showed} of {count} looks", told(&begun.run));
+            format!("{}: {node} showed it in {showed} of {count} looks", describe_run(&begun.run));
         match clients {
             Some(Service { served: false, unserved: true }) => words += ", and served no client",
             Some(Service { served: true, unserved: true }) => words += ", and left clients waiting",
             _ => {}
         }
         match end {
-            Some(end) => words += &format!("; {}", told(end)),
+            Some(end) => words += &format!("; {}", describe_run(end)),
             None => words += "; no command ends it",
         }
         match back {
@@ -342,7 +337,7 @@ impl Struck {
 }
 
 /// `docker pause db-1` (exit status: 0 after 0.12 s)
-fn told(run: &HookRun) -> String {
+fn describe_run(run: &HookRun) -> String {
     format!("`{}` ({})", run.command, run.outcome())
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use faultline_base::recorder::Line;
 use faultline_spec::plan::{CLIENTS, Damage};
-use faultline_spec::workload::Fault;
+use faultline_spec::workload::fault::Harm;
 use faultline_systems::Members;
 use serde_json::{Value, json};
 
@@ -29,9 +29,7 @@ impl FaultInjector {
         let names = &self.system.names;
         let damage = self.active.iter().fold(Damage::default(), |sum, it| sum.with(&it.damage));
         let mut nodes = damage.untouched(names);
-        // It is unknown what these do to which node.
-        let is_opaque = |fault: &Fault| matches!(fault, Fault::Members(_) | Fault::Hook(_));
-        if self.active.iter().any(|active| is_opaque(&active.planned.fault))
+        if self.active.iter().any(|active| matches!(active.planned.fault.harm(), Harm::Unknown))
             || self.system.system.has_leaders() && nodes.len() * 2 <= names.len()
         {
             return Vec::new();
@@ -46,15 +44,15 @@ impl FaultInjector {
         &self.system.cluster
     }
 
-    /// Sums up what all faults in force break, nodes that died or still start included.
+    /// Sums up what all active faults break, nodes that died or still start included.
     pub(super) fn damage(&self) -> Damage {
-        let in_force = self.active.iter().map(|active| &active.damage);
+        let active = self.active.iter().map(|active| &active.damage);
         let mut running = self.system.cluster.running();
         let starting = self.system.cluster.starting().names();
         running.retain(|name| !starting.contains(name));
         let down = self.system.names.iter().filter(|name| !running.contains(name)).cloned();
         let dead = Damage { down: down.collect(), ..Damage::default() };
-        in_force.chain(self.under_way.values()).fold(dead, |sum, damage| sum.with(damage))
+        active.chain(self.under_way.values()).fold(dead, |sum, damage| sum.with(damage))
     }
 
     /// Says why the system need not bear more damage on top of what is broken already; nothing if

@@ -6,7 +6,7 @@
 use faultline_base::recorder::Line;
 use serde_json::json;
 
-use super::in_force::Threat;
+use super::injection::Threat;
 use super::injector::FaultInjector;
 use crate::cluster::{COULD_NOT_GO_ON, Exit};
 
@@ -30,7 +30,7 @@ impl FaultInjector {
         self.system.cluster.died(exit);
         let follows_contract = self.system.system.follows_node_contract();
         let mut suspects: Vec<_> =
-            self.active.iter_mut().map(|active| &mut active.in_force).collect();
+            self.active.iter_mut().map(|active| &mut active.injected).collect();
         // A disk with errors is the cause rather than one that is slow or full.
         suspects.sort_by_cached_key(|suspect| suspect.threat() != Threat::BrokenDisk);
         if !suspects.into_iter().any(|suspect| suspect.explains(exit, follows_contract)) {

@@ -1,5 +1,6 @@
 //! What a fault has done to the system, as it is recorded when it ends.
 
+use faultline_net::LinkName;
 use serde_json::Value;
 
 /// What a fault did, in words and in figures.
@@ -13,6 +14,11 @@ pub(super) struct Effect {
 /// Formats a count with its noun.
 pub(super) fn counted(count: u64, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
+}
+
+/// Formats a link as in the history: `n1->n2`.
+pub(super) fn link_name((from, to): &LinkName) -> String {
+    format!("{from}->{to}")
 }
 
 /// Joins the fields of two JSON objects.

@@ -16,10 +16,10 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::active::{self, ActiveFault};
+use super::dispatch::{self, Method};
 use super::effect::{Effect, merged};
 use super::events::Events;
-use super::in_force::{InForce, Injection, Strike, Threat};
+use super::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use super::lines::{self, note_late, plan};
 use super::roles::Roles;
 use super::schedule_log::{FaultStart, ScheduleLog};
@@ -27,7 +27,7 @@ use super::scheduler::{Command, DueFault, Ending, Scheduler};
 use super::system::TestedSystem;
 use crate::cluster::Exit;
 
-/// How long a node that a fault has struck may take to end of it, and the pause between two looks.
+/// How long a node that a fault affects may take to end of it, and the pause between two looks.
 /// Our own node always ends of a broken disk, once it has told its clients.
 const ENDING_GRACE: Duration = Duration::from_millis(300);
 const CERTAIN_ENDING_GRACE: Duration = Duration::from_secs(3);
@@ -38,7 +38,7 @@ const STATUS_LIMIT: Duration = Duration::from_secs(1);
 /// How often the members are compared with the conditions that were recorded last.
 const CONDITIONS_PAUSE: Duration = Duration::from_millis(200);
 
-/// Puts faults in force and heals them, in the order in which their time comes.
+/// Injects faults and heals them, in the order in which their time comes.
 pub(crate) struct FaultInjector {
     pub(super) system: TestedSystem,
     pub(super) budget: Budget,
@@ -46,7 +46,7 @@ pub(crate) struct FaultInjector {
     /// Nodes that ended because of a fault that was over, and are still down.
     pub(super) ended_late: Vec<Exit>,
     pub(super) active: Vec<ActiveFault>,
-    /// Damage of faults that are being put in force or ended, by their ids.
+    /// Damage of faults that are being injected or ended, by their ids.
     pub(super) under_way: BTreeMap<String, Damage>,
     /// How many terms had had a leader when faults last moved to the leader.
     followed: u64,
@@ -59,14 +59,24 @@ pub(crate) struct FaultInjector {
     /// The conditions that were recorded last.
     pub(super) conditions: Value,
     schedule_log: ScheduleLog,
-    /// What is in force, in words, for the progress line.
-    in_force: watch::Sender<Vec<String>>,
+    /// The active faults, in words, for the progress line.
+    actions: watch::Sender<Vec<String>>,
 }
 
-/// A fault that is being put in force.
+pub(super) struct ActiveFault {
+    pub(super) planned: PlannedFault,
+    /// Whether it stays active to the end of the run.
+    forever: bool,
+    /// What was done, in words.
+    action: String,
+    pub(super) injected: Box<dyn Injected>,
+    pub(super) damage: Damage,
+}
+
+/// A fault that is being injected.
 struct Starting {
     due: DueFault,
-    /// Told when the fault is in force, or will never be.
+    /// Told when the fault is active, or will never be.
     done: oneshot::Sender<()>,
     start: Option<FaultStart>,
     /// By how much it begins after its time.
@@ -80,7 +90,7 @@ struct Starting {
 enum Operation {
     Began(Box<Starting>, anyhow::Result<Injection>),
     /// The cluster was asked to undo the fault, which can heal now.
-    Asked(Box<PlannedFault>, Ended, Box<dyn InForce>),
+    Asked(Box<PlannedFault>, Ended, Box<dyn Injected>),
 }
 
 /// How a fault came to its end.
@@ -114,13 +124,13 @@ impl FaultInjector {
             last_members: None,
             conditions: Value::Null,
             schedule_log,
-            in_force: watch::Sender::new(Vec::new()),
+            actions: watch::Sender::new(Vec::new()),
         }
     }
 
-    /// What is in force, in words.
-    pub(crate) fn in_force(&self) -> watch::Receiver<Vec<String>> {
-        self.in_force.subscribe()
+    /// The active faults, in words.
+    pub(crate) fn actions(&self) -> watch::Receiver<Vec<String>> {
+        self.actions.subscribe()
     }
 
     /// The links of the run.
@@ -129,7 +139,7 @@ impl FaultInjector {
     }
 
     /// Carries out the schedule, which counts from now, until `end` or until it is stopped. What is
-    /// in force then stays so until [`Self::heal_all`].
+    /// active then stays so until [`Self::heal_all`].
     pub(crate) async fn run(&mut self, schedule: Schedule, end: Instant, stop: &CancellationToken) {
         let events = Events::new(&self.system);
         let (sender, mut commands) = mpsc::channel(1);
@@ -138,7 +148,7 @@ impl FaultInjector {
         self.note_conditions();
         let mut look = tokio::time::interval(CONDITIONS_PAUSE);
         loop {
-            let again = self.next_restart().unwrap_or(end);
+            let again = self.next_repeat().unwrap_or(end);
             let (observer, follows) = (self.system.observer.clone(), self.follows_roles());
             let followed = self.followed;
             // A node that takes long to come back may hold the injector up beyond the end. A fault
@@ -153,7 +163,7 @@ impl FaultInjector {
                 }
                 Some(done) = self.operations.join_next() => self.operation_ended(done).await,
                 () = observer.led_more_than(followed), if follows => self.follow_roles(),
-                () = tokio::time::sleep_until(again), if again < end => self.restart_again().await,
+                () = tokio::time::sleep_until(again), if again < end => self.repeat_faults().await,
                 _ = look.tick() => self.note_conditions(),
                 () = tokio::time::sleep_until(end) => break,
                 () = stop.cancelled() => break,
@@ -180,7 +190,7 @@ impl FaultInjector {
         }
     }
 
-    /// Ends every fault that is in force and is to end, the latest first.
+    /// Ends every fault that is active and is to end, the latest first.
     pub(crate) async fn heal_all(&mut self) {
         loop {
             while let Some(index) = self.active.iter().rposition(|active| !active.forever) {
@@ -238,47 +248,39 @@ impl FaultInjector {
             self.system.recorder.record(Line::nemesis("withheld", value));
             return;
         }
-        lines::record(
-            &self.system.recorder,
-            planned,
-            planned.fault.events().0,
-            Stage::Plan,
-            plan(planned),
-            None,
-        );
+        lines::record(&self.system.recorder, planned, Stage::Plan, plan(planned), None);
         let start = self.schedule_log.fault_start();
         // What is being broken is not healthy any more, however long that takes.
         self.under_way.insert(planned.id.clone(), damage.clone());
         let starting = Starting { due, done, start, late, damage, beyond_budget };
-        if self.is_operator_action(&starting.due.planned) {
+        let planned = &starting.due.planned;
+        let Some(fault) = self.direct(&planned.fault) else {
             let (operator, names) = (self.system.operator.clone(), self.system.names.clone());
             let turn = self.turn();
             self.operations.spawn(async move {
                 let _turn = turn.await;
                 let planned = &starting.due.planned;
-                let injected = active::begin_by(&operator, planned, &roles, &names).await;
-                Operation::Began(Box::new(starting), injected)
+                let injection = dispatch::by_operator(&operator, planned, &roles, &names).await;
+                Operation::Began(Box::new(starting), injection)
             });
-            self.note_conditions();
-        } else {
-            self.note_conditions();
-            let planned = &starting.due.planned;
-            let strike = Strike { system: &mut self.system, planned, roles: &roles };
-            let injected = active::begin(strike).await;
-            let follows = starting.due.planned.fault.follows_leader();
-            self.began(starting, injected);
-            if follows {
-                // The leader may have changed since the target was resolved.
-                self.follow_roles();
-            }
+            return self.note_conditions();
+        };
+        self.note_conditions();
+        let context = InjectionContext { system: &mut self.system, planned, roles: &roles };
+        let injection = fault.inject(context).await;
+        let follows = planned.fault.follows_leader();
+        self.began(starting, injection);
+        if follows {
+            // The leader may have changed since the target was resolved.
+            self.follow_roles();
         }
     }
 
-    fn began(&mut self, starting: Starting, injected: anyhow::Result<Injection>) {
+    fn began(&mut self, starting: Starting, injection: anyhow::Result<Injection>) {
         let Starting { due, done, start, late, damage, beyond_budget } = starting;
         self.under_way.remove(&due.planned.id);
-        match injected {
-            Ok(Injection { action, evidence, in_force }) => {
+        match injection {
+            Ok(Injection { action, evidence, injected }) => {
                 if let Some(start) = start {
                     self.schedule_log.began(&due, start, &action);
                 }
@@ -295,16 +297,9 @@ impl FaultInjector {
                 if let Some(beyond) = beyond_budget {
                     value["beyond_budget"] = beyond.into();
                 }
-                lines::record(
-                    &self.system.recorder,
-                    &due.planned,
-                    due.planned.fault.events().0,
-                    Stage::Done,
-                    value,
-                    None,
-                );
+                lines::record(&self.system.recorder, &due.planned, Stage::Done, value, None);
                 let (planned, forever) = (due.planned, due.forever);
-                self.active.push(ActiveFault { planned, forever, action, in_force, damage });
+                self.active.push(ActiveFault { planned, forever, action, injected, damage });
             }
             Err(error) => {
                 lines::not_applied(&self.system.recorder, &due.planned, format!("{error:#}"))
@@ -314,13 +309,15 @@ impl FaultInjector {
         let _ = done.send(());
     }
 
-    /// Whether a fault takes long, and is put in force beside the others: a request to the cluster,
-    /// or a command of the user.
-    fn is_operator_action(&self, planned: &PlannedFault) -> bool {
-        planned.fault.is_operator_action() || self.system.system.fault_commands().is_some()
+    /// Returns how the harness injects a fault itself, or None if an operator does.
+    fn direct<'a>(&self, fault: &'a Fault) -> Option<&'a dyn Inject> {
+        match dispatch::method(fault) {
+            Method::Direct(fault) if self.system.system.fault_commands().is_none() => Some(fault),
+            Method::Direct(_) | Method::Operator(_) => None,
+        }
     }
 
-    /// Returns the nodes that a fault can strike now. One that still starts has nothing to lose.
+    /// Returns the nodes that a fault can affect now. One that still starts has nothing to lose.
     fn running(&self, fault: &Fault) -> Vec<String> {
         let mut running = self.system.cluster.running();
         let starting = self.system.cluster.starting().names();
@@ -336,10 +333,10 @@ impl FaultInjector {
         running
     }
 
-    /// How long to wait for a node that may be about to end because of a fault in force.
+    /// How long to wait for a node that may be about to end because of an active fault.
     fn ending_grace(&self, index: usize) -> Duration {
         let is_ours = self.system.system.follows_node_contract();
-        match self.active[index].in_force.threat() {
+        match self.active[index].injected.threat() {
             Threat::None => Duration::ZERO,
             Threat::BrokenDisk if is_ours => CERTAIN_ENDING_GRACE,
             Threat::BrokenDisk | Threat::Shortage => ENDING_GRACE,
@@ -355,25 +352,25 @@ impl FaultInjector {
             tokio::time::sleep(ENDING_LOOK).await;
             self.note_deaths();
         }
-        let ActiveFault { planned, mut in_force, damage, .. } = self.active.remove(index);
+        let ActiveFault { planned, mut injected, damage, .. } = self.active.remove(index);
         let ended = Ended { late, progress, unmatched: ending.unmatched };
-        if !in_force.must_ask(self.system.cluster.is_over()) {
-            let effect = in_force.heal(&mut self.system).await;
+        if !injected.must_ask(self.system.cluster.is_over()) {
+            let effect = injected.heal(&mut self.system).await;
             return self.ended(&planned, ended, effect);
         }
         let operator = self.system.operator.clone();
         self.under_way.insert(planned.id.clone(), damage);
         // Operator actions take turns, and the end of one is another.
-        let turn = self.is_operator_action(&planned).then(|| self.turn());
+        let turn = self.direct(&planned.fault).is_none().then(|| self.turn());
         self.operations.spawn(async move {
             let turn = match turn {
                 Some(turn) => Some(turn.await),
                 None => None,
             };
-            in_force.ask(&operator).await;
+            injected.ask(&operator).await;
             drop(turn);
-            in_force.settle().await;
-            Operation::Asked(Box::new(planned), ended, in_force)
+            injected.settle().await;
+            Operation::Asked(Box::new(planned), ended, injected)
         });
         self.changed();
     }
@@ -387,22 +384,15 @@ impl FaultInjector {
         if let Some(why) = ended.unmatched {
             value["unmatched"] = why.into();
         }
-        lines::record(
-            &self.system.recorder,
-            planned,
-            planned.fault.events().1,
-            Stage::End,
-            merged(value, evidence),
-            None,
-        );
+        lines::record(&self.system.recorder, planned, Stage::End, merged(value, evidence), None);
         self.changed();
     }
 
     async fn operation_ended(&mut self, operation: Result<Operation, tokio::task::JoinError>) {
         match operation {
-            Ok(Operation::Began(starting, injected)) => self.began(*starting, injected),
-            Ok(Operation::Asked(planned, ended, in_force)) => {
-                let effect = in_force.heal(&mut self.system).await;
+            Ok(Operation::Began(starting, injection)) => self.began(*starting, injection),
+            Ok(Operation::Asked(planned, ended, injected)) => {
+                let effect = injected.heal(&mut self.system).await;
                 self.ended(&planned, ended, effect);
             }
             Err(error) => {
@@ -438,16 +428,16 @@ impl FaultInjector {
         !self.operations.is_empty()
     }
 
-    /// When nodes that are restarted over and over are due again.
-    fn next_restart(&self) -> Option<Instant> {
-        self.active.iter().filter_map(|active| active.in_force.next_strike()).min()
+    /// When the next periodic fault is due.
+    fn next_repeat(&self) -> Option<Instant> {
+        self.active.iter().filter_map(|active| active.injected.next_repeat()).min()
     }
 
-    async fn restart_again(&mut self) {
+    async fn repeat_faults(&mut self) {
         let now = Instant::now();
         for active in &mut self.active {
-            if active.in_force.next_strike().is_some_and(|next| next <= now) {
-                active.in_force.strike_again(&mut self.system.cluster).await;
+            if active.injected.next_repeat().is_some_and(|next| next <= now) {
+                active.injected.repeat(&mut self.system.cluster).await;
             }
         }
     }
@@ -463,11 +453,11 @@ impl FaultInjector {
         let leader = self.system.observer.leader();
         let roles = Roles { running: self.system.cluster.running(), leader, ..Roles::default() };
         for active in &mut self.active {
-            let ActiveFault { planned, in_force, action, damage, .. } = active;
+            let ActiveFault { planned, injected, action, damage, .. } = active;
             if !planned.fault.follows_leader() {
                 continue;
             }
-            match in_force.follow(&self.system, planned, &roles) {
+            match injected.follow(&self.system, planned, &roles) {
                 Ok(Some(moved)) => *action = moved,
                 // The fault stays where it is until somebody else has the role.
                 Ok(None) | Err(_) => continue,
@@ -481,10 +471,10 @@ impl FaultInjector {
         self.changed();
     }
 
-    /// Tells those who watch that other faults are in force now.
+    /// Publishes the active faults and the conditions.
     fn changed(&mut self) {
         let words = self.active.iter().map(|active| active.action.clone()).collect();
-        self.in_force.send_replace(words);
+        self.actions.send_replace(words);
         self.note_conditions();
     }
 }

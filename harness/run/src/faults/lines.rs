@@ -27,7 +27,7 @@ pub(super) fn never_came(recorder: &Recorder, unmet: &Unmet) {
         recorder.record(Line::nemesis("problem", json!({ "what": what })));
     }
     for planned in &unmet.faults {
-        record(recorder, planned, planned.fault.events().0, Stage::Plan, plan(planned), None);
+        record(recorder, planned, Stage::Plan, plan(planned), None);
         not_applied(recorder, planned, why.clone());
     }
 }
@@ -35,19 +35,19 @@ pub(super) fn never_came(recorder: &Recorder, unmet: &Unmet) {
 pub(super) fn not_applied(recorder: &Recorder, planned: &PlannedFault, why: String) {
     let rule = planned.rule.rule;
     let end = json!({ "effective": false, "healed": true, "effect": "not applied", "rule": rule });
-    record(recorder, planned, planned.fault.events().1, Stage::End, end, Some(why));
+    record(recorder, planned, Stage::End, end, Some(why));
 }
 
 /// Records one of the three lines of a fault.
 pub(super) fn record(
     recorder: &Recorder,
     planned: &PlannedFault,
-    f: &str,
     stage: Stage,
     value: Value,
     error: Option<String>,
 ) {
-    let line = Line::nemesis(f, value);
+    let kind = planned.fault.history_kind();
+    let line = Line::nemesis(if stage == Stage::End { kind.stop() } else { kind.start() }, value);
     let (fault, stage) = (Some(planned.id.clone()), Some(stage));
     recorder.record(Line { fault, stage, error, ..line });
 }

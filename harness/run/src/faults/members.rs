@@ -8,8 +8,9 @@ use faultline_systems::Members as Known;
 use serde_json::{Value, json};
 
 use super::effect::Effect;
-use super::in_force::{InForce, Injection};
+use super::injection::{Injected, Injection, Request};
 use super::operator::{Edit, OperatorActions};
+use super::roles::Roles;
 use super::system::TestedSystem;
 
 /// A membership change, and how to undo it.
@@ -21,26 +22,30 @@ struct MembershipChange {
     restored: Option<anyhow::Result<Known>>,
 }
 
-/// Changes the members, for as long as the fault lasts.
-pub(super) async fn begin(
-    members: &Members,
-    operator: &OperatorActions,
-    view: &ClusterView<'_>,
-) -> anyhow::Result<Injection> {
-    let mut session = operator.session()?;
-    let before = session.members().await?;
-    let (action, edit, back) = resolve(members, &before, view)?;
-    // A new voter has to learn first.
-    let new = edit.voters.iter().filter(|id| !before.contains(id)).cloned().collect();
-    session.edit(&Edit { learners: new, ..Edit::default() }).await?;
-    let after = session.edit(&edit).await?;
-    let evidence = json!({ "before": value(&before), "after": value(&after) });
-    let change = MembershipChange { back, before, after, restored: None };
-    Ok(Injection::new(action, evidence, change))
+#[async_trait]
+impl Request for Members {
+    /// Changes the members, for as long as the fault lasts.
+    async fn request(
+        &self,
+        operator: &OperatorActions,
+        view: &ClusterView<'_>,
+        _roles: &Roles,
+    ) -> anyhow::Result<Injection> {
+        let mut session = operator.session()?;
+        let before = session.members().await?;
+        let (action, edit, back) = resolve(self, &before, view)?;
+        // A new voter has to learn first.
+        let new = edit.voters.iter().filter(|id| !before.contains(id)).cloned().collect();
+        session.edit(&Edit { learners: new, ..Edit::default() }).await?;
+        let after = session.edit(&edit).await?;
+        let evidence = json!({ "before": value(&before), "after": value(&after) });
+        let change = MembershipChange { back, before, after, restored: None };
+        Ok(Injection::new(action, evidence, change))
+    }
 }
 
 #[async_trait]
-impl InForce for MembershipChange {
+impl Injected for MembershipChange {
     fn must_ask(&self, _run_is_over: bool) -> bool {
         true
     }

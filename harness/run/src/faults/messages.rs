@@ -10,33 +10,35 @@ use faultline_spec::plan;
 use faultline_spec::workload::Messages;
 use serde_json::json;
 
-use super::effect::Effect;
-use super::in_force::{InForce, Injection, Strike};
+use super::effect::{Effect, link_name};
+use super::injection::{Inject, Injected, Injection, InjectionContext};
 use super::system::TestedSystem;
 
-/// A fault of messages in force.
+/// An active fault of messages.
 struct MessageFault {
     id: String,
 }
 
-/// Puts a rule for single messages in force.
-pub(super) fn begin(messages: &Messages, strike: Strike<'_>) -> anyhow::Result<Injection> {
-    let Strike { system, planned, roles } = strike;
-    let messages_of_run = system.messages().context("this run sees no single messages")?;
-    let view = roles.view(&system.names, planned.seed);
-    let links = plan::links_between(&messages.from, &messages.to, &view)?;
-    messages_of_run.begin(&planned.id, &links, messages);
-    let names: Vec<_> = links.iter().map(|(from, to)| format!("{from}->{to}")).collect();
-    let action = match names.as_slice() {
-        [link] => format!("{} on {link}", messages.describe()),
-        links => format!("{} on {} links", messages.describe(), links.len()),
-    };
-    let fault = MessageFault { id: planned.id.clone() };
-    Ok(Injection::new(action, json!({ "links": names }), fault))
+#[async_trait]
+impl Inject for Messages {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let InjectionContext { system, planned, roles } = context;
+        let messages_of_run = system.messages().context("this run sees no single messages")?;
+        let view = roles.view(&system.names, planned.seed);
+        let links = plan::links_between(&self.from, &self.to, &view)?;
+        messages_of_run.begin(&planned.id, &links, self);
+        let names: Vec<_> = links.iter().map(link_name).collect();
+        let action = match names.as_slice() {
+            [link] => format!("{} on {link}", self.describe()),
+            links => format!("{} on {} links", self.describe(), links.len()),
+        };
+        let fault = MessageFault { id: planned.id.clone() };
+        Ok(Injection::new(action, json!({ "links": names }), fault))
+    }
 }
 
 #[async_trait]
-impl InForce for MessageFault {
+impl Injected for MessageFault {
     /// Ends the fault and says what it did.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let links = system.messages().map(|messages| messages.end(&self.id)).unwrap_or_default();
@@ -54,10 +56,8 @@ impl InForce for MessageFault {
                 format!("of {seen} messages {}: {}", done.join(", "), kinds.join(", "))
             }
         };
-        let links: BTreeMap<_, _> = links
-            .iter()
-            .map(|((from, to), counters)| (format!("{from}->{to}"), counters))
-            .collect();
+        let links: BTreeMap<_, _> =
+            links.iter().map(|(link, counters)| (link_name(link), counters)).collect();
         let evidence = json!({ "touched": touched, "links": links });
         Effect { effective: total > 0, healed: true, effect, evidence }
     }

@@ -5,18 +5,17 @@
 //! run beside the others. The `scheduler` decides *when* faults begin and end, `events` observes
 //! the run for it.
 //!
-//! Each fault has a file, with a function that begins it and a type that heals it: `in_force` says
-//! what they have in common, and `active` calls them.
+//! Each fault has a file, which implements the traits of `injection`, and a row in `dispatch`.
 
-mod active;
 mod by_command;
 mod conditions;
 mod connections;
 mod deaths;
+mod dispatch;
 mod effect;
 mod events;
 mod hook;
-mod in_force;
+mod injection;
 mod injector;
 mod lines;
 mod members;

@@ -4,23 +4,23 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::bail;
 use async_trait::async_trait;
 use faultline_net::{
     Bursts, CutMode, Delay, Flapping, Impairment, LinkName, Links, Loss, Rate, Reorder, Rule, Tally,
 };
-use faultline_spec::plan::{self, CLIENTS, PlannedFault};
-use faultline_spec::workload::{Fault, Mode, Packets};
+use faultline_spec::plan::{self, CLIENTS, ClusterView, PlannedFault};
+use faultline_spec::workload::{Mode, Packets, Partition};
 use serde_json::{Value, json};
 
-use super::effect::{Effect, counted, merged};
-use super::in_force::{InForce, Injection, Strike};
+use super::effect::{Effect, counted, link_name, merged};
+use super::injection::{Inject, Injected, Injection, InjectionContext};
 use super::protocol::{ProtocolSnapshot, Touched};
 use super::roles::Roles;
 use super::system::TestedSystem;
 
 /// A fault on some links.
 struct NetworkFault {
+    spec: Box<dyn LinkFault>,
     id: String,
     links: Vec<LinkName>,
     mode: Option<Mode>,
@@ -39,67 +39,69 @@ struct NetworkPlan {
     action: String,
     links: Vec<LinkName>,
     rule: Rule,
+    /// The mode of a partition.
+    mode: Option<Mode>,
+    rebinds: bool,
 }
 
-/// Puts a partition or an impairment of packets in force.
-pub(super) fn begin(strike: Strike<'_>) -> anyhow::Result<Injection> {
-    let Strike { system, planned, roles } = strike;
-    let (network, id) = (&system.network, planned.id.as_str());
-    let NetworkPlan { action, links, rule } = resolve(system, planned, roles)?;
-    let probe = ProtocolSnapshot::start(system, &links);
-    apply(&**network, id, &links, &rule);
-    let mode = match &planned.fault {
-        Fault::Partition(partition) => Some(partition.mode),
-        _ => None,
-    };
-    let rebinds = matches!(&planned.fault, Fault::Packets(packets) if packets.rebind);
-    let rebound = match (mode, rebinds) {
-        (Some(Mode::Reject), _) => network.refuse(&links).map(|()| BTreeMap::new()),
-        (_, true) => network.rebind(&links),
-        _ => Ok(BTreeMap::new()),
-    };
-    let rebound = rebound.inspect_err(|_| drop(network.end(id)))?;
-    let key = if mode.is_some() { "cut" } else { "links" };
-    let evidence = json!({ key: links.iter().map(name).collect::<Vec<_>>() });
-    let fault = NetworkFault {
-        id: id.to_string(),
-        links,
-        mode,
-        rebound,
-        moves: 0,
-        moved: String::new(),
-        earlier: BTreeMap::new(),
-        probe,
-    };
-    Ok(Injection::new(action, evidence, fault))
+/// A fault that applies one rule to a set of links.
+trait LinkFault: Send + Sync {
+    fn plan(&self, view: &ClusterView<'_>, roles: &Roles) -> anyhow::Result<NetworkPlan>;
 }
 
-fn resolve(
-    system: &TestedSystem,
-    planned: &PlannedFault,
-    roles: &Roles,
-) -> anyhow::Result<NetworkPlan> {
-    let view = roles.view(&system.names, planned.seed);
-    Ok(match &planned.fault {
-        Fault::Partition(partition) => {
-            let cut = plan::partition(partition, &view)?;
-            let action = cut.describe(|node| roles.describe(node));
-            let mode = match partition.mode {
-                Mode::Drop | Mode::Reject => CutMode::Drop,
-                Mode::Hold => CutMode::Hold,
-            };
-            let flapping = partition.flapping;
-            let flapping = flapping.map(|flap| Flapping { up: flap.up, down: flap.down });
-            NetworkPlan { action, links: cut.links, rule: Rule::Cut { mode, flapping } }
-        }
-        Fault::Packets(packets) => {
-            let links = plan::packet_links(packets, &view)?;
-            let affected = counted(links.len() as u64, "link");
-            let action = format!("{} on {affected}", packets.describe());
-            NetworkPlan { action, links, rule: Rule::Impair(impairment(packets)) }
-        }
-        other => bail!("`{}` is no fault of the network", other.kind()),
-    })
+#[async_trait]
+impl<F: LinkFault + Clone + 'static> Inject for F {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let InjectionContext { system, planned, roles } = context;
+        let (network, id) = (&system.network, planned.id.as_str());
+        let view = roles.view(&system.names, planned.seed);
+        let NetworkPlan { action, links, rule, mode, rebinds } = self.plan(&view, roles)?;
+        let probe = ProtocolSnapshot::start(system, &links);
+        apply(&**network, id, &links, &rule);
+        let rebound = match (mode, rebinds) {
+            (Some(Mode::Reject), _) => network.refuse(&links).map(|()| BTreeMap::new()),
+            (_, true) => network.rebind(&links),
+            _ => Ok(BTreeMap::new()),
+        };
+        let rebound = rebound.inspect_err(|_| drop(network.end(id)))?;
+        let key = if mode.is_some() { "cut" } else { "links" };
+        let evidence = json!({ key: links.iter().map(link_name).collect::<Vec<_>>() });
+        let fault = NetworkFault {
+            spec: Box::new(self.clone()),
+            id: id.to_string(),
+            links,
+            mode,
+            rebound,
+            moves: 0,
+            moved: String::new(),
+            earlier: BTreeMap::new(),
+            probe,
+        };
+        Ok(Injection::new(action, evidence, fault))
+    }
+}
+
+impl LinkFault for Partition {
+    fn plan(&self, view: &ClusterView<'_>, roles: &Roles) -> anyhow::Result<NetworkPlan> {
+        let cut = plan::partition(self, view)?;
+        let action = cut.describe(|node| roles.describe(node));
+        let mode = match self.mode {
+            Mode::Drop | Mode::Reject => CutMode::Drop,
+            Mode::Hold => CutMode::Hold,
+        };
+        let flapping = self.flapping.map(|flap| Flapping { up: flap.up, down: flap.down });
+        let rule = Rule::Cut { mode, flapping };
+        Ok(NetworkPlan { action, links: cut.links, rule, mode: Some(self.mode), rebinds: false })
+    }
+}
+
+impl LinkFault for Packets {
+    fn plan(&self, view: &ClusterView<'_>, _roles: &Roles) -> anyhow::Result<NetworkPlan> {
+        let links = plan::packet_links(self, view)?;
+        let action = format!("{} on {}", self.describe(), counted(links.len() as u64, "link"));
+        let rule = Rule::Impair(impairment(self));
+        Ok(NetworkPlan { action, links, rule, mode: None, rebinds: self.rebind })
+    }
 }
 
 fn apply(network: &dyn Links, id: &str, links: &[LinkName], rule: &Rule) {
@@ -140,12 +142,8 @@ fn impairment(packets: &Packets) -> Impairment {
     }
 }
 
-fn name((from, to): &LinkName) -> String {
-    format!("{from}->{to}")
-}
-
 #[async_trait]
-impl InForce for NetworkFault {
+impl Injected for NetworkFault {
     /// Moves the fault to the links that it means now.
     fn follow(
         &mut self,
@@ -153,7 +151,8 @@ impl InForce for NetworkFault {
         planned: &PlannedFault,
         roles: &Roles,
     ) -> anyhow::Result<Option<String>> {
-        let NetworkPlan { action, links, rule } = resolve(system, planned, roles)?;
+        let view = roles.view(&system.names, planned.seed);
+        let NetworkPlan { action, links, rule, .. } = self.spec.plan(&view, roles)?;
         if links == self.links {
             return Ok(None);
         }
@@ -169,7 +168,7 @@ impl InForce for NetworkFault {
 
     /// Ends the fault and tells what it did.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
-        let Self { id, links: cut, mode, rebound, moves, moved, earlier, probe } = *self;
+        let Self { id, links: cut, mode, rebound, moves, moved, earlier, probe, .. } = *self;
         let network = &system.network;
         // The kernel stops refusing before the links are whole: what comes in between is dropped
         // and counted.
@@ -223,14 +222,14 @@ fn evidence(
     accepted: &anyhow::Result<bool>,
 ) -> Value {
     let links: BTreeMap<_, _> =
-        links.iter().map(|(link, tally)| (name(link), link_evidence(tally))).collect();
+        links.iter().map(|(link, tally)| (link_name(link), link_evidence(tally))).collect();
     let mut evidence = json!({ "links": links });
     if !rebound.is_empty() {
-        let ports = rebound.iter().map(|(link, ports)| (name(link), ports));
+        let ports = rebound.iter().map(|(link, ports)| (link_name(link), ports));
         evidence["rebound"] = json!(ports.collect::<BTreeMap<_, _>>());
     }
     if let Some(refused) = refused {
-        evidence["refused"] = json!(refused.iter().map(name).collect::<Vec<_>>());
+        evidence["refused"] = json!(refused.iter().map(link_name).collect::<Vec<_>>());
     }
     if let Err(error) = accepted {
         evidence["error"] = json!(format!("{error:#}"));

@@ -6,7 +6,7 @@ use faultline_spec::workload::{Target, Transfer};
 use serde_json::json;
 
 use super::effect::Effect;
-use super::in_force::{InForce, Injection};
+use super::injection::{Injected, Injection, Request};
 use super::members::voter;
 use super::operator::OperatorActions;
 use super::roles::Roles;
@@ -19,34 +19,37 @@ struct LeadershipTransfer {
     to: (String, u64),
 }
 
-/// Transfers the leadership. A node that leads already hands it to another first, and gets it back.
-pub(super) async fn begin(
-    transfer: &Transfer,
-    operator: &OperatorActions,
-    view: &ClusterView<'_>,
-    roles: &Roles,
-) -> anyhow::Result<Injection> {
-    let mut session = operator.session()?;
-    let mut from = session.leader().await?;
-    let voters = session.members().await?.voters;
-    let to = voter(&transfer.to, &voters, view)?;
-    if to == from.node {
-        let leader = Some(from.node.as_str());
-        let other = voter(&Target::Follower, &voters, &ClusterView { leader, ..*view })?;
-        let term = Some(session.hand_over(&other).await?);
-        (from.node, from.term) = (other, term);
+#[async_trait]
+impl Request for Transfer {
+    /// Transfers the leadership. A node that leads already hands it to another first, and gets it back.
+    async fn request(
+        &self,
+        operator: &OperatorActions,
+        view: &ClusterView<'_>,
+        roles: &Roles,
+    ) -> anyhow::Result<Injection> {
+        let mut session = operator.session()?;
+        let mut from = session.leader().await?;
+        let voters = session.members().await?.voters;
+        let to = voter(&self.to, &voters, view)?;
+        if to == from.node {
+            let leader = Some(from.node.as_str());
+            let other = voter(&Target::Follower, &voters, &ClusterView { leader, ..*view })?;
+            let term = Some(session.hand_over(&other).await?);
+            (from.node, from.term) = (other, term);
+        }
+        let term = session.hand_over(&to).await?;
+        let action = format!("{} transfers its leadership to {to}", roles.describe(&from.node));
+        let evidence = json!({
+            "from": { "node": from.node, "term": from.term },
+            "to": { "node": to, "term": term },
+        });
+        Ok(Injection::new(action, evidence, LeadershipTransfer { from, to: (to, term) }))
     }
-    let term = session.hand_over(&to).await?;
-    let action = format!("{} transfers its leadership to {to}", roles.describe(&from.node));
-    let evidence = json!({
-        "from": { "node": from.node, "term": from.term },
-        "to": { "node": to, "term": term },
-    });
-    Ok(Injection::new(action, evidence, LeadershipTransfer { from, to: (to, term) }))
 }
 
 #[async_trait]
-impl InForce for LeadershipTransfer {
+impl Injected for LeadershipTransfer {
     /// Says what was done. There is nothing to undo.
     async fn heal(self: Box<Self>, _system: &mut TestedSystem) -> Effect {
         let Self { from: Leader { node: from, term: old, .. }, to: (to, term) } = *self;

@@ -6,6 +6,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use anyhow::Context;
+use checker::nemesis::Effect;
 use checker::verdict::OutcomeCounts;
 use faultline_base::console::err;
 use faultline_base::recorder::{Line, Recorder};
@@ -117,14 +118,14 @@ impl TestBed {
     pub(super) fn show_progress(&self, workload: &Workload) -> AbortOnDropHandle<()> {
         let (recorder, observer) = (self.recorder.clone(), self.observer.clone());
         let drain = self.clients.drain_progress.clone();
-        let in_force = self.injector.in_force();
+        let actions = self.injector.actions();
         let total = workload.duration;
         AbortOnDropHandle::new(tokio::spawn(async move {
             let mut progress = Progress::new();
             let began = recorder.now();
             let mut last = (began, 0);
             loop {
-                let faults = in_force.borrow().clone();
+                let faults = actions.borrow().clone();
                 let draining = drain.lock().expect("no client panics").words();
                 let now = snapshot(&recorder, &observer, (began, total), faults, &mut last);
                 progress.update(&Snapshot { draining, ..now });
@@ -278,7 +279,7 @@ fn readable_switch(
     let messages = Arc::new(MessageLinks::new(&names, seed, journal));
     let relayed = workload.strikes_messages().then(|| workload.system.protocol_port(protocol));
     let mut switch = Switch::with_stand_ins(&names, relayed, seed)?;
-    let changes = |fault: &Fault| matches!(fault, Fault::Members(_) | Fault::Replace(_));
+    let changes = |fault: &Fault| fault.history_kind().has(Effect::ChangesMembers);
     let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
     let reading = Reading {
         protocol,

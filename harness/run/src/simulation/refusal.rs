@@ -10,11 +10,11 @@ use faultline_systems::load;
 /// Says what of a workload has no counterpart in a simulation, with its place in the file. Returns
 /// None if everything has.
 pub fn objections(path: &Path, workload: &Workload) -> Option<Diagnostics> {
-    let whole = objection_to_whole(workload).map(str::to_string);
-    load::object(path, workload, whole, |fault| fault.objection_to_simulation().map(str::to_string))
+    let whole = unsupported_system(workload).map(str::to_string);
+    load::object(path, workload, whole, |fault| load::unsupported_in_simulation(fault, workload))
 }
 
-fn objection_to_whole(workload: &Workload) -> Option<&'static str> {
+fn unsupported_system(workload: &Workload) -> Option<&'static str> {
     if !workload.system.is_reference() {
         return Some("only the reference node can be simulated (`system: { kind: raft }`)");
     }

@@ -28,7 +28,7 @@ impl Damage {
     /// Returns the damage that a fault does while it is in force.
     pub fn of(fault: &Fault, view: &ClusterView<'_>) -> Self {
         match fault.harm() {
-            Harm::Nothing => Self::default(),
+            Harm::Nothing | Harm::Unknown => Self::default(),
             Harm::NodesDown => {
                 let struck = fault.targets().into_iter();
                 let down = struck.flat_map(|(_, target)| targets(target, view).unwrap_or_default());

@@ -24,7 +24,7 @@ pub use self::find::find;
 pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::objection::object;
 use self::validate::{is_plain, validate};
-pub use self::validate::{objection_to, objection_to_name};
+pub use self::validate::{objection_to, objection_to_name, unsupported_in_simulation};
 use crate::described::file::SystemFile;
 
 /// Loads a workload from a file.

@@ -12,7 +12,7 @@ use vdso::{Clock, Measured};
 use super::report::Report;
 use crate::cluster::{ClockReport, Measurements};
 use crate::faults::effect::{Effect, counted};
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 
 /// Nodes whose clocks were changed.
@@ -31,46 +31,46 @@ struct Node {
     line: Value,
 }
 
-pub(in super::super) async fn begin(
-    change: &ClockChange,
-    strike: Strike<'_>,
-) -> anyhow::Result<Injection> {
-    let seed = strike.planned.seed;
-    let (cluster, names, roles) = strike.at(&change.node)?;
-    cluster.ensure_running(&names)?;
-    let is_reset = change.reset;
-    let (mut nodes, mut actions) = (Vec::new(), Vec::new());
-    for name in &names {
-        let own = clock_change(change, name, seed);
-        let action = words(&own, &roles.describe(name));
-        let began = match is_reset {
-            true => cluster.reset_clocks(name).await,
-            false => cluster.change_clocks(name, own).await,
-        };
-        match began {
-            Ok(began) => {
-                let mut line = json!({ "node": name, "pid": began.pid });
-                note(&mut line, "before_ns", &began.before);
-                note(&mut line, "during_ns", &began.during);
-                let (name, before, during) = (name.clone(), began.before, began.during);
-                nodes.push(Node { name, before, during, line });
-                actions.push(action);
-            }
-            Err(error) => {
-                // Undo the changes made so far, because the fault counts as not injected.
-                for Node { name, .. } in nodes.iter().filter(|_| !is_reset) {
-                    cluster.restore_clocks(name).await;
+#[async_trait]
+impl Inject for ClockChange {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let seed = context.planned.seed;
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_running(&names)?;
+        let is_reset = self.reset;
+        let (mut nodes, mut actions) = (Vec::new(), Vec::new());
+        for name in &names {
+            let own = clock_change(self, name, seed);
+            let action = words(&own, &roles.describe(name));
+            let began = match is_reset {
+                true => cluster.reset_clocks(name).await,
+                false => cluster.change_clocks(name, own).await,
+            };
+            match began {
+                Ok(began) => {
+                    let mut line = json!({ "node": name, "pid": began.pid });
+                    note(&mut line, "before_ns", &began.before);
+                    note(&mut line, "during_ns", &began.during);
+                    let (name, before, during) = (name.clone(), began.before, began.during);
+                    nodes.push(Node { name, before, during, line });
+                    actions.push(action);
                 }
-                return Err(error);
+                Err(error) => {
+                    // Undo the changes made so far, because the fault counts as not injected.
+                    for Node { name, .. } in nodes.iter().filter(|_| !is_reset) {
+                        cluster.restore_clocks(name).await;
+                    }
+                    return Err(error);
+                }
             }
         }
+        let lines = nodes.iter().map(|node| node.line.clone()).collect();
+        Ok(Injection::on_nodes(actions.join(", "), lines, ChangedClocks { is_reset, nodes }))
     }
-    let lines = nodes.iter().map(|node| node.line.clone()).collect();
-    Ok(Injection::on_nodes(actions.join(", "), lines, ChangedClocks { is_reset, nodes }))
 }
 
 #[async_trait]
-impl InForce for ChangedClocks {
+impl Injected for ChangedClocks {
     /// Sets the clocks right.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;

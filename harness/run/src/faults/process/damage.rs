@@ -8,10 +8,10 @@ use faultline_os::disk::damage::Damaged;
 use faultline_spec::workload::{EndedBy, FileDamage};
 use serde_json::{Value, json};
 
-use super::report::{Report, is_wanted};
+use super::report::{Report, exit_line, is_wanted};
 use crate::cluster::{Cluster, Copies, Ended};
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 
 /// Nodes whose files were damaged, or will be replaced by old ones.
@@ -35,38 +35,38 @@ struct Damage {
     files: anyhow::Result<(Damaged, String)>,
 }
 
-pub(in super::super) async fn begin(
-    fault: &FileDamage,
-    strike: Strike<'_>,
-) -> anyhow::Result<Injection> {
-    let seed = strike.planned.seed;
-    let (cluster, names, roles) = strike.at(&fault.node)?;
-    let who = roles.describe_all(&names);
-    let (mut nodes, action) = (
-        Vec::new(),
-        match fault.change() {
-            Some(change) => format!("damage {} of {who}: {}", fault.files, change.describe()),
-            None => format!("copy {} of {who}, to bring them back", fault.files),
-        },
-    );
-    match fault.change() {
-        Some(_) => cluster.ensure_up(&names)?,
-        None => cluster.ensure_running(&names)?,
+#[async_trait]
+impl Inject for FileDamage {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let seed = context.planned.seed;
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        let who = roles.describe_all(&names);
+        let (mut nodes, action) = (
+            Vec::new(),
+            match self.change() {
+                Some(change) => format!("damage {} of {who}: {}", self.files, change.describe()),
+                None => format!("copy {} of {who}, to bring them back", self.files),
+            },
+        );
+        match self.change() {
+            Some(_) => cluster.ensure_up(&names)?,
+            None => cluster.ensure_running(&names)?,
+        }
+        for name in &names {
+            let stage = match self.change() {
+                Some(change) => {
+                    let ended = cluster.kill(name).await?;
+                    let files = cluster.damage_files(name, (self, change, seed));
+                    Stage::Damaged(Damage { ended, files })
+                }
+                None => Stage::Copied(cluster.copy_files(name, self).await),
+            };
+            nodes.push((name.clone(), stage));
+        }
+        let lines = nodes.iter().map(|(name, stage)| stage.line(name)).collect();
+        let fault = self.clone();
+        Ok(Injection::on_nodes(action, lines, DamagedNodes { fault, seed, nodes }))
     }
-    for name in &names {
-        let stage = match fault.change() {
-            Some(change) => {
-                let ended = cluster.kill(name).await?;
-                let files = cluster.damage_files(name, (fault, change, seed));
-                Stage::Damaged(Damage { ended, files })
-            }
-            None => Stage::Copied(cluster.copy_files(name, fault).await),
-        };
-        nodes.push((name.clone(), stage));
-    }
-    let lines = nodes.iter().map(|(name, stage)| stage.line(name)).collect();
-    let fault = fault.clone();
-    Ok(Injection::on_nodes(action, lines, DamagedNodes { fault, seed, nodes }))
 }
 
 impl Stage {
@@ -81,7 +81,7 @@ impl Stage {
 
 impl Damage {
     fn line(&self, node: &str) -> Value {
-        let mut line = json!({ "node": node, "pid": self.ended.pid, "status": self.ended.status });
+        let mut line = exit_line(node, &self.ended);
         match &self.files {
             Ok((damaged, originals)) => {
                 line["matched"] = json!(damaged.matched);
@@ -106,7 +106,7 @@ impl Damage {
 }
 
 #[async_trait]
-impl InForce for DamagedNodes {
+impl Injected for DamagedNodes {
     /// Brings old files back if that is the fault, and restarts the nodes on what they have.
     ///
     /// Our own node repairs its disk. Any other program may refuse damaged data: it then stays

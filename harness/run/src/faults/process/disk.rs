@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::report::Report;
 use crate::cluster::{COULD_NOT_GO_ON, Exit};
 use crate::faults::effect::{Effect, counted};
-use crate::faults::in_force::{InForce, Injection, Strike, Threat};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use crate::faults::system::TestedSystem;
 
 /// Nodes with a bad disk.
@@ -32,23 +32,26 @@ struct Node {
     gave_up: Option<Exit>,
 }
 
-pub(in super::super) fn begin(fault: &Disk, strike: Strike<'_>) -> anyhow::Result<Injection> {
-    let (id, seed) = (strike.planned.id.as_str(), strike.planned.seed);
-    let (cluster, names, roles) = strike.at(&fault.node)?;
-    let mut nodes = Vec::new();
-    for name in &names {
-        let (pid, calls) = (cluster.pid(name)?, cluster.file_calls(name)?);
-        nodes.push(Node { name: name.clone(), pid, calls, gave_up: None });
+#[async_trait]
+impl Inject for Disk {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (id, seed) = (context.planned.id.as_str(), context.planned.seed);
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        let mut nodes = Vec::new();
+        for name in &names {
+            let (pid, calls) = (cluster.pid(name)?, cluster.file_calls(name)?);
+            nodes.push(Node { name: name.clone(), pid, calls, gave_up: None });
+        }
+        for (number, node) in nodes.iter().enumerate() {
+            node.calls.begin(id, self, seed.wrapping_add(number as u64));
+        }
+        let (on, what) = (self.on.name(), self.disturbance().describe());
+        let action = format!("{on} of {} on {} {what}", self.files, roles.describe_all(&names));
+        let lines = nodes.iter().map(Node::line).collect();
+        let is_broken = self.error == Some(DiskError::Io);
+        let disturbed = DisturbedNodes { id: id.to_string(), is_broken, nodes };
+        Ok(Injection::on_nodes(action, lines, disturbed))
     }
-    for (number, node) in nodes.iter().enumerate() {
-        node.calls.begin(id, fault, seed.wrapping_add(number as u64));
-    }
-    let (on, what) = (fault.on.name(), fault.disturbance().describe());
-    let action = format!("{on} of {} on {} {what}", fault.files, roles.describe_all(&names));
-    let lines = nodes.iter().map(Node::line).collect();
-    let is_broken = fault.error == Some(DiskError::Io);
-    let disturbed = DisturbedNodes { id: id.to_string(), is_broken, nodes };
-    Ok(Injection::on_nodes(action, lines, disturbed))
 }
 
 impl Node {
@@ -69,7 +72,7 @@ impl DisturbedNodes {
 }
 
 #[async_trait]
-impl InForce for DisturbedNodes {
+impl Injected for DisturbedNodes {
     /// Whether the fault explains the exit of a node. It does if an operation of this process was
     /// disturbed and the node reported that it could not continue, but not if it crashed.
     ///
@@ -120,10 +123,7 @@ impl InForce for DisturbedNodes {
                 report.nodes.push(line);
                 continue;
             };
-            line["status"] = json!(exit.status);
-            line["log"] = json!(exit.last_lines);
-            let done = format!("{done}, gave up ({})", exit.status);
-            report.bring_back(cluster, &node.name, done, line).await;
+            report.bring_back_after(cluster, exit, &done, line).await;
         }
         report.effect()
     }

@@ -7,10 +7,10 @@ use faultline_spec::workload::fault::{EndedBy, Kill, Terminate};
 use serde_json::{Value, json};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::report::{Report, is_wanted, past};
+use super::report::{Report, exit_line, is_wanted, past};
 use crate::cluster::Ended;
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 use crate::observer::Leader;
 
@@ -25,48 +25,47 @@ struct StoppedNodes {
     succession: Option<(Leader, AbortOnDropHandle<Option<Leader>>)>,
 }
 
-pub(in super::super) async fn kill(kill: &Kill, strike: Strike<'_>) -> anyhow::Result<Injection> {
-    let (cluster, names, roles) = strike.at(&kill.node)?;
-    cluster.ensure_up(&names)?;
-    let mut nodes = Vec::new();
-    for name in &names {
-        nodes.push((name.clone(), cluster.kill(name).await?));
+#[async_trait]
+impl Inject for Kill {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_up(&names)?;
+        let mut nodes = Vec::new();
+        for name in &names {
+            nodes.push((name.clone(), cluster.kill(name).await?));
+        }
+        let action = format!("kill {}", roles.describe_all(&names));
+        Ok(stopped(action, StoppedNodes { how: EndedBy::Kill, nodes, succession: None }))
     }
-    let action = format!("kill {}", roles.describe_all(&names));
-    Ok(stopped(action, StoppedNodes { how: EndedBy::Kill, nodes, succession: None }))
 }
 
-pub(in super::super) async fn terminate(
-    terminate: &Terminate,
-    strike: Strike<'_>,
-) -> anyhow::Result<Injection> {
-    let observer = strike.system.observer.clone();
-    let (cluster, names, roles) = strike.at(&terminate.node)?;
-    cluster.ensure_running(&names)?;
-    let mut nodes = Vec::new();
-    for name in &names {
-        nodes.push((name.clone(), cluster.terminate(name).await?));
+#[async_trait]
+impl Inject for Terminate {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let observer = context.system.observer.clone();
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_running(&names)?;
+        let mut nodes = Vec::new();
+        for name in &names {
+            nodes.push((name.clone(), cluster.terminate(name).await?));
+        }
+        let terminated = roles.leader.clone().filter(|leader| names.contains(&leader.node));
+        let succession = terminated.map(|leader| {
+            let before = leader.clone();
+            let next = async move {
+                let next = observer.find_leader(SUCCESSOR_LIMIT).await;
+                next.filter(|next| next.succeeds(&before))
+            };
+            (leader, AbortOnDropHandle::new(tokio::spawn(next)))
+        });
+        let action = format!("terminate {}", roles.describe_all(&names));
+        Ok(stopped(action, StoppedNodes { how: EndedBy::Terminate, nodes, succession }))
     }
-    let terminated = roles.leader.clone().filter(|leader| names.contains(&leader.node));
-    let succession = terminated.map(|leader| {
-        let before = leader.clone();
-        let next = async move {
-            let next = observer.find_leader(SUCCESSOR_LIMIT).await;
-            next.filter(|next| next.succeeds(&before))
-        };
-        (leader, AbortOnDropHandle::new(tokio::spawn(next)))
-    });
-    let action = format!("terminate {}", roles.describe_all(&names));
-    Ok(stopped(action, StoppedNodes { how: EndedBy::Terminate, nodes, succession }))
 }
 
 fn stopped(action: String, stopped: StoppedNodes) -> Injection {
-    let lines = stopped.nodes.iter().map(line).collect();
+    let lines = stopped.nodes.iter().map(|(node, ended)| exit_line(node, ended)).collect();
     Injection::on_nodes(action, lines, stopped)
-}
-
-fn line((node, ended): &(String, Ended)) -> Value {
-    json!({ "node": node, "pid": ended.pid, "status": ended.status })
 }
 
 fn leader_value(leader: &Leader) -> Value {
@@ -74,17 +73,17 @@ fn leader_value(leader: &Leader) -> Value {
 }
 
 #[async_trait]
-impl InForce for StoppedNodes {
+impl Injected for StoppedNodes {
     /// Restarts the nodes from their data on disk.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;
         let Self { how, nodes, succession } = *self;
         let mut report = Report::new();
-        for node in nodes {
-            let (name, Ended { pid, status }) = &node;
+        for (name, ended) in &nodes {
+            let Ended { pid, status } = ended;
             report.effective &= is_wanted(how, status);
             let done = format!("pid {pid} {} ({status})", past(how));
-            report.bring_back(cluster, name, done, line(&node)).await;
+            report.bring_back(cluster, name, done, exit_line(name, ended)).await;
         }
         let Some((leader, next)) = succession else { return report.effect() };
         let next = next.await.unwrap_or_default();

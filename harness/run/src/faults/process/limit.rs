@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::report::Report;
 use crate::cluster::{COULD_NOT_GO_ON, Exit, Limited};
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike, Threat};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use crate::faults::system::TestedSystem;
 
 /// The error message of a program that gets no file descriptor (EMFILE). The C libraries, Rust and
@@ -30,25 +30,29 @@ struct Node {
     gave_up: Option<Exit>,
 }
 
-pub(in super::super) fn begin(limit: &Limit, strike: Strike<'_>) -> anyhow::Result<Injection> {
-    let (cluster, names, roles) = strike.at(&limit.node)?;
-    cluster.ensure_up(&names)?;
-    let mut nodes = Vec::new();
-    for name in &names {
-        match cluster.limit_open_files(name, limit.open_files) {
-            Ok(limited) => nodes.push(Node { name: name.clone(), limited, gave_up: None }),
-            Err(error) => {
-                // Undo the limits set so far, because the fault counts as not injected.
-                for Node { name, limited, .. } in &nodes {
-                    let _ = cluster.lift_limit(name, limited);
+#[async_trait]
+impl Inject for Limit {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_up(&names)?;
+        let mut nodes = Vec::new();
+        for name in &names {
+            match cluster.limit_open_files(name, self.open_files) {
+                Ok(limited) => nodes.push(Node { name: name.clone(), limited, gave_up: None }),
+                Err(error) => {
+                    // Undo the limits set so far, because the fault counts as not injected.
+                    for Node { name, limited, .. } in &nodes {
+                        let _ = cluster.lift_limit(name, limited);
+                    }
+                    return Err(error);
                 }
-                return Err(error);
             }
         }
+        let action =
+            format!("limit {} to {} open files", roles.describe_all(&names), self.open_files);
+        let lines = nodes.iter().map(Node::line).collect();
+        Ok(Injection::on_nodes(action, lines, LimitedNodes { nodes }))
     }
-    let action = format!("limit {} to {} open files", roles.describe_all(&names), limit.open_files);
-    let lines = nodes.iter().map(Node::line).collect();
-    Ok(Injection::on_nodes(action, lines, LimitedNodes { nodes }))
 }
 
 impl Node {
@@ -76,7 +80,7 @@ impl Node {
 }
 
 #[async_trait]
-impl InForce for LimitedNodes {
+impl Injected for LimitedNodes {
     /// Whether the fault explains the exit of a node. It does if the node reported that it could
     /// not continue, but not if it crashed.
     ///
@@ -111,10 +115,7 @@ impl InForce for LimitedNodes {
             line["complaints"] = json!(complaints);
             let done = format!("pid {pid} limited to {after} open files, {complaints} complaints");
             if let Some(exit) = &node.gave_up {
-                line["status"] = json!(exit.status);
-                line["log"] = json!(exit.last_lines);
-                let done = format!("{done}, gave up ({})", exit.status);
-                report.bring_back(cluster, &node.name, done, line).await;
+                report.bring_back_after(cluster, exit, &done, line).await;
                 continue;
             }
             if complaints > 0 {

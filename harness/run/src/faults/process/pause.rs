@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::report::Report;
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 
 /// Nodes that were paused, with their pids and the process state that the kernel reported.
@@ -14,35 +14,36 @@ struct PausedNodes {
     nodes: Vec<(String, u32, char)>,
 }
 
-pub(in super::super) async fn begin(
-    pause: &Pause,
-    strike: Strike<'_>,
-) -> anyhow::Result<Injection> {
-    let (cluster, names, roles) = strike.at(&pause.node)?;
-    cluster.ensure_running(&names)?;
-    let mut nodes = Vec::new();
-    for name in &names {
-        match cluster.pause(name).await {
-            Ok((pid, state)) => nodes.push((name.clone(), pid, state)),
-            Err(mut error) => {
-                // Resume the nodes paused so far, because the fault counts as not injected.
-                for (name, pid, _) in nodes {
-                    if let Err(worse) = cluster.resume(&name, pid).await {
-                        error = error.context(format!("{worse:#}"));
+#[async_trait]
+impl Inject for Pause {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_running(&names)?;
+        let mut nodes = Vec::new();
+        for name in &names {
+            match cluster.pause(name).await {
+                Ok((pid, state)) => nodes.push((name.clone(), pid, state)),
+                Err(mut error) => {
+                    // Resume the nodes paused so far, because the fault counts as not injected.
+                    for (name, pid, _) in nodes {
+                        if let Err(worse) = cluster.resume(&name, pid).await {
+                            error = error.context(format!("{worse:#}"));
+                        }
                     }
+                    return Err(error);
                 }
-                return Err(error);
             }
         }
+        let line =
+            |(node, pid, state): &(_, _, _)| json!({ "node": node, "pid": pid, "state": state });
+        let lines = nodes.iter().map(line).collect();
+        let action = format!("pause {}", roles.describe_all(&names));
+        Ok(Injection::on_nodes(action, lines, PausedNodes { nodes }))
     }
-    let line = |(node, pid, state): &(_, _, _)| json!({ "node": node, "pid": pid, "state": state });
-    let lines = nodes.iter().map(line).collect();
-    let action = format!("pause {}", roles.describe_all(&names));
-    Ok(Injection::on_nodes(action, lines, PausedNodes { nodes }))
 }
 
 #[async_trait]
-impl InForce for PausedNodes {
+impl Injected for PausedNodes {
     /// Resumes the nodes (SIGCONT).
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;

@@ -8,10 +8,10 @@ use faultline_spec::workload::{self, EndedBy, PowerLoss};
 use lossyfs::{Loss, TornWrite};
 use serde_json::{Value, json};
 
-use super::report::{Report, is_wanted};
+use super::report::{Report, exit_line, is_wanted};
 use crate::cluster::PowerLost;
 use crate::faults::effect::{Effect, counted};
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 
 /// Nodes that lost their power.
@@ -19,24 +19,24 @@ struct PowerlessNodes {
     nodes: Vec<PowerLost>,
 }
 
-pub(in super::super) async fn begin(
-    fault: &PowerLoss,
-    strike: Strike<'_>,
-) -> anyhow::Result<Injection> {
-    let mut random = stream(strike.planned.seed, "torn writes");
-    let (cluster, names, roles) = strike.at(&fault.node)?;
-    let torn = fault.torn.map(|torn| match torn.of {
-        workload::TornWrite::Last => TornWrite::Last,
-        workload::TornWrite::Random => TornWrite::Random,
-    });
-    let nodes = cluster.lose_power(&names, torn, &mut |bound| random.below(bound)).await?;
-    let action = format!("cut the power of {}", roles.describe_all(&names));
-    let lines = nodes.iter().map(line).collect();
-    Ok(Injection::on_nodes(action, lines, PowerlessNodes { nodes }))
+#[async_trait]
+impl Inject for PowerLoss {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let mut random = stream(context.planned.seed, "torn writes");
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        let torn = self.torn.map(|torn| match torn.of {
+            workload::TornWrite::Last => TornWrite::Last,
+            workload::TornWrite::Random => TornWrite::Random,
+        });
+        let nodes = cluster.lose_power(&names, torn, &mut |bound| random.below(bound)).await?;
+        let action = format!("cut the power of {}", roles.describe_all(&names));
+        let lines = nodes.iter().map(line).collect();
+        Ok(Injection::on_nodes(action, lines, PowerlessNodes { nodes }))
+    }
 }
 
 #[async_trait]
-impl InForce for PowerlessNodes {
+impl Injected for PowerlessNodes {
     /// Restarts the nodes with what was durable.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;
@@ -75,7 +75,7 @@ fn words(loss: &Loss) -> String {
 
 fn line(lost: &PowerLost) -> Value {
     let PowerLost { node, ended, loss } = lost;
-    let mut line = json!({ "node": node, "pid": ended.pid, "status": ended.status });
+    let mut line = exit_line(node, ended);
     let Some(loss) = loss else { return line };
     let file = |(path, bytes): &(std::path::PathBuf, u64)| json!({ "file": path.to_string_lossy(), "bytes": bytes });
     line["lost"] = json!({

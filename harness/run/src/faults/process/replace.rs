@@ -14,10 +14,10 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::report::{Report, is_wanted};
+use super::report::{Report, exit_line, is_wanted};
 use crate::cluster::Ended;
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::operator::OperatorActions;
 use crate::faults::system::TestedSystem;
 
@@ -42,25 +42,25 @@ struct ReplacedNode {
     added: Option<Answer>,
 }
 
-pub(in super::super) async fn begin(
-    replace: &Replace,
-    strike: Strike<'_>,
-) -> anyhow::Result<Injection> {
-    let (system, all) = (strike.system.system.clone(), strike.system.names.clone());
-    let (cluster, names, roles) = strike.at(&replace.node)?;
-    let [node] = names.as_slice() else { bail!("one node is meant") };
-    cluster.ensure_up(&names)?;
-    let ended = cluster.kill(node).await?;
-    let aside = cluster.set_data_aside(node).map_err(|error| format!("{error:#}"));
-    let others = all.into_iter().filter(|name| name != node).collect();
-    let operator = MemberOperator { system, node: node.clone(), others };
-    let removal = operator.clone();
-    let removal = tokio::spawn(async move { removal.insist(MemberChange::Remove).await });
-    let removal = AbortOnDropHandle::new(removal);
-    let (node, removed, added) = (node.clone(), None, None);
-    let action = format!("kill and remove {}", roles.describe(&node));
-    let replaced = ReplacedNode { node, ended, aside, operator, removal, removed, added };
-    Ok(Injection::on_nodes(action, vec![replaced.line()], replaced))
+#[async_trait]
+impl Inject for Replace {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (system, all) = (context.system.system.clone(), context.system.names.clone());
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        let [node] = names.as_slice() else { bail!("one node is meant") };
+        cluster.ensure_up(&names)?;
+        let ended = cluster.kill(node).await?;
+        let aside = cluster.set_data_aside(node).map_err(|error| format!("{error:#}"));
+        let others = all.into_iter().filter(|name| name != node).collect();
+        let operator = MemberOperator { system, node: node.clone(), others };
+        let removal = operator.clone();
+        let removal = tokio::spawn(async move { removal.insist(MemberChange::Remove).await });
+        let removal = AbortOnDropHandle::new(removal);
+        let (node, removed, added) = (node.clone(), None, None);
+        let action = format!("kill and remove {}", roles.describe(&node));
+        let replaced = ReplacedNode { node, ended, aside, operator, removal, removed, added };
+        Ok(Injection::on_nodes(action, vec![replaced.line()], replaced))
+    }
 }
 
 impl ReplacedNode {
@@ -74,8 +74,7 @@ impl ReplacedNode {
     }
 
     fn line(&self) -> Value {
-        let Ended { pid, status } = &self.ended;
-        let mut line = json!({ "node": self.node, "pid": pid, "status": status });
+        let mut line = exit_line(&self.node, &self.ended);
         match &self.aside {
             Ok(aside) => line["aside"] = json!(aside),
             Err(why) => line["error"] = json!(why),
@@ -85,7 +84,7 @@ impl ReplacedNode {
 }
 
 #[async_trait]
-impl InForce for ReplacedNode {
+impl Injected for ReplacedNode {
     fn must_ask(&self, run_is_over: bool) -> bool {
         !run_is_over
     }

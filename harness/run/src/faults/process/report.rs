@@ -3,7 +3,7 @@
 use faultline_spec::workload::EndedBy;
 use serde_json::{Value, json};
 
-use crate::cluster::{Cluster, StartError};
+use crate::cluster::{Cluster, Ended, Exit, StartError};
 use crate::faults::effect::Effect;
 
 /// Whether a process shut down in an orderly way. Some programs end by the signal itself, or exit
@@ -75,6 +75,25 @@ impl Report {
         }
         self.nodes.push(line);
     }
+
+    /// Like [`Self::bring_back`], for a node that exited because of the fault.
+    pub(super) async fn bring_back_after(
+        &mut self,
+        cluster: &mut Cluster,
+        exit: &Exit,
+        done: &str,
+        mut line: Value,
+    ) {
+        line["status"] = json!(exit.status);
+        line["log"] = json!(exit.last_lines);
+        let done = format!("{done}, gave up ({})", exit.status);
+        self.bring_back(cluster, &exit.node, done, line).await;
+    }
+}
+
+/// Returns the evidence that a fault ended the process of a node.
+pub(super) fn exit_line(node: &str, ended: &Ended) -> Value {
+    json!({ "node": node, "pid": ended.pid, "status": ended.status })
 }
 
 /// Whether a process ended as intended.

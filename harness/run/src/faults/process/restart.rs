@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::report::{Report, is_wanted, past};
 use crate::cluster::{Cluster, Ended};
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 
 /// Nodes that are being restarted.
@@ -37,27 +37,27 @@ struct Round {
     started: Result<(u32, u64), String>,
 }
 
-pub(in super::super) async fn begin(
-    restart: &Restart,
-    strike: Strike<'_>,
-) -> anyhow::Result<Injection> {
-    let (cluster, names, roles) = strike.at(&restart.node)?;
-    cluster.ensure_running(&names)?;
-    let new = |node: &String| Restarted { node: node.clone(), rounds: Vec::new(), skipped: 0 };
-    let (how, every) = (restart.how, restart.every);
-    let nodes = names.iter().map(new).collect();
-    let mut restarting = RestartedNodes { how, every, next: Instant::now(), nodes };
-    restarting.round(cluster).await;
-    let verb = match how {
-        EndedBy::Kill => "kill",
-        EndedBy::Terminate => "terminate",
-    };
-    let mut action = format!("{verb} and restart {}", roles.describe_all(&names));
-    if let Some(every) = every {
-        action += &format!(" every {}", faultline_spec::workload::duration_words(every));
+#[async_trait]
+impl Inject for Restart {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_running(&names)?;
+        let new = |node: &String| Restarted { node: node.clone(), rounds: Vec::new(), skipped: 0 };
+        let (how, every) = (self.how, self.every);
+        let nodes = names.iter().map(new).collect();
+        let mut restarting = RestartedNodes { how, every, next: Instant::now(), nodes };
+        restarting.round(cluster).await;
+        let verb = match how {
+            EndedBy::Kill => "kill",
+            EndedBy::Terminate => "terminate",
+        };
+        let mut action = format!("{verb} and restart {}", roles.describe_all(&names));
+        if let Some(every) = every {
+            action += &format!(" every {}", faultline_spec::workload::duration_words(every));
+        }
+        let lines = restarting.nodes.iter().map(Restarted::line).collect();
+        Ok(Injection::on_nodes(action, lines, restarting))
     }
-    let lines = restarting.nodes.iter().map(Restarted::line).collect();
-    Ok(Injection::on_nodes(action, lines, restarting))
 }
 
 impl RestartedNodes {
@@ -84,12 +84,12 @@ impl RestartedNodes {
 }
 
 #[async_trait]
-impl InForce for RestartedNodes {
-    fn next_strike(&self) -> Option<Instant> {
+impl Injected for RestartedNodes {
+    fn next_repeat(&self) -> Option<Instant> {
         self.every.map(|_| self.next)
     }
 
-    async fn strike_again(&mut self, cluster: &mut Cluster) {
+    async fn repeat(&mut self, cluster: &mut Cluster) {
         self.round(cluster).await;
     }
 

@@ -10,7 +10,7 @@ use serde_json::json;
 use super::report::Report;
 use crate::cluster::Starved;
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 
 /// Nodes that are being starved, with their pids.
@@ -18,20 +18,23 @@ struct StarvedNodes {
     nodes: Vec<(String, u32)>,
 }
 
-pub(in super::super) fn begin(starve: &Starve, strike: Strike<'_>) -> anyhow::Result<Injection> {
-    let (cluster, names, roles) = strike.at(&starve.node)?;
-    cluster.ensure_running(&names)?;
-    let mut nodes = Vec::new();
-    for name in &names {
-        nodes.push((name.clone(), cluster.starve(name, starve.cpu, starve.cycle)?));
+#[async_trait]
+impl Inject for Starve {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_running(&names)?;
+        let mut nodes = Vec::new();
+        for name in &names {
+            nodes.push((name.clone(), cluster.starve(name, self.cpu, self.cycle)?));
+        }
+        let lines = nodes.iter().map(|(node, pid)| json!({ "node": node, "pid": pid })).collect();
+        let action = format!("starve {} to {}", roles.describe_all(&names), share_words(self.cpu));
+        Ok(Injection::on_nodes(action, lines, StarvedNodes { nodes }))
     }
-    let lines = nodes.iter().map(|(node, pid)| json!({ "node": node, "pid": pid })).collect();
-    let action = format!("starve {} to {}", roles.describe_all(&names), share_words(starve.cpu));
-    Ok(Injection::on_nodes(action, lines, StarvedNodes { nodes }))
 }
 
 #[async_trait]
-impl InForce for StarvedNodes {
+impl Injected for StarvedNodes {
     /// Ends the starvation and lets the nodes run freely.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;

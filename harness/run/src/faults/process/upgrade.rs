@@ -6,10 +6,10 @@ use async_trait::async_trait;
 use faultline_spec::workload::{Upgrade, Version};
 use serde_json::{Value, json};
 
-use super::report::{Report, is_orderly};
+use super::report::{Report, exit_line, is_orderly};
 use crate::cluster::Ended;
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 
 /// Nodes that were upgraded.
@@ -32,37 +32,36 @@ struct Started {
     runs_next: bool,
 }
 
-pub(in super::super) async fn begin(
-    upgrade: &Upgrade,
-    strike: Strike<'_>,
-) -> anyhow::Result<Injection> {
-    let (cluster, names, roles) = strike.at(&upgrade.node)?;
-    cluster.ensure_running(&names)?;
-    let mut nodes = Vec::new();
-    for name in &names {
-        let ended = cluster.terminate(name).await?;
-        cluster.set_upgraded(name, upgrade.to == Version::Next);
-        let started = match cluster.restart(name).await {
-            Ok((pid, incarnation)) => {
-                Ok(Started { pid, incarnation, runs_next: cluster.runs_its_program(name) })
-            }
-            Err(error) => Err(format!("{error:#}")),
+#[async_trait]
+impl Inject for Upgrade {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_running(&names)?;
+        let mut nodes = Vec::new();
+        for name in &names {
+            let ended = cluster.terminate(name).await?;
+            cluster.set_upgraded(name, self.to == Version::Next);
+            let started = match cluster.restart(name).await {
+                Ok((pid, incarnation)) => {
+                    Ok(Started { pid, incarnation, runs_next: cluster.runs_its_program(name) })
+                }
+                Err(error) => Err(format!("{error:#}")),
+            };
+            nodes.push(Node { name: name.clone(), ended, started });
+        }
+        let verb = match self.to {
+            Version::Next => "upgrade",
+            Version::Original => "downgrade",
         };
-        nodes.push(Node { name: name.clone(), ended, started });
+        let action = format!("{verb} {}", roles.describe_all(&names));
+        let lines = nodes.iter().map(Node::line).collect();
+        Ok(Injection::on_nodes(action, lines, UpgradedNodes { to: self.to, nodes }))
     }
-    let verb = match upgrade.to {
-        Version::Next => "upgrade",
-        Version::Original => "downgrade",
-    };
-    let action = format!("{verb} {}", roles.describe_all(&names));
-    let lines = nodes.iter().map(Node::line).collect();
-    Ok(Injection::on_nodes(action, lines, UpgradedNodes { to: upgrade.to, nodes }))
 }
 
 impl Node {
     fn line(&self) -> Value {
-        let Ended { pid, status } = &self.ended;
-        let mut line = json!({ "node": self.name, "pid": pid, "status": status });
+        let mut line = exit_line(&self.name, &self.ended);
         match &self.started {
             Ok(Started { pid, incarnation, runs_next }) => {
                 line["new_pid"] = json!(pid);
@@ -76,7 +75,7 @@ impl Node {
 }
 
 #[async_trait]
-impl InForce for UpgradedNodes {
+impl Injected for UpgradedNodes {
     /// Reports the upgrades, which are permanent. A node that did not start with the new binary is
     /// restarted with the old one.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {

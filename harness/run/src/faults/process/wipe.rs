@@ -6,10 +6,10 @@ use async_trait::async_trait;
 use faultline_spec::workload::fault::{EndedBy, Wipe};
 use serde_json::{Value, json};
 
-use super::report::{Report, is_wanted};
+use super::report::{Report, exit_line, is_wanted};
 use crate::cluster::Ended;
 use crate::faults::effect::Effect;
-use crate::faults::in_force::{InForce, Injection, Strike};
+use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 
 /// Nodes that were killed and whose data was set aside.
@@ -17,22 +17,25 @@ struct WipedNodes {
     nodes: Vec<(String, Ended, Result<String, String>)>,
 }
 
-pub(in super::super) async fn begin(wipe: &Wipe, strike: Strike<'_>) -> anyhow::Result<Injection> {
-    let (cluster, names, roles) = strike.at(&wipe.node)?;
-    cluster.ensure_up(&names)?;
-    let mut nodes = Vec::new();
-    for name in &names {
-        let ended = cluster.kill(name).await?;
-        let aside = cluster.set_data_aside(name).map_err(|error| format!("{error:#}"));
-        nodes.push((name.clone(), ended, aside));
+#[async_trait]
+impl Inject for Wipe {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let (cluster, names, roles) = context.resolve(&self.node)?;
+        cluster.ensure_up(&names)?;
+        let mut nodes = Vec::new();
+        for name in &names {
+            let ended = cluster.kill(name).await?;
+            let aside = cluster.set_data_aside(name).map_err(|error| format!("{error:#}"));
+            nodes.push((name.clone(), ended, aside));
+        }
+        let lines = nodes.iter().map(line).collect();
+        let action = format!("wipe {}", roles.describe_all(&names));
+        Ok(Injection::on_nodes(action, lines, WipedNodes { nodes }))
     }
-    let lines = nodes.iter().map(line).collect();
-    let action = format!("wipe {}", roles.describe_all(&names));
-    Ok(Injection::on_nodes(action, lines, WipedNodes { nodes }))
 }
 
 fn line((node, ended, aside): &(String, Ended, Result<String, String>)) -> Value {
-    let mut line = json!({ "node": node, "pid": ended.pid, "status": ended.status });
+    let mut line = exit_line(node, ended);
     match aside {
         Ok(aside) => line["aside"] = json!(aside),
         Err(why) => line["error"] = json!(why),
@@ -41,7 +44,7 @@ fn line((node, ended, aside): &(String, Ended, Result<String, String>)) -> Value
 }
 
 #[async_trait]
-impl InForce for WipedNodes {
+impl Injected for WipedNodes {
     /// Restarts the nodes with an empty disk.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;

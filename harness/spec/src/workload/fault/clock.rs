@@ -7,7 +7,7 @@ use std::time::Duration;
 use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::{FaultKind, Harm, Objections};
+use super::{Errors, FaultSpec, Harm};
 use crate::capability::Capability;
 use crate::workload::{Target, units};
 use crate::yaml::schema;
@@ -97,8 +97,7 @@ impl ClockChange {
     }
 }
 
-impl FaultKind for ClockChange {
-    const EVENTS: (&'static str, &'static str) = ("change-clock", "restore-clock");
+impl FaultSpec for ClockChange {
     const NEEDS: &'static [Capability] = &[Capability::Clocks];
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
@@ -111,44 +110,34 @@ impl FaultKind for ClockChange {
         if self.which == WhichClocks::Wall { Harm::Nothing } else { Harm::NodesDown }
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
+    fn validate(&self, errors: &mut Errors<'_>) {
         let Self { jump, rate, strobe, reset, .. } = self;
         let changes = jump.is_some() || rate.is_some() || strobe.is_some();
         let nothing = "the clock fault has no effect: set `jump`, `rate` or `strobe`";
-        objections.require(changes || *reset, &[], nothing);
+        errors.require(changes || *reset, &[], nothing);
         let message = "`reset` removes clock skew and cannot be combined with other changes";
-        objections.require(!(changes && *reset), &["reset"], message);
+        errors.require(!(changes && *reset), &["reset"], message);
         let zero = Some(Amount { least: 0, most: 0 });
-        objections.require(*jump != zero, &["jump"], "a jump of 0 does nothing");
+        errors.require(*jump != zero, &["jump"], "a jump of 0 does nothing");
         let possible = rate.is_none_or(|rate| Self::RATE.contains(&rate));
-        objections.require(possible, &["rate"], "must be from 0.01 to 100 times real time");
-        objections.require(*rate != Some(1.0), &["rate"], "a rate of 1 causes no clock drift");
+        errors.require(possible, &["rate"], "must be from 0.01 to 100 times real time");
+        errors.require(*rate != Some(1.0), &["rate"], "a rate of 1 causes no clock drift");
         let slow = strobe.is_none_or(|strobe| strobe.every >= Self::STROBE_EVERY_MIN);
         let message = "must be at least 1ms";
-        objections.require(slow, &["strobe", "every"], message);
+        errors.require(slow, &["strobe", "every"], message);
         let moves = strobe.is_none_or(|strobe| Some(strobe.by) != zero);
-        objections.require(moves, &["strobe", "by"], "a change of 0 has no effect");
+        errors.require(moves, &["strobe", "by"], "a change of 0 has no effect");
         if let Some(key) = self.runs_backwards() {
             let message = "a monotonic clock never runs backwards on a real kernel: add \
                  `backwards: true` to force it";
-            objections.require(false, &[key], message);
+            errors.require(false, &[key], message);
         }
         let needless = self.backwards && self.which == WhichClocks::Wall;
-        objections.require(
+        errors.require(
             !needless,
             &["backwards"],
             "`backwards` is only for the monotonic clock: a wall clock can always jump back",
         );
-    }
-
-    fn objection_to_simulation(&self) -> Option<&'static str> {
-        match self {
-            Self { which: WhichClocks::Wall, .. } => {
-                Some("a simulated node has no wall clock: use the `monotonic` clock")
-            }
-            Self { strobe: Some(_), .. } => Some("a simulated clock does not support `strobe`"),
-            _ => None,
-        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Harm, Objections, Packets};
+use super::{DELAY_MAX, Errors, FaultSpec, Harm};
 use crate::workload::Target;
 use crate::workload::units::{self, bytes_words, duration_words};
 
@@ -14,10 +14,10 @@ use crate::workload::units::{self, bytes_words, duration_words};
 #[serde(deny_unknown_fields, default)]
 pub struct Connections {
     /// Resets the connections that are open when the fault begins. New ones work.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub reset: bool,
     /// Resets one end of the open connections. The other end is not notified while the fault lasts.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub half_open: bool,
     /// How long it takes until the other end learns that a connection was closed.
     #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
@@ -31,10 +31,6 @@ pub struct Connections {
     /// The other end; default `all`.
     #[serde(skip_serializing_if = "Target::is_all")]
     pub to: Target,
-}
-
-fn is_false(value: &bool) -> bool {
-    !value
 }
 
 impl Connections {
@@ -58,9 +54,7 @@ impl Connections {
     }
 }
 
-impl FaultKind for Connections {
-    const EVENTS: (&'static str, &'static str) = ("start-connections", "stop-connections");
-
+impl FaultSpec for Connections {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("from", &self.from), ("to", &self.to)]
     }
@@ -69,17 +63,13 @@ impl FaultKind for Connections {
         Harm::LinksImpaired { from: &self.from, to: &self.to }
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
+    fn validate(&self, errors: &mut Errors<'_>) {
         let message = "expected exactly one of `reset`, `half_open`, `slow_close` and `limit`";
-        objections.require(self.count() == 1, &[], message);
+        errors.require(self.count() == 1, &[], message);
         let among_clients = self.from == Target::Clients && self.to == Target::Clients;
-        objections.require(!among_clients, &[], "there is no traffic between clients");
-        let soon = self.slow_close <= Packets::LATE_MAX;
-        objections.require(soon, &["slow_close"], "must be at most a minute");
-        objections.ends(&self.from, &self.to);
-    }
-
-    fn objection_to_simulation(&self) -> Option<&'static str> {
-        Some("a simulation has no TCP connections")
+        errors.require(!among_clients, &[], "there is no traffic between clients");
+        let soon = self.slow_close <= DELAY_MAX;
+        errors.require(soon, &["slow_close"], "must be at most a minute");
+        errors.ends(&self.from, &self.to);
     }
 }

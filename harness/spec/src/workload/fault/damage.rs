@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Objections};
+use super::{Errors, FaultSpec, certain, is_certain};
 use crate::workload::units::{self, bytes_words};
 use crate::workload::{FilePattern, Target};
 
@@ -74,14 +74,6 @@ pub enum FileChange {
     CopyRange(u64),
 }
 
-fn certain() -> f64 {
-    1.0
-}
-
-fn is_certain(share: &f64) -> bool {
-    *share >= 1.0
-}
-
 fn is_minority(node: &Target) -> bool {
     *node == Target::Minority
 }
@@ -109,7 +101,7 @@ impl FileDamage {
     }
 
     /// Returns why the fault makes no sense, with the key that is wrong.
-    fn objection(&self) -> Option<(&'static str, String)> {
+    fn first_error(&self) -> Option<(&'static str, String)> {
         let of = |key, message: &str| Some((key, message.to_string()));
         if self.changes().count() + usize::from(self.restore.is_some()) != 1 {
             let message = "expected exactly one of `bitflip`, `truncate`, `zero_page`, \
@@ -157,16 +149,14 @@ impl FileChange {
     }
 }
 
-impl FaultKind for FileDamage {
-    const EVENTS: (&'static str, &'static str) = ("damage-files", "restart");
-
+impl FaultSpec for FileDamage {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
-        if let Some((key, message)) = self.objection() {
-            objections.add(key, message);
+    fn validate(&self, errors: &mut Errors<'_>) {
+        if let Some((key, message)) = self.first_error() {
+            errors.add(key, message);
         }
     }
 }

@@ -5,13 +5,10 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Objections};
+use super::{DELAY_MAX, Errors, FaultSpec, certain, is_certain};
 use crate::capability::Capability;
 use crate::workload::units::{self, duration_words};
 use crate::workload::{FilePattern, Target};
-
-/// The longest delay of an operation.
-const DELAY_MAX: Duration = Duration::from_secs(60);
 
 /// A disk fault: the file operations that fail or are delayed. Set exactly one effect.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -88,14 +85,6 @@ pub enum Disturbance {
     Shorten,
 }
 
-fn certain() -> f64 {
-    1.0
-}
-
-fn is_certain(share: &f64) -> bool {
-    *share >= 1.0
-}
-
 impl Disk {
     fn all_files() -> String {
         "**".into()
@@ -118,7 +107,7 @@ impl Disk {
     }
 
     /// Returns why the fault makes no sense, with the key that is wrong.
-    fn objection(&self) -> Option<(&'static str, String)> {
+    fn first_error(&self) -> Option<(&'static str, String)> {
         if self.disturbances().count() != 1 {
             let message = "expected exactly one of `error`, `delay`, `stall`, `short`";
             return Some(("", message.into()));
@@ -175,17 +164,16 @@ impl DiskError {
     }
 }
 
-impl FaultKind for Disk {
-    const EVENTS: (&'static str, &'static str) = ("start-disk", "stop-disk");
+impl FaultSpec for Disk {
     const NEEDS: &'static [Capability] = &[Capability::FileCalls];
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
-        if let Some((key, message)) = self.objection() {
-            objections.add(key, message);
+    fn validate(&self, errors: &mut Errors<'_>) {
+        if let Some((key, message)) = self.first_error() {
+            errors.add(key, message);
         }
     }
 }

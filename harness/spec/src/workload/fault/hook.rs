@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Harm};
+use super::{FaultSpec, Harm};
 use crate::workload::Target;
 
 /// Runs a hook defined in the system file.
@@ -16,19 +16,12 @@ pub struct Hook {
     pub node: Target,
 }
 
-impl FaultKind for Hook {
-    const EVENTS: (&'static str, &'static str) = ("hook", "end-hook");
-
+impl FaultSpec for Hook {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }
 
-    /// Only its system file knows what a hook does to a node.
     fn harm(&self) -> Harm<'_> {
-        Harm::Nothing
-    }
-
-    fn objection_to_simulation(&self) -> Option<&'static str> {
-        Some("this fault needs a system file that defines it")
+        Harm::Unknown
     }
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultKind;
+use super::FaultSpec;
 use crate::workload::Target;
 
 /// Kills processes (SIGKILL).
@@ -14,9 +14,7 @@ pub struct Kill {
     pub node: Target,
 }
 
-impl FaultKind for Kill {
-    const EVENTS: (&'static str, &'static str) = ("kill", "restart");
-
+impl FaultSpec for Kill {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }

@@ -4,7 +4,7 @@ use faultline_base::random::Random;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Objections};
+use super::{Errors, FaultSpec};
 use crate::capability::Capability;
 use crate::workload::Target;
 
@@ -18,8 +18,7 @@ pub struct Limit {
     pub open_files: u64,
 }
 
-impl FaultKind for Limit {
-    const EVENTS: (&'static str, &'static str) = ("limit", "lift-limit");
+impl FaultSpec for Limit {
     const NEEDS: &'static [Capability] = &[Capability::Limits];
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
@@ -30,12 +29,8 @@ impl FaultKind for Limit {
         self.open_files = (self.open_files as f64 * random.factor()).round().max(1.0) as u64;
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
+    fn validate(&self, errors: &mut Errors<'_>) {
         let message = "must allow at least 1 file descriptor";
-        objections.require(self.open_files > 0, &["open_files"], message);
-    }
-
-    fn objection_to_simulation(&self) -> Option<&'static str> {
-        Some("resource limits do not apply to simulated nodes")
+        errors.require(self.open_files > 0, &["open_files"], message);
     }
 }

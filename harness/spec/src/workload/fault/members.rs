@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{FaultKind, Harm, Objections};
+use super::{Errors, FaultSpec, Harm};
 use crate::workload::Target;
 
 /// A membership change. All but a removal are reverted when the fault ends.
@@ -59,9 +59,7 @@ impl TryFrom<RawMembers> for Members {
     }
 }
 
-impl FaultKind for Members {
-    const EVENTS: (&'static str, &'static str) = ("change-members", "restore-members");
-
+impl FaultSpec for Members {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         match self {
             Self::Demote(node) => vec![("demote", node)],
@@ -72,22 +70,22 @@ impl FaultKind for Members {
     }
 
     fn harm(&self) -> Harm<'_> {
-        Harm::Nothing
+        Harm::Unknown
     }
 
     /// Requires new voters to be given by name, because no role selects a non-voter.
-    fn validate(&self, objections: &mut Objections<'_>) {
+    fn validate(&self, errors: &mut Errors<'_>) {
         for (key, target) in self.targets() {
-            objections.one_node(key, target);
+            errors.one_node(key, target);
         }
         match self {
             Self::Demote(_) | Self::Remove(_) => {
-                let least = objections.nodes() >= 2;
-                objections.require(least, &[], "at least one voter must remain");
+                let least = errors.nodes() >= 2;
+                errors.require(least, &[], "at least one voter must remain");
             }
             Self::Promote(new) | Self::Replace { by: new, .. } => {
                 let named = matches!(new, Target::Node(_));
-                objections.require(named, &[], "name the new voter, such as n4");
+                errors.require(named, &[], "name the new voter, such as n4");
             }
         }
     }

@@ -6,7 +6,7 @@ use faultline_base::random::Random;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Harm, Objections};
+use super::{DELAY_MAX, Errors, FaultSpec, Harm, is_zero};
 use crate::workload::message_kind::{self, MessageKind};
 use crate::workload::{Target, units};
 
@@ -55,9 +55,6 @@ pub struct Messages {
 }
 
 impl Messages {
-    /// The maximum delay of a message.
-    const LATE_MAX: Duration = Duration::from_secs(60);
-
     /// Returns how much later duplicates and reordered messages arrive.
     pub fn behind(&self) -> Duration {
         self.behind.unwrap_or(Duration::from_millis(50))
@@ -91,13 +88,7 @@ impl Messages {
     }
 }
 
-fn is_zero(share: &f64) -> bool {
-    *share == 0.0
-}
-
-impl FaultKind for Messages {
-    const EVENTS: (&'static str, &'static str) = ("start-messages", "stop-messages");
-
+impl FaultSpec for Messages {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("from", &self.from), ("to", &self.to)]
     }
@@ -115,16 +106,16 @@ impl FaultKind for Messages {
         }
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
+    fn validate(&self, errors: &mut Errors<'_>) {
         let is_shared = [self.drop, self.duplicate, self.reorder].iter().any(|share| *share > 0.0);
         let is_late = !(self.delay + self.jitter).is_zero();
         let message = "expected `drop`, `hold`, `delay`, `duplicate` or `reorder`";
-        objections.require(is_shared || self.hold || is_late, &[], message);
-        objections.require(self.nth != Some(0), &[], "messages are counted from 1");
+        errors.require(is_shared || self.hold || is_late, &[], message);
+        errors.require(self.nth != Some(0), &[], "messages are counted from 1");
         let message = "`hold` excludes the others: add another fault that drops or delays messages";
-        objections.require(!self.hold || !is_shared && !is_late, &[], message);
+        errors.require(!self.hold || !is_shared && !is_late, &[], message);
         let late = self.delay.max(self.jitter).max(self.behind());
-        objections.require(late <= Self::LATE_MAX, &[], "the delay must be at most a minute");
-        objections.ends(&self.from, &self.to);
+        errors.require(late <= DELAY_MAX, &[], "the delay must be at most a minute");
+        errors.ends(&self.from, &self.to);
     }
 }

@@ -1,10 +1,15 @@
-//! Faults as data. Each kind has a file with all that the program has to know of it, except how it
-//! begins and heals: that is in `faults/`.
+//! Faults as data: each kind has a file with its parameters, and a row in `faults!`.
+//!
+//! After a row is added, the compiler asks for the rest: its names and effects in
+//! `checker::nemesis`, the systems that support it, and its injection in `faultline_run`.
 //!
 //! Faults serialise as written in the workload, without defaults
 //! (`{"partition":{"isolate":"leader"}}`). The history and `schedule.jsonl` contain them in this
 //! form.
 
+use std::time::Duration;
+
+use checker::nemesis::FaultKind;
 use faultline_base::random::Random;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -18,12 +23,12 @@ mod clock;
 mod connections;
 mod damage;
 mod disk;
+mod errors;
 mod hook;
 mod kill;
 mod limit;
 mod members;
 mod messages;
-mod objections;
 mod packets;
 mod partition;
 mod pause;
@@ -36,36 +41,13 @@ mod transfer;
 mod upgrade;
 mod wipe;
 
-pub use self::clock::Amount;
-pub use self::clock::{ClockChange, Strobe, WhichClocks};
-pub use self::connections::Connections;
-pub use self::damage::{FileChange, FileDamage};
-pub use self::disk::{Disk, DiskError, Disturbance, FileOperation};
-pub use self::hook::Hook;
-pub use self::kill::Kill;
-pub use self::limit::Limit;
-pub use self::members::Members;
-pub use self::messages::Messages;
-use self::objections::{Objection, Objections};
-pub use self::packets::{Distribution, EcnMark, Packets};
-use self::partition::RawPartition;
-pub use self::partition::Shape;
-pub use self::partition::{Cut, Direction, Mode, Partition};
-pub use self::pause::Pause;
-pub use self::power_loss::{DirectoryEntries, PowerLoss, TornWrite};
-pub use self::replace::Replace;
-pub use self::restart::{EndedBy, Restart};
-pub use self::starve::Starve;
-pub use self::terminate::Terminate;
-pub use self::transfer::Transfer;
-pub use self::upgrade::{Upgrade, Version};
-pub use self::wipe::Wipe;
+use self::errors::{Errors, ParameterError};
 
-/// A kind of fault. Its parameters implement this.
-trait FaultKind {
-    /// The names of its beginning and its end in the history: those of Jepsen, if it has any.
-    const EVENTS: (&'static str, &'static str);
+/// The longest delay that a fault can add to a packet, a message or a file operation.
+const DELAY_MAX: Duration = Duration::from_secs(60);
 
+/// The properties of a kind of fault. Its parameters implement this.
+trait FaultSpec {
     /// What it needs of the machine, beyond what every run needs.
     const NEEDS: &'static [Capability] = &[];
 
@@ -80,6 +62,16 @@ trait FaultKind {
     /// Returns the targets, each with its key in the workload.
     fn targets(&self) -> Vec<(&'static str, &Target)>;
 
+    /// Whether it can only be injected while there is a leader.
+    fn needs_leader(&self) -> bool {
+        self.targets().iter().any(|(_, target)| target.depends_on_leader())
+    }
+
+    /// Whether it moves with the leader while it is active.
+    fn follows_leader(&self) -> bool {
+        false
+    }
+
     /// Returns what the fault takes from the cluster, which the fault budget adds up.
     fn harm(&self) -> Harm<'_> {
         Harm::NodesDown
@@ -88,19 +80,16 @@ trait FaultKind {
     /// Changes its severity at random, for a swarm run.
     fn vary(&mut self, _random: &mut Random) {}
 
-    /// Objects to parameters that make no sense.
-    fn validate(&self, _objections: &mut Objections<'_>) {}
-
-    /// Returns why a simulation cannot have the fault, if so.
-    fn objection_to_simulation(&self) -> Option<&'static str> {
-        None
-    }
+    /// Reports invalid parameters.
+    fn validate(&self, _errors: &mut Errors<'_>) {}
 }
 
-/// What a fault takes from the cluster while it is in force.
+/// What a fault takes from the cluster while it is active.
 pub enum Harm<'a> {
     /// Nothing that availability depends on.
     Nothing,
+    /// Not known to the harness. It costs no budget, and no particular node has to serve.
+    Unknown,
     /// Its targets. They may run and still not answer in time.
     NodesDown,
     /// The quality of the links between two targets. They can still serve.
@@ -119,16 +108,18 @@ pub struct Requirement {
 
 impl Requirement {
     /// Returns that of a fault, which may be a variant of its kind.
-    fn of<F: FaultKind>(fault: &F, name: &'static str) -> Self {
+    fn of<F: FaultSpec>(fault: &F, name: &'static str) -> Self {
         let kind = Self { name, needs: F::NEEDS };
         F::VARIANT.filter(|_| fault.is_variant()).unwrap_or(kind)
     }
 }
 
-/// Defines [`Fault`] from the list of all kinds: key in workloads, variant, and parameters. The
-/// attributes are those of the key in the schema.
+/// Defines [`Fault`] from the list of all kinds: key in workloads (also its module),
+/// variant, and parameters. The attributes are those of the key in the schema.
 macro_rules! faults {
     ($($(#[$schema:meta])* $key:ident: $fault:ident($parameters:ty),)*) => {
+        $(pub use self::$key::*;)*
+
         /// A fault. [`RawFault`] says what each does.
         #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
         #[serde(rename_all = "snake_case", try_from = "RawFault")]
@@ -188,14 +179,24 @@ macro_rules! faults {
                 match self { $(Self::$fault(_) => stringify!($key)),* }
             }
 
-            /// Returns the names of its beginning and its end in the history.
-            pub fn events(&self) -> (&'static str, &'static str) {
-                match self { $(Self::$fault(_) => <$parameters>::EVENTS),* }
+            /// Returns its row in the checker's table, which has its names in the history.
+            pub fn history_kind(&self) -> FaultKind {
+                match self { $(Self::$fault(_) => FaultKind::$fault),* }
             }
 
             /// Returns the targets, each with its key in the workload.
             pub fn targets(&self) -> Vec<(&'static str, &Target)> {
                 match self { $(Self::$fault(fault) => fault.targets()),* }
+            }
+
+            /// Whether it can only be injected while there is a leader.
+            pub fn needs_leader(&self) -> bool {
+                match self { $(Self::$fault(fault) => fault.needs_leader()),* }
+            }
+
+            /// Whether it moves with the leader while it is active.
+            pub fn follows_leader(&self) -> bool {
+                match self { $(Self::$fault(fault) => fault.follows_leader()),* }
             }
 
             /// Returns what the fault takes from the cluster.
@@ -208,16 +209,11 @@ macro_rules! faults {
                 match self { $(Self::$fault(fault) => fault.vary(random)),* }
             }
 
-            /// Returns why a simulation cannot have the fault, if so.
-            pub fn objection_to_simulation(&self) -> Option<&'static str> {
-                match self { $(Self::$fault(fault) => fault.objection_to_simulation()),* }
-            }
-
-            /// Returns what makes no sense in a cluster of these nodes.
-            pub fn objections(&self, nodes: &[String]) -> Vec<Objection> {
-                let mut objections = Objections::new(nodes);
-                match self { $(Self::$fault(fault) => fault.validate(&mut objections)),* }
-                objections.found
+            /// Returns its invalid parameters in a cluster of these nodes.
+            pub fn errors(&self, nodes: &[String]) -> Vec<ParameterError> {
+                let mut errors = Errors::new(nodes);
+                match self { $(Self::$fault(fault) => fault.validate(&mut errors)),* }
+                errors.found
             }
         }
     };
@@ -293,32 +289,29 @@ pub fn fault_schema() -> serde_json::Value {
 }
 
 impl Fault {
-    /// Whether the fault is an operator action, that is, a request to the cluster.
-    pub fn is_operator_action(&self) -> bool {
-        matches!(self, Self::Members(_) | Self::Transfer(_) | Self::Hook(_))
-    }
-
-    /// Whether the fault moves with the leader while it lasts.
-    pub fn follows_leader(&self) -> bool {
-        match self {
-            Self::Partition(partition) => partition.follow,
-            Self::Packets(packets) => packets.follow,
-            _ => false,
-        }
-    }
-
-    /// Whether the fault can only be injected while there is a leader.
-    pub fn needs_leader(&self) -> bool {
-        match self {
-            Self::Partition(partition) => partition.depends_on_leader(),
-            _ => self.targets().iter().any(|(_, target)| target.depends_on_leader()),
-        }
+    /// Returns the name of the hook that injects it into an existing cluster.
+    pub fn hook_name(&self) -> &str {
+        if let Self::Hook(hook) = self { &hook.name } else { self.kind() }
     }
 
     /// Whether the fault can only be injected while there is a candidate.
     pub fn needs_candidate(&self) -> bool {
         self.targets().iter().any(|(_, target)| **target == Target::Candidate)
     }
+}
+
+// Defaults of probabilities, for serde.
+
+fn certain() -> f64 {
+    1.0
+}
+
+fn is_certain(probability: &f64) -> bool {
+    *probability >= 1.0
+}
+
+fn is_zero(probability: &f64) -> bool {
+    *probability == 0.0
 }
 
 #[cfg(test)]

@@ -6,7 +6,7 @@ use faultline_base::random::Random;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Harm, Objections, Requirement};
+use super::{DELAY_MAX, Errors, FaultSpec, Harm, Requirement, certain, is_zero};
 use crate::capability::Capability;
 use crate::workload::Target;
 use crate::workload::units::{self, bytes_words, duration_words, share_words};
@@ -45,7 +45,7 @@ pub struct Packets {
     #[serde(with = "units::ShareText", skip_serializing_if = "is_zero")]
     pub corrupt: f64,
     /// Whether checksums are recomputed for the corrupted data, so that it reaches the application.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub undetected: bool,
     /// The fraction of packets that repeat the random outcome of the previous packet. This creates
     /// streaks without changing the overall rates.
@@ -64,10 +64,10 @@ pub struct Packets {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ecn: Option<EcnMark>,
     /// Whether connections get a new source port when the fault begins, as after a NAT rebinding.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rebind: bool,
     /// Whether the fault moves with the leader while it lasts.
-    #[serde(skip_serializing_if = "is_false")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub follow: bool,
     /// The sending end of the affected links; default `all`.
     #[serde(skip_serializing_if = "Target::is_all")]
@@ -112,32 +112,18 @@ pub struct LossBursts {
     #[serde(with = "units::ShareText")]
     pub end: f64,
     /// The fraction of packets lost within bursts; default 100%.
-    #[serde(default = "everything", with = "units::ShareText")]
+    #[serde(default = "certain", with = "units::ShareText")]
     pub within: f64,
     /// The fraction of packets lost between bursts; default 0%.
     #[serde(default, with = "units::ShareText")]
     pub between: f64,
 }
 
-fn everything() -> f64 {
-    1.0
-}
-
-fn is_zero(share: &f64) -> bool {
-    *share == 0.0
-}
-
 fn is_uniform(distribution: &Distribution) -> bool {
     *distribution == Distribution::Uniform
 }
 
-fn is_false(value: &bool) -> bool {
-    !value
-}
-
 impl Packets {
-    /// The maximum delay that a fault can add to a packet.
-    pub(super) const LATE_MAX: Duration = Duration::from_secs(60);
     /// The minimum size of a queue: the largest packet of a QUIC endpoint on an ordinary network. A
     /// smaller queue would pass nothing.
     const QUEUE_BYTES_MIN: u64 = 1_500;
@@ -191,8 +177,7 @@ impl Packets {
     }
 }
 
-impl FaultKind for Packets {
-    const EVENTS: (&'static str, &'static str) = ("start-packets", "stop-packets");
+impl FaultSpec for Packets {
     const VARIANT: Option<Requirement> =
         Some(Requirement { name: "packets, ecn", needs: &[Capability::Ecn] });
 
@@ -202,6 +187,10 @@ impl FaultKind for Packets {
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("from", &self.from), ("to", &self.to)]
+    }
+
+    fn follows_leader(&self) -> bool {
+        self.follow
     }
 
     fn harm(&self) -> Harm<'_> {
@@ -224,38 +213,28 @@ impl FaultKind for Packets {
         self.rate = self.rate.map(|rate| ((rate as f64 * random.factor()) as u64).max(1));
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
+    fn validate(&self, errors: &mut Errors<'_>) {
         let Self { from, to, .. } = self;
         let moves = [from, to].iter().any(|end| end.depends_on_leader()) && !self.rebind;
         let message = "`follow` needs a target that depends on the leader, and cannot be \
              combined with `rebind`";
-        objections.require(!self.follow || moves, &["follow"], message);
+        errors.require(!self.follow || moves, &["follow"], message);
         let message = "the packet fault has no effect: set `loss`, `delay`, …";
-        objections.require(self.touches(), &[], message);
+        errors.require(self.touches(), &[], message);
         let among_clients = [from, to].iter().all(|end| **end == Target::Clients);
-        objections.require(!among_clients, &[], "there is no traffic between clients");
-        self.validate_delay(objections);
+        errors.require(!among_clients, &[], "there is no traffic between clients");
+        self.validate_delay(errors);
         let corrupts = self.corrupt > 0.0 || !self.undetected;
         let message = "set `corrupt` to the fraction of packets to corrupt";
-        objections.require(corrupts, &["undetected"], message);
+        errors.require(corrupts, &["undetected"], message);
         let streaks = self.correlation == 0.0 || self.is_random();
         let message = "`correlation` needs a random impairment, such as `loss`";
-        objections.require(streaks, &["correlation"], message);
+        errors.require(streaks, &["correlation"], message);
         let never = "must be below 100%, or every packet would repeat the outcome of the first";
-        objections.require(self.correlation < 1.0, &["correlation"], never);
-        self.validate_bursts(objections);
-        self.validate_capacity(objections);
-        objections.ends(from, to);
-    }
-
-    fn objection_to_simulation(&self) -> Option<&'static str> {
-        if self.rebind {
-            return Some("a simulated node has no port");
-        }
-        if self.mtu.is_some() {
-            return Some("a simulated link carries messages, not packets, and has no MTU");
-        }
-        self.ecn.map(|_| "a simulated link has no ECN marks")
+        errors.require(self.correlation < 1.0, &["correlation"], never);
+        self.validate_bursts(errors);
+        self.validate_capacity(errors);
+        errors.ends(from, to);
     }
 }
 
@@ -276,38 +255,38 @@ impl Packets {
             || self.rebind
     }
 
-    fn validate_delay(&self, objections: &mut Objections<'_>) {
+    fn validate_delay(&self, errors: &mut Errors<'_>) {
         let delays = [self.delay, self.jitter, self.reorder_by];
-        let late = delays.iter().all(|late| *late <= Self::LATE_MAX);
-        objections.require(late, &[], "the delay must be at most a minute");
+        let late = delays.iter().all(|late| *late <= DELAY_MAX);
+        errors.require(late, &[], "the delay must be at most a minute");
         let varies = self.distribution == Distribution::default() || !self.jitter.is_zero();
         let message = "`distribution` needs `jitter`";
-        objections.require(varies, &["distribution"], message);
+        errors.require(varies, &["distribution"], message);
         let both = (self.reorder > 0.0) != self.reorder_by.is_zero();
         let message = "`reorder` (the fraction of packets) and `reorder_by` (their delay) must \
              be set together";
-        objections.require(both, &[], message);
+        errors.require(both, &[], message);
     }
 
-    fn validate_bursts(&self, objections: &mut Objections<'_>) {
+    fn validate_bursts(&self, errors: &mut Errors<'_>) {
         let Some(bursts) = &self.loss_bursts else { return };
         let message = "`loss` and `loss_bursts` cannot be combined";
-        objections.require(self.loss == 0.0, &["loss_bursts"], message);
+        errors.require(self.loss == 0.0, &["loss_bursts"], message);
         let message = "the probabilities of starting a burst, ending it and losing a packet in \
              it must be above 0";
         let possible = bursts.begin > 0.0 && bursts.end > 0.0 && bursts.within > 0.0;
-        objections.require(possible, &["loss_bursts"], message);
+        errors.require(possible, &["loss_bursts"], message);
     }
 
     /// Validates the limits of a link: bandwidth, MTU and queue.
-    fn validate_capacity(&self, objections: &mut Objections<'_>) {
-        objections.require(self.rate != Some(0), &["rate"], "a rate of 0 is a partition");
-        objections.require(self.mtu != Some(0), &["mtu"], "an MTU of 0 is a partition");
+    fn validate_capacity(&self, errors: &mut Errors<'_>) {
+        errors.require(self.rate != Some(0), &["rate"], "a rate of 0 is a partition");
+        errors.require(self.mtu != Some(0), &["mtu"], "an MTU of 0 is a partition");
         let least = Self::QUEUE_BYTES_MIN;
         let queue = self.queue.is_none_or(|queue| queue >= least);
         let message = format!("a queue of less than {least}B has no room for a packet");
-        objections.require(queue, &["queue"], message);
+        errors.require(queue, &["queue"], message);
         let waits = self.queue.is_none() || self.rate.is_some();
-        objections.require(waits, &["queue"], "a queue needs a bandwidth limit: set `rate`");
+        errors.require(waits, &["queue"], "a queue needs a bandwidth limit: set `rate`");
     }
 }

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Serialize, Serializer};
 
-use super::{FaultKind, Harm, Objections, Requirement};
+use super::{Errors, FaultSpec, Harm, Requirement};
 use crate::capability::Capability;
 use crate::workload::{Target, units};
 
@@ -88,17 +88,6 @@ impl Partition {
         Self { cut, direction, mode: Mode::Drop, clients, flapping: None, follow: false }
     }
 
-    /// Whether the partition changes when the leader changes.
-    pub(super) fn depends_on_leader(&self) -> bool {
-        match &self.cut {
-            Cut::Isolate(node) => node.depends_on_leader(),
-            Cut::Shape(shape) => *shape == Shape::LeaderWithFollower,
-            Cut::Grudge(grudge) => {
-                grudge.iter().any(|(a, b)| a.depends_on_leader() || b.depends_on_leader())
-            }
-        }
-    }
-
     /// Returns the direction in which links are cut. By default a grudge cuts incoming links, as in
     /// Jepsen, and any other partition cuts both directions.
     pub fn direction(&self) -> Direction {
@@ -110,8 +99,7 @@ impl Partition {
     }
 }
 
-impl FaultKind for Partition {
-    const EVENTS: (&'static str, &'static str) = ("start-partition", "stop-partition");
+impl FaultSpec for Partition {
     const VARIANT: Option<Requirement> =
         Some(Requirement { name: "partition, mode: reject", needs: &[Capability::Refusal] });
 
@@ -123,57 +111,66 @@ impl FaultKind for Partition {
         match &self.cut {
             Cut::Isolate(node) => vec![("isolate", node)],
             Cut::Grudge(grudge) => {
-                let sides = grudge.iter().flat_map(|(struck, others)| [struck, others]);
+                let sides = grudge.iter().flat_map(|(affected, others)| [affected, others]);
                 sides.map(|target| ("grudge", target)).collect()
             }
             Cut::Shape(_) => Vec::new(),
         }
     }
 
+    fn needs_leader(&self) -> bool {
+        self.cut == Cut::Shape(Shape::LeaderWithFollower)
+            || self.targets().iter().any(|(_, target)| target.depends_on_leader())
+    }
+
+    fn follows_leader(&self) -> bool {
+        self.follow
+    }
+
     fn harm(&self) -> Harm<'_> {
         Harm::LinksCut(self)
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
-        self.validate_cut(objections);
-        let fixed = self.mode == Mode::Reject || !self.depends_on_leader();
+    fn validate(&self, errors: &mut Errors<'_>) {
+        self.validate_cut(errors);
+        let fixed = self.mode == Mode::Reject || !self.needs_leader();
         let message = "`follow` needs a target that depends on the leader, and cannot be \
              combined with `reject`";
-        objections.require(!self.follow || !fixed, &["follow"], message);
+        errors.require(!self.follow || !fixed, &["follow"], message);
         let Some(flapping) = self.flapping else { return };
         let takes_time = !flapping.up.is_zero() && !flapping.down.is_zero();
         let message = "`flapping` needs both `up` and `down` to be above 0";
-        objections.require(takes_time, &["flapping"], message);
+        errors.require(takes_time, &["flapping"], message);
         let message = "`flapping` needs the mode `drop` or `hold`";
-        objections.require(self.mode != Mode::Reject, &["flapping"], message);
+        errors.require(self.mode != Mode::Reject, &["flapping"], message);
     }
 }
 
 impl Partition {
-    fn validate_cut(&self, objections: &mut Objections<'_>) {
-        let nodes = objections.nodes();
+    fn validate_cut(&self, errors: &mut Errors<'_>) {
+        let nodes = errors.nodes();
         match &self.cut {
             Cut::Isolate(node) => {
                 let message = "`isolate` takes a single node; use `shape` or `grudge` for several";
-                objections.require(node.is_one(), &[], message);
+                errors.require(node.is_one(), &[], message);
                 let message = "a partition needs at least 2 nodes, or `clients: true`";
-                objections.require(nodes >= 2 || self.clients, &[], message);
+                errors.require(nodes >= 2 || self.clients, &[], message);
             }
             Cut::Shape(shape) => {
                 let least = shape.nodes_min();
                 let message = format!("this shape needs at least {least} nodes");
-                objections.require(nodes >= least, &[], message);
+                errors.require(nodes >= least, &[], message);
             }
             Cut::Grudge(grudge) => {
                 let message = "an empty grudge cuts nothing";
-                objections.require(!grudge.is_empty(), &["grudge"], message);
-                for (struck, others) in grudge {
-                    let keys = ["grudge", &struck.to_string()];
-                    let itself = (struck == others && struck.is_one())
-                        || struck.named().iter().any(|node| others.named().contains(node));
-                    objections.require(!itself, &keys, "a node has no link to itself");
-                    objections.target(&keys, struck);
-                    objections.target(&keys, &distinct(others));
+                errors.require(!grudge.is_empty(), &["grudge"], message);
+                for (affected, others) in grudge {
+                    let keys = ["grudge", &affected.to_string()];
+                    let itself = (affected == others && affected.is_one())
+                        || affected.named().iter().any(|node| others.named().contains(node));
+                    errors.require(!itself, &keys, "a node has no link to itself");
+                    errors.target(&keys, affected);
+                    errors.target(&keys, &distinct(others));
                 }
             }
         }

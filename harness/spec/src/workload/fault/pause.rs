@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultKind;
+use super::FaultSpec;
 use crate::capability::Capability;
 use crate::workload::Target;
 
@@ -15,8 +15,7 @@ pub struct Pause {
     pub node: Target,
 }
 
-impl FaultKind for Pause {
-    const EVENTS: (&'static str, &'static str) = ("pause", "resume");
+impl FaultSpec for Pause {
     const NEEDS: &'static [Capability] = &[Capability::Stop];
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultKind;
+use super::FaultSpec;
 use crate::capability::Capability;
 use crate::workload::Target;
 
@@ -48,8 +48,7 @@ pub enum DirectoryEntries {
     Posix,
 }
 
-impl FaultKind for PowerLoss {
-    const EVENTS: (&'static str, &'static str) = ("power-loss", "restart");
+impl FaultSpec for PowerLoss {
     const NEEDS: &'static [Capability] = &[Capability::LossyDisk, Capability::FileCalls];
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {

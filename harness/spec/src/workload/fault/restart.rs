@@ -6,7 +6,7 @@ use faultline_base::random::Random;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Objections};
+use super::{Errors, FaultSpec};
 use crate::workload::{Target, units};
 
 /// Stops processes and restarts them immediately.
@@ -45,9 +45,7 @@ impl Restart {
     const EVERY_MIN: Duration = Duration::from_millis(100);
 }
 
-impl FaultKind for Restart {
-    const EVENTS: (&'static str, &'static str) = ("start-restarts", "stop-restarts");
-
+impl FaultSpec for Restart {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }
@@ -56,9 +54,9 @@ impl FaultKind for Restart {
         self.every = self.every.map(|every| random.scaled(every));
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
+    fn validate(&self, errors: &mut Errors<'_>) {
         let slow = self.every.is_none_or(|every| every >= Self::EVERY_MIN);
         let message = "must be at least 100ms, so that the node has time to start";
-        objections.require(slow, &["every"], message);
+        errors.require(slow, &["every"], message);
     }
 }

@@ -6,7 +6,7 @@ use faultline_base::random::Random;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Objections};
+use super::{Errors, FaultSpec};
 use crate::capability::Capability;
 use crate::workload::{Target, units};
 
@@ -44,8 +44,7 @@ impl Starve {
     }
 }
 
-impl FaultKind for Starve {
-    const EVENTS: (&'static str, &'static str) = ("start-starving", "stop-starving");
+impl FaultSpec for Starve {
     const NEEDS: &'static [Capability] = &[Capability::Stop];
 
     fn targets(&self) -> Vec<(&'static str, &Target)> {
@@ -57,10 +56,10 @@ impl FaultKind for Starve {
         self.cycle = random.scaled(self.cycle).max(Self::CYCLE_MIN);
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
+    fn validate(&self, errors: &mut Errors<'_>) {
         let message = "must be from 1% to 90%; use `pause` to stop a process completely";
-        objections.require(Self::CPU.contains(&self.cpu), &["cpu"], message);
+        errors.require(Self::CPU.contains(&self.cpu), &["cpu"], message);
         let message = "must be at least 100ms";
-        objections.require(self.cycle >= Self::CYCLE_MIN, &["cycle"], message);
+        errors.require(self.cycle >= Self::CYCLE_MIN, &["cycle"], message);
     }
 }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultKind;
+use super::FaultSpec;
 use crate::workload::Target;
 
 /// Terminates processes (SIGTERM).
@@ -14,9 +14,7 @@ pub struct Terminate {
     pub node: Target,
 }
 
-impl FaultKind for Terminate {
-    const EVENTS: (&'static str, &'static str) = ("terminate", "restart");
-
+impl FaultSpec for Terminate {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{FaultKind, Harm, Objections};
+use super::{Errors, FaultSpec, Harm};
 use crate::workload::Target;
 
 /// Transfers leadership. Nothing is reverted when the fault ends.
@@ -14,9 +14,7 @@ pub struct Transfer {
     pub to: Target,
 }
 
-impl FaultKind for Transfer {
-    const EVENTS: (&'static str, &'static str) = ("transfer", "end-transfer");
-
+impl FaultSpec for Transfer {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("to", &self.to)]
     }
@@ -25,11 +23,11 @@ impl FaultKind for Transfer {
         Harm::Nothing
     }
 
-    fn validate(&self, objections: &mut Objections<'_>) {
-        objections.one_node("to", &self.to);
+    fn validate(&self, errors: &mut Errors<'_>) {
+        errors.one_node("to", &self.to);
         let message = "a cluster of one node cannot transfer its leadership";
-        objections.require(objections.nodes() >= 2, &[], message);
-        objections.require(
+        errors.require(errors.nodes() >= 2, &[], message);
+        errors.require(
             self.to != Target::Leader,
             &[],
             "cannot transfer leadership to the current leader",

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultKind;
+use super::FaultSpec;
 use crate::workload::Target;
 
 /// Terminates processes and restarts them with another binary.
@@ -26,14 +26,8 @@ pub enum Version {
     Original,
 }
 
-impl FaultKind for Upgrade {
-    const EVENTS: (&'static str, &'static str) = ("upgrade", "end-upgrade");
-
+impl FaultSpec for Upgrade {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
-    }
-
-    fn objection_to_simulation(&self) -> Option<&'static str> {
-        Some("a simulation can run only the reference node of this build")
     }
 }

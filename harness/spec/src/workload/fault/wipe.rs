@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::FaultKind;
+use super::FaultSpec;
 use crate::workload::Target;
 
 /// Kills processes and restarts them with an empty disk.
@@ -14,9 +14,7 @@ pub struct Wipe {
     pub node: Target,
 }
 
-impl FaultKind for Wipe {
-    const EVENTS: (&'static str, &'static str) = ("wipe", "restart");
-
+impl FaultSpec for Wipe {
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("node", &self.node)]
     }

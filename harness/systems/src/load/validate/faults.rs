@@ -132,8 +132,8 @@ impl Validation<'_> {
         if let Fault::Messages(messages) = fault {
             self.message_kinds(path, &messages.kinds);
         }
-        self.possible(path, fault);
-        for (keys, message) in fault.objections(&self.workload.system.node_names()) {
+        self.supported(path, fault);
+        for (keys, message) in fault.errors(&self.workload.system.node_names()) {
             let keys = keys.iter().map(|key| Segment::from(key.as_str()));
             let at: Vec<_> = path.iter().cloned().chain(keys).collect();
             self.require(false, &at, message);

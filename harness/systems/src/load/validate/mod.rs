@@ -80,6 +80,7 @@ mod support;
 mod system;
 
 pub(super) use self::faults::step_path;
+pub use self::support::unsupported_in_simulation;
 
 /// Returns a path with more segments appended.
 fn extended<const N: usize>(path: &[Segment], more: [Segment; N]) -> Vec<Segment> {

@@ -1,24 +1,140 @@
 //! Which faults and triggers each kind of system supports.
 
-use faultline_spec::workload::{
-    Cut, Direction, Fault, LinkKind, MessageKind, Messages, Mode, Packets, Partition, Protocol,
-    SystemSection, Trigger, Upgrade, Version,
+use faultline_spec::workload::fault::{
+    Cut, Direction, Fault, Messages, Mode, Packets, Partition, Version, WhichClocks,
 };
+use faultline_spec::workload::{LinkKind, MessageKind, Protocol, SystemSection, Trigger, Workload};
 use faultline_spec::yaml::{Segment, suggest};
 
+use self::Platform::{Custom, Existing, Maelstrom, Reference, Simulation};
 use super::{Validation, extended};
 use crate::described::file::SystemFile;
 
+/// The faults that a hook of the same name injects into an existing cluster.
+const BY_HOOK: [&str; 5] = ["kill", "terminate", "restart", "pause", "partition"];
+
+/// What a fault is injected into.
+#[derive(Clone, Copy)]
+enum Platform<'a> {
+    Reference,
+    /// The reference node in `faultline simulate`, which has no processes and no kernel.
+    Simulation,
+    Maelstrom,
+    /// Nodes that the harness starts from a system file.
+    Custom(&'a SystemFile),
+    /// Nodes that the harness did not start.
+    Existing(&'a SystemFile),
+}
+
+impl<'a> Platform<'a> {
+    fn of(system: &'a SystemSection) -> Self {
+        match SystemFile::of(system) {
+            Some(file) if file.runs_already() => Existing(file),
+            Some(file) => Custom(file),
+            None if system.maelstrom.is_some() => Maelstrom,
+            None => Reference,
+        }
+    }
+}
+
+/// The support matrix: returns why a platform cannot have a fault. It names every fault, so that a
+/// new one does not compile until it has a row.
+fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) -> Option<String> {
+    let message = match (fault, platform) {
+        (Fault::Hook(hook), Custom(file) | Existing(file)) => {
+            return unknown_hook(file, &hook.name);
+        }
+        (Fault::Hook(_), Reference | Maelstrom) => "hooks need a system file",
+        (Fault::Hook(_) | Fault::Replace(_), Simulation) => {
+            "this fault needs a system file that defines it"
+        }
+        (_, Existing(file)) => return of_existing(file, fault),
+
+        (Fault::Kill(_) | Fault::Terminate(_) | Fault::Restart(_), _) => return None,
+        (Fault::Pause(_) | Fault::Starve(_), _) => return None,
+        (Fault::PowerLoss(_) | Fault::Wipe(_) | Fault::Damage(_) | Fault::Disk(_), _) => {
+            return None;
+        }
+
+        (Fault::Partition(Partition { mode: Mode::Reject, .. }), Maelstrom) => {
+            "Maelstrom messages can be dropped or held, but not rejected"
+        }
+        (Fault::Partition(_), _) => return None,
+
+        (Fault::Packets(packets), _) => of_packets(packets, platform, system.links)?,
+
+        (Fault::Connections(_), Reference) => {
+            "the reference node uses QUIC and has no TCP connections"
+        }
+        (Fault::Connections(_), Simulation) => "a simulation has no TCP connections",
+        (Fault::Connections(_), Maelstrom) => "Maelstrom programs have no connections",
+        (Fault::Connections(_), Custom(_)) if system.links == Some(LinkKind::Proxy) => PROXY_DELAYS,
+        (Fault::Connections(_), Custom(_)) => return None,
+
+        (Fault::Messages(messages), Custom(file)) => match system.protocol() {
+            Some(protocol) => return of_protocol(protocol, messages),
+            None => return Some(unreadable(file)),
+        },
+        (Fault::Messages(_), _) => return None,
+
+        (Fault::Limit(_), Simulation) => "resource limits do not apply to simulated nodes",
+        (Fault::Limit(_), _) => return None,
+
+        (Fault::Clock(clock), Simulation) if clock.which == WhichClocks::Wall => {
+            "a simulated node has no wall clock: use the `monotonic` clock"
+        }
+        (Fault::Clock(clock), Simulation) if clock.strobe.is_some() => {
+            "a simulated clock does not support `strobe`"
+        }
+        (Fault::Clock(_), _) => return None,
+
+        (Fault::Upgrade(_), Simulation) => {
+            "a simulation can run only the reference node of this build"
+        }
+        (Fault::Upgrade(_), Maelstrom) => "Maelstrom programs cannot be upgraded",
+        (Fault::Upgrade(upgrade), Custom(_))
+            if upgrade.to == Version::Next && system.next.is_none() =>
+        {
+            "set `next` in `system` to the version to upgrade to"
+        }
+        (Fault::Upgrade(_), _) => return None,
+
+        (Fault::Members(_) | Fault::Transfer(_) | Fault::Replace(_), Maelstrom) => {
+            "Maelstrom programs support neither membership changes nor operator actions"
+        }
+        (Fault::Members(_) | Fault::Transfer(_), Reference | Simulation) => return None,
+        (Fault::Members(_), Custom(_)) => {
+            "only the reference node supports these membership changes: use `replace` to remove a \
+             node and add it again"
+        }
+        (Fault::Transfer(_), Custom(_)) => {
+            "leadership transfer is built in only for the reference node: add a hook to the system \
+             file"
+        }
+        (Fault::Replace(_), Reference) => {
+            "the reference node never reuses a node name: use `members: { replace: …, by: … }`"
+        }
+        (Fault::Replace(_), Custom(file)) => {
+            let message =
+                "define how to remove and add nodes under `members` in the system file of";
+            return (!file.changes_members()).then(|| format!("{message} {}", file.name));
+        }
+    };
+    Some(message.into())
+}
+
+/// Returns why a simulation cannot have a fault of a valid workload.
+pub fn unsupported_in_simulation(fault: &Fault, workload: &Workload) -> Option<String> {
+    unsupported(fault, Simulation, &workload.system)
+}
+
 impl Validation<'_> {
-    /// Refuses a fault that the system cannot have, and says what its file would have to tell.
-    pub(super) fn possible(&mut self, path: &[Segment], fault: &Fault) {
+    /// Refuses a fault that the system cannot have.
+    pub(super) fn supported(&mut self, path: &[Segment], fault: &Fault) {
         let system = &self.workload.system;
-        let objection = match SystemFile::of(system) {
-            Some(file) => of_described(file, system, fault),
-            None if system.maelstrom.is_some() => of_maelstrom(fault).map(Into::into),
-            None => of_raft(system, fault),
-        };
-        if let Some(message) = objection {
+        let platform = Platform::of(system);
+        let error = unknown_role(fault, platform).or_else(|| unsupported(fault, platform, system));
+        if let Some(message) = error {
             self.require(false, path, message);
         }
     }
@@ -59,43 +175,60 @@ impl Validation<'_> {
     }
 }
 
-fn of_described(file: &SystemFile, system: &SystemSection, fault: &Fault) -> Option<String> {
-    let name = &file.name;
+/// Refuses a target whose role the nodes do not report.
+fn unknown_role(fault: &Fault, platform: Platform<'_>) -> Option<String> {
     let (leader, candidate) = (fault.needs_leader(), fault.needs_candidate());
-    match fault {
-        _ if leader && !file.tells_leader() => Some(no_leader(file)),
-        _ if candidate => Some(format!("{name} does not report candidates")),
-        _ if file.runs_already() => of_existing(file, fault),
-        Fault::Messages(messages) => match system.protocol() {
-            None => Some(unreadable(file)),
-            Some(protocol) => of_protocol(protocol, messages),
-        },
-        Fault::Transfer(_) => Some(
-            "leadership transfer is built in only for the reference node: add a hook to the \
-                 system file"
-                .into(),
-        ),
-        Fault::Members(_) => {
-            let message = "only the reference node supports these membership changes: use \
-                 `replace` to remove a node and add it again";
-            Some(message.into())
+    match platform {
+        Reference | Simulation => None,
+        Maelstrom => (leader || candidate)
+            .then(|| "Maelstrom programs do not report a leader: use node names or `any`".into()),
+        Custom(file) | Existing(file) if leader && !file.tells_leader() => Some(no_leader(file)),
+        Custom(file) | Existing(file) => {
+            candidate.then(|| format!("{} does not report candidates", file.name))
         }
-        Fault::Replace(_) if !file.changes_members() => Some(format!(
-            "define how to remove and add nodes under `members` in the system file of {name}"
-        )),
-        Fault::Upgrade(Upgrade { to: Version::Next, .. }) if system.next.is_none() => {
-            Some("set `next` in `system` to the version to upgrade to".into())
-        }
-        Fault::Hook(hook) if !file.hooks.contains_key(&hook.name) => {
-            let known: Vec<_> = file.hooks.keys().map(String::as_str).collect();
-            Some(format!("{name} has no hook `{}`{}", hook.name, suggest(&hook.name, &known)))
-        }
-        Fault::Packets(_) | Fault::Connections(_) if system.links == Some(LinkKind::Proxy) => {
-            over_proxy(fault)
-        }
-        Fault::Packets(packets) => over_switch(packets),
-        _ => None,
     }
+}
+
+const PROXY_DELAYS: &str = "`links: proxy` supports only `delay` and `jitter`; other packet faults \
+    need the switch (`faultline doctor` shows how to enable it)";
+
+fn of_packets(
+    packets: &Packets,
+    platform: Platform<'_>,
+    links: Option<LinkKind>,
+) -> Option<&'static str> {
+    let Packets { corrupt, undetected, mtu, ecn, rebind, .. } = *packets;
+    let needs_relay = rebind || ecn.is_some();
+    Some(match (platform, links) {
+        (Simulation, _) if rebind => "a simulated node has no port",
+        (Simulation, _) if mtu.is_some() => {
+            "a simulated link carries messages, not packets, and has no MTU"
+        }
+        (Simulation, _) if ecn.is_some() => "a simulated link has no ECN marks",
+        (Maelstrom, _) if corrupt > 0.0 || undetected || mtu.is_some() || needs_relay => {
+            "Maelstrom messages can be dropped, delayed, duplicated or reordered, but not \
+             corrupted: `corrupt`, `mtu`, `ecn` and `rebind` need packets"
+        }
+        (Reference, _) if undetected => {
+            "the reference node encrypts its packets, so it always detects corruption"
+        }
+        (Custom(_), Some(LinkKind::Proxy)) if !only_delays(packets) => PROXY_DELAYS,
+        (Custom(_), _) | (Reference, Some(LinkKind::Switch)) if needs_relay => {
+            "`rebind` and `ecn` need `links: relay`, which only the reference node supports"
+        }
+        _ => return None,
+    })
+}
+
+fn only_delays(packets: &Packets) -> bool {
+    let Packets { delay, jitter, from, to, follow, .. } = packets.clone();
+    *packets == Packets { delay, jitter, from, to, follow, ..Packets::default() }
+}
+
+fn unknown_hook(file: &SystemFile, hook: &str) -> Option<String> {
+    let known: Vec<_> = file.hooks.keys().map(String::as_str).collect();
+    let message = || format!("{} has no hook `{hook}`{}", file.name, suggest(hook, &known));
+    (!known.contains(&hook)).then(message)
 }
 
 /// Refuses what cannot happen to the messages of a protocol.
@@ -112,46 +245,6 @@ fn of_protocol(protocol: Protocol, messages: &Messages) -> Option<String> {
         _ => return None,
     };
     Some(format!("this protocol sends requests sequentially: {message}"))
-}
-
-fn of_raft(system: &SystemSection, fault: &Fault) -> Option<String> {
-    if let Fault::Hook(_) = fault {
-        return Some("hooks need a system file".into());
-    }
-    if let Fault::Replace(_) = fault {
-        let message =
-            "the reference node never reuses a node name: use `members: { replace: …, by: … }`";
-        return Some(message.into());
-    }
-    if let Fault::Connections(_) = fault {
-        return Some("the reference node uses QUIC and has no TCP connections".into());
-    }
-    let Fault::Packets(packets) = fault else { return None };
-    let message = "the reference node encrypts its packets, so it always detects corruption";
-    if packets.undetected {
-        return Some(message.into());
-    }
-    (system.links == Some(LinkKind::Switch)).then(|| over_switch(packets)).flatten()
-}
-
-fn over_switch(packets: &Packets) -> Option<String> {
-    let needs_relay = packets.rebind || packets.ecn.is_some();
-    needs_relay.then(|| {
-        "`rebind` and `ecn` need `links: relay`, which only the reference node supports".into()
-    })
-}
-
-/// Refuses what relays of TCP connections cannot do.
-fn over_proxy(fault: &Fault) -> Option<String> {
-    let delays_only = |packets: &Packets| {
-        let (delay, jitter) = (packets.delay, packets.jitter);
-        let (from, to, follow) = (packets.from.clone(), packets.to.clone(), packets.follow);
-        *packets == Packets { delay, jitter, from, to, follow, ..Packets::default() }
-    };
-    let is_possible = matches!(fault, Fault::Packets(packets) if delays_only(packets));
-    let message = "`links: proxy` supports only `delay` and `jitter`; other packet faults need \
-         the switch (`faultline doctor` shows how to enable it)";
-    (!is_possible).then(|| message.into())
 }
 
 pub(super) fn unreadable(file: &SystemFile) -> String {
@@ -174,35 +267,6 @@ fn no_leader(file: &SystemFile) -> String {
     }
 }
 
-/// Returns why a fault cannot strike programs for Maelstrom, or the messages between them.
-fn of_maelstrom(fault: &Fault) -> Option<&'static str> {
-    match fault {
-        _ if fault.needs_leader() || fault.needs_candidate() => {
-            Some("Maelstrom programs do not report a leader: use node names or `any`")
-        }
-        Fault::Partition(partition) if partition.mode == Mode::Reject => {
-            Some("Maelstrom messages can be dropped or held, but not rejected")
-        }
-        Fault::Packets(packets) => of_packets(packets),
-        Fault::Connections(_) => Some("Maelstrom programs have no connections"),
-        Fault::Members(_) | Fault::Replace(_) | Fault::Transfer(_) => {
-            Some("Maelstrom programs support neither membership changes nor operator actions")
-        }
-        Fault::Upgrade(_) => Some("Maelstrom programs cannot be upgraded"),
-        Fault::Hook(_) => Some("hooks need a system file"),
-        _ => None,
-    }
-}
-
-fn of_packets(packets: &Packets) -> Option<&'static str> {
-    let Packets { corrupt, undetected, mtu, ecn, rebind, .. } = packets;
-    let needs_packets = *corrupt > 0.0 || *undetected || *rebind;
-    (needs_packets || mtu.is_some() || ecn.is_some()).then_some(
-        "Maelstrom messages can be dropped, delayed, duplicated or reordered, but not corrupted: \
-         `corrupt`, `mtu`, `ecn` and `rebind` need packets",
-    )
-}
-
 /// Returns why nobody can wait for an event of programs for Maelstrom.
 fn unobservable(trigger: &Trigger) -> Option<&'static str> {
     let message = "Maelstrom programs report no leader and no log: wait for `operations` or \
@@ -210,17 +274,9 @@ fn unobservable(trigger: &Trigger) -> Option<&'static str> {
     (!matches!(trigger, Trigger::Operations(_) | Trigger::Message(_))).then_some(message)
 }
 
-/// The faults that a hook of the same name carries out.
-const BY_HOOK: [&str; 5] = ["kill", "terminate", "restart", "pause", "partition"];
-
-/// Returns why a fault cannot strike nodes that run already.
+/// Returns why a fault cannot be injected into an existing cluster.
 fn of_existing(file: &SystemFile, fault: &Fault) -> Option<String> {
     let (name, kind) = (&file.name, fault.kind());
-    if let Fault::Hook(hook) = fault {
-        let known: Vec<_> = file.hooks.keys().map(String::as_str).collect();
-        let message = format!("{name} has no hook `{}`{}", hook.name, suggest(&hook.name, &known));
-        return (!file.hooks.contains_key(&hook.name)).then_some(message);
-    }
     if !BY_HOOK.contains(&kind) {
         return Some(format!(
             "Faultline cannot inject this fault into nodes that it did not start: define a hook \

@@ -1,7 +1,7 @@
-//! What all faults have in common: they strike, are in force, and heal.
+//! What a fault implements: [`Inject`] or [`Request`] starts it, and [`Injected`] heals it.
 
 use async_trait::async_trait;
-use faultline_spec::plan::{self, PlannedFault};
+use faultline_spec::plan::{self, ClusterView, PlannedFault};
 use faultline_spec::workload::Target;
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -12,10 +12,28 @@ use super::roles::Roles;
 use super::system::TestedSystem;
 use crate::cluster::{Cluster, Exit};
 
-/// A fault in force, with all that is needed to undo it. Most faults only heal.
+/// A fault that the harness injects itself. The injector does nothing else meanwhile.
 #[async_trait]
-pub(super) trait InForce: Send + Sync {
-    /// Undoes the fault, and tells what it did.
+pub(super) trait Inject: Sync {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection>;
+}
+
+/// A fault that an operator requests from the cluster. That may take seconds, so it runs
+/// concurrently with other faults.
+#[async_trait]
+pub(super) trait Request: Sync {
+    async fn request(
+        &self,
+        operator: &OperatorActions,
+        view: &ClusterView<'_>,
+        roles: &Roles,
+    ) -> anyhow::Result<Injection>;
+}
+
+/// An active fault, with all that is needed to undo it. Most faults only heal.
+#[async_trait]
+pub(super) trait Injected: Send + Sync {
+    /// Undoes the fault, and reports its effect.
     async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect;
 
     /// Whether the cluster must first be asked to undo something, by [`Self::ask`].
@@ -39,12 +57,12 @@ pub(super) trait InForce: Send + Sync {
         Threat::None
     }
 
-    /// Returns when the fault strikes again, if it does so periodically.
-    fn next_strike(&self) -> Option<Instant> {
+    /// Returns when the fault repeats, if it is periodic.
+    fn next_repeat(&self) -> Option<Instant> {
         None
     }
 
-    async fn strike_again(&mut self, _cluster: &mut Cluster) {}
+    async fn repeat(&mut self, _cluster: &mut Cluster) {}
 
     /// Moves the fault to the nodes that it means now. Returns what was done, in words; nothing if
     /// they are the same.
@@ -62,45 +80,45 @@ pub(super) trait InForce: Send + Sync {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Threat {
     None,
-    /// It lacks something. Some programs end then.
+    /// It has run out of a resource. Some programs exit then.
     Shortage,
-    /// Its disk has failed. Our own node always ends then.
+    /// Its disk has failed. The reference node always exits then.
     BrokenDisk,
 }
 
-/// A fault that was just put in force.
+/// A fault that was just injected.
 pub(super) struct Injection {
     /// What was done, in words.
     pub(super) action: String,
     pub(super) evidence: Value,
-    pub(super) in_force: Box<dyn InForce>,
+    pub(super) injected: Box<dyn Injected>,
 }
 
 impl Injection {
-    pub(super) fn new(action: String, evidence: Value, fault: impl InForce + 'static) -> Self {
-        Self { action, evidence, in_force: Box::new(fault) }
+    pub(super) fn new(action: String, evidence: Value, fault: impl Injected + 'static) -> Self {
+        Self { action, evidence, injected: Box::new(fault) }
     }
 
     /// A fault of processes, with one line of evidence for each node.
     pub(super) fn on_nodes(
         action: String,
         nodes: Vec<Value>,
-        fault: impl InForce + 'static,
+        fault: impl Injected + 'static,
     ) -> Self {
         Self::new(action, json!({ "nodes": nodes }), fault)
     }
 }
 
-/// The moment in which a fault strikes.
-pub(super) struct Strike<'a> {
+/// The system and the roles of its nodes when a fault is injected.
+pub(super) struct InjectionContext<'a> {
     pub(super) system: &'a mut TestedSystem,
     pub(super) planned: &'a PlannedFault,
     pub(super) roles: &'a Roles,
 }
 
-impl<'a> Strike<'a> {
-    /// Resolves a target. Returns the cluster, the nodes to strike, and the roles of all nodes.
-    pub(super) fn at(
+impl<'a> InjectionContext<'a> {
+    /// Resolves a target. Returns the cluster, the selected nodes, and the roles of all nodes.
+    pub(super) fn resolve(
         self,
         target: &Target,
     ) -> anyhow::Result<(&'a mut Cluster, Vec<String>, &'a Roles)> {

@@ -2,16 +2,16 @@
 
 use crate::workload::Target;
 
-/// An objection to a parameter: the keys that lead to it within the fault, and the message.
-pub(crate) type Objection = (Vec<String>, String);
+/// An invalid parameter: the keys that lead to it within the fault, and the message.
+pub(crate) type ParameterError = (Vec<String>, String);
 
-/// Objections to a fault in a cluster of these nodes.
-pub(super) struct Objections<'a> {
+/// The validation errors of a fault in a cluster of these nodes.
+pub(super) struct Errors<'a> {
     nodes: &'a [String],
-    pub(super) found: Vec<Objection>,
+    pub(super) found: Vec<ParameterError>,
 }
 
-impl<'a> Objections<'a> {
+impl<'a> Errors<'a> {
     pub(super) fn new(nodes: &'a [String]) -> Self {
         Self { nodes, found: Vec::new() }
     }
@@ -21,7 +21,7 @@ impl<'a> Objections<'a> {
         self.nodes.len() as u32
     }
 
-    /// Objects to a parameter unless the condition holds. Without keys, objects to the fault.
+    /// Reports a parameter unless the condition holds. Without keys, reports the fault itself.
     pub(super) fn require(&mut self, holds: bool, keys: &[&str], message: impl Into<String>) {
         if !holds {
             let keys = keys.iter().map(ToString::to_string).collect();
@@ -29,25 +29,25 @@ impl<'a> Objections<'a> {
         }
     }
 
-    /// Objects to a parameter. An empty key stands for the fault itself.
+    /// Reports a parameter. An empty key stands for the fault itself.
     pub(super) fn add(&mut self, key: &str, message: String) {
         let keys: &[&str] = if key.is_empty() { &[] } else { &[key] };
         self.require(false, keys, message);
     }
 
-    /// Objects to a target that the cluster cannot have.
+    /// Rejects a target that the cluster cannot have.
     pub(super) fn target(&mut self, keys: &[&str], target: &Target) {
         for message in target.objections(self.nodes) {
             self.require(false, keys, message);
         }
     }
 
-    /// Objects to a target that may mean several nodes.
+    /// Rejects a target that may mean several nodes.
     pub(super) fn one_node(&mut self, key: &str, target: &Target) {
         self.require(target.is_one(), &[key], "the target must be a single node");
     }
 
-    /// Objects to the two ends of the affected links if there are no such links.
+    /// Rejects the two ends of the affected links if there are no such links.
     pub(super) fn ends(&mut self, from: &Target, to: &Target) {
         let one = matches!(from, Target::Leader | Target::Candidate | Target::Node(_));
         let itself = from == to && (one || *from == Target::Majority);

@@ -27,7 +27,8 @@ pub enum Group {
     Operations,
     Bugs,
     Systems,
-    Mistakes,
+    #[value(alias = "mistakes")]
+    Mutants,
     ExitCodes,
 }
 
@@ -41,7 +42,7 @@ impl Group {
         Self::Operations,
         Self::Bugs,
         Self::Systems,
-        Self::Mistakes,
+        Self::Mutants,
         Self::ExitCodes,
     ];
 
@@ -55,7 +56,7 @@ impl Group {
             Self::Operations => "Operations",
             Self::Bugs => "Planted bugs",
             Self::Systems => "Systems",
-            Self::Mistakes => "Mutants (mutation testing by `notices`)",
+            Self::Mutants => "Mutants (mutation testing by `notices`)",
             Self::ExitCodes => "Exit codes",
         }
     }
@@ -77,7 +78,7 @@ impl Group {
             Self::Operations => OPERATIONS.map(operation).into(),
             Self::Bugs => PlantedBug::ALL.map(bug).into(),
             Self::Systems => systems(),
-            Self::Mistakes => Mutation::all().map(mistake).collect(),
+            Self::Mutants => Mutation::all().map(mutant).collect(),
             Self::ExitCodes => ExitCode::ALL.map(exit_code).into(),
         }
     }
@@ -99,6 +100,47 @@ impl Entry {
         let text = text.into().trim_end().to_string();
         Self { name: name.into(), text, keys: Vec::new(), example }
     }
+}
+
+/// Terms of the field, each with the names of the entries that explain it.
+const SYNONYMS: &[(&[&str], &[&str])] = &[
+    (&["crash"], &["kill", "power_loss", nodes_alive::NAME]),
+    (&["skew", "clock skew", "clock drift"], &["clock"]),
+    (&["split brain"], &["election-safety", "partition"]),
+    (&["network partition"], &["partition"]),
+    (&["packet loss"], &["packets"]),
+    (&["gc pause"], &["pause"]),
+    (&["data loss"], &["power_loss", "set-full", durable_copies::NAME]),
+    (&["mutation", "mutation testing", "mutant", "mutants"], &[power::NAME]),
+    (&["unknown", "undecided"], &["3"]),
+];
+
+/// Terms that are in no group.
+const TERMS: [(&str, &str); 2] = [
+    (
+        "nemesis",
+        "Jepsen's name for the fault injector. It follows the `faults` of a workload; `faultline \
+         list faults` lists the kinds.",
+    ),
+    ("trial", "One run of a campaign, with its own seed (`faultline campaign`)."),
+];
+
+/// Returns the entries for a name or a term, each with its heading. Case, spaces, `-` and `_` are
+/// ignored.
+pub fn lookup(term: &str) -> Vec<(&'static str, Entry)> {
+    let is_term = |name: &&str| normalized(name) == normalized(term);
+    let synonyms = SYNONYMS.iter().filter(|(terms, _)| terms.iter().any(is_term));
+    let names: Vec<&str> = synonyms.flat_map(|(_, names)| *names).copied().collect();
+    let grouped = Group::ALL
+        .into_iter()
+        .flat_map(|group| group.entries().into_iter().map(move |entry| (group.title(), entry)));
+    let terms = TERMS.map(|(name, text)| ("Terms", Entry::new(name, text, None)));
+    let matches = |name: &str| is_term(&name) || names.contains(&name);
+    grouped.chain(terms).filter(|(_, entry)| matches(&entry.name)).collect()
+}
+
+fn normalized(name: &str) -> String {
+    name.replace([' ', '_', '-'], "").to_ascii_lowercase()
 }
 
 /// The checks that every run has, as far as they apply, and that no workload names.
@@ -201,7 +243,7 @@ fn exit_code(code: ExitCode) -> Entry {
     Entry::new((code as i32).to_string(), code.description(), None)
 }
 
-fn mistake(kind: Mutation) -> Entry {
+fn mutant(kind: Mutation) -> Entry {
     let text = format!("{} {}", kind.description(), kind.advice());
     Entry::new(kind.name(), text, Some(expectation_of(kind)))
 }
@@ -307,13 +349,48 @@ mod tests {
         }
         assert!(names(Group::Checks).contains(&"linearizable".to_string()));
         assert!(names(Group::Objects).contains(&"broker".to_string()));
-        assert!(names(Group::Mistakes).contains(&"two_holders".to_string()));
+        assert!(names(Group::Mutants).contains(&"two_holders".to_string()));
         assert_eq!(names(Group::ExitCodes), ["0", "1", "2", "3", "4"]);
         assert_eq!(
             (names(Group::Bugs).len(), names(Group::Models).len()),
             (37, Model::all().count())
         );
         assert!(names(Group::Systems).contains(&"etcd".to_string()));
+    }
+
+    #[test]
+    fn terms_of_the_field_find_their_entries() {
+        let found = |term: &str| -> Vec<String> {
+            lookup(term).into_iter().map(|(_, entry)| entry.name).collect()
+        };
+        for (terms, names) in SYNONYMS {
+            assert!(terms.iter().all(|term| found(term).len() == names.len()), "{terms:?}");
+        }
+        for (terms, name) in [
+            ("crash", "kill"),
+            ("skew,clock-skew,Clock Skew", "clock"),
+            ("nemesis,Nemesis", "nemesis"),
+            ("split-brain,split brain", "election-safety"),
+            ("network-partition", "partition"),
+            ("packet-loss", "packets"),
+            ("gc-pause,GC pause", "pause"),
+            ("data-loss,Power Loss", "power_loss"),
+            ("mutation,mutants", "notices"),
+            ("unknown,UNDECIDED", "3"),
+            ("trial", "trial"),
+        ] {
+            for term in terms.split(',') {
+                assert!(found(term).iter().any(|found| found == name), "{term}");
+            }
+        }
+        assert!(found("xyzzy").is_empty());
+    }
+
+    #[test]
+    fn mutants_keep_their_old_name() {
+        for name in ["mutants", "mistakes"] {
+            assert_eq!(clap::ValueEnum::from_str(name, false), Ok(Group::Mutants));
+        }
     }
 
     #[test]

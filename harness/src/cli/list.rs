@@ -19,7 +19,7 @@ const FOLDER: &str = "workloads";
 #[derive(Debug, Args)]
 pub(super) struct ListArguments {
     /// What to list: workloads, faults, checks, models, objects, operations, bugs, systems,
-    /// mistakes or exit-codes. Without it, everything but workloads
+    /// mutants or exit-codes. Without it, everything but workloads
     #[arg(value_name = "WHAT", value_parser = listed)]
     what: Option<Listed>,
     /// The directory of workloads [default: workloads, or the built-in ones]

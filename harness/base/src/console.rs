@@ -56,6 +56,11 @@ pub fn progress_bar() -> Option<ProgressBar> {
     })
 }
 
+/// Returns `1 run` or `3 runs`.
+pub fn counted(count: u64, noun: &str) -> String {
+    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
+}
+
 /// Writes a line to standard output.
 #[macro_export]
 macro_rules! out {

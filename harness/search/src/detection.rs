@@ -1,7 +1,10 @@
 //! The result of an audit: how often known bugs are found, and what clean trials are worth.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
+use checker::verdict::ExitCode;
+use faultline_base::console::counted;
 use serde::{Deserialize, Serialize};
 use statrs::distribution::{Beta, ContinuousCDF};
 
@@ -34,6 +37,20 @@ pub struct Conditions {
     pub cpus: usize,
     /// The general workloads.
     pub generic: Vec<String>,
+}
+
+impl Conditions {
+    /// Returns the conditions of this process.
+    pub fn now(generic: &[PathBuf]) -> Self {
+        let arguments: Vec<_> = std::env::args().skip(1).collect();
+        Self {
+            faultline: env!("CARGO_PKG_VERSION").into(),
+            command: format!("faultline {}", arguments.join(" ")),
+            date: humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string(),
+            cpus: std::thread::available_parallelism().map_or(0, usize::from),
+            generic: generic.iter().map(|file| file.display().to_string()).collect(),
+        }
+    }
 }
 
 /// The kind of workloads of a trial.
@@ -90,7 +107,7 @@ impl ByKind {
         }
     }
 
-    pub fn of_mut(&mut self, kind: Kind) -> &mut Tally {
+    pub(crate) fn of_mut(&mut self, kind: Kind) -> &mut Tally {
         match kind {
             Kind::Recipe => &mut self.recipe,
             Kind::Generic => &mut self.generic,
@@ -115,6 +132,22 @@ impl Detection {
         })
     }
 
+    /// Fails if a recipe or a harness mutant went undetected, or on a false positive.
+    pub fn exit_code(&self) -> ExitCode {
+        let missed = |tally: &Tally| tally.trials > 0 && tally.found == 0;
+        let sound = Kind::ALL.map(|kind| self.sound.of(kind));
+        let recipes = self.bugs.values().map(|sets| &sets.recipe);
+        if recipes.chain(self.harness.values()).any(missed)
+            || sound.iter().any(|tally| tally.found > 0)
+        {
+            return ExitCode::Violation;
+        }
+        match sound.iter().any(|tally| tally.undecided > 0) {
+            true => ExitCode::Undecided,
+            false => ExitCode::Valid,
+        }
+    }
+
     /// Says what clean trials of general workloads are worth. An undetected bug survives `n` of
     /// them with probability (1 − p)ⁿ, if it is found with probability p in each.
     pub fn worth(&self, kind: Kind, clean_trials: u64) -> String {
@@ -122,9 +155,9 @@ impl Detection {
         let p = lower_bound(generic.found, generic.trials);
         // Rounded up, because it is a bound.
         let missed = ((1.0 - p).powf(clean_trials as f64) * 100.0).ceil() / 100.0;
-        let trials = if clean_trials == 1 { "run" } else { "runs" };
+        let clean = counted(clean_trials, "clean run");
         format!(
-            "{clean_trials} clean {trials}: a bug of a class that we detect with probability \
+            "{clean}: a bug of a class that we detect with probability \
              {p:.2} per run would have been missed with probability ≤ {missed:.2} (runs assumed \
              independent; {} of {} runs found their planted bug, lower 95 % bound)",
             generic.found, generic.trials
@@ -181,6 +214,24 @@ mod tests {
         assert!(one.contains("probability 0.86 per run") && one.contains("≤ 0.14"), "{one}");
         let two = detection.worth(Kind::Generic, 2);
         assert!(two.contains("≤ 0.02"), "{two}");
+    }
+
+    #[test]
+    fn a_recipe_that_misses_its_bug_fails_the_audit() {
+        let tally = |found, undecided| Tally { trials: 5, found, undecided, first: None };
+        let check = |recipe, generic, sound, expected| {
+            let sets = ByKind { recipe, generic, ..ByKind::default() };
+            let bugs = [("a".to_string(), sets)].into();
+            let sound = ByKind { recipe: sound, ..ByKind::default() };
+            let detection = Detection { bugs, sound, ..Detection::default() };
+            assert_eq!(detection.exit_code(), expected, "{detection:?}");
+        };
+        let (found, missed, undecided) = (tally(1, 0), tally(0, 0), tally(0, 1));
+        check(found.clone(), missed.clone(), missed.clone(), ExitCode::Valid);
+        check(missed.clone(), found.clone(), missed.clone(), ExitCode::Violation);
+        check(undecided.clone(), found.clone(), missed.clone(), ExitCode::Violation);
+        check(found.clone(), missed.clone(), undecided, ExitCode::Undecided);
+        check(found.clone(), missed, found, ExitCode::Violation);
     }
 
     #[test]

@@ -3,4 +3,5 @@
 pub mod audit;
 pub mod campaign;
 pub mod detection;
+pub mod runner;
 pub mod shrink;

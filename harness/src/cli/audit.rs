@@ -1,27 +1,24 @@
 //! `faultline audit LIST`
 
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
-use std::sync::Mutex;
+use std::path::{Path, PathBuf};
 
 use checker::verdict::ExitCode;
 use clap::Args;
-use faultline_base::console::{err, out};
-use faultline_base::{output_file, sanitize};
-use faultline_os::processes::{OURSELVES, fingerprint};
+use faultline_base::console::out;
+use faultline_base::output_file;
 use faultline_results::reference::Group;
-use faultline_search::audit::{
-    AuditList, Journal, Outcome, Series, Subject, markdown, perform, summary,
-};
-use faultline_search::campaign::{Place, Trial, seeds};
-use faultline_search::detection::{Conditions, Detection, Kind, Tally};
-use faultline_spec::yaml::{self, Setting, suggest};
-use sha2::{Digest, Sha256};
+use faultline_search::audit::{Audit, AuditList, markdown, summary};
+use faultline_search::campaign::seeds;
+use faultline_search::detection::{Conditions, Detection, Kind};
+use faultline_search::runner::Runner;
+use faultline_spec::yaml::{self, Setting};
 
-use super::run::interrupt_on_signals;
+use super::run::interrupt_in_background;
+use super::{diagnosed, run_failed, usage};
 
-/// The number of clean trials whose worth is shown.
-const WORTH_TRIALS: u64 = 100;
+/// The number of clean runs whose worth is shown.
+const WORTH_RUNS: u64 = 100;
 
 /// Arguments of an audit.
 #[derive(Debug, Args)]
@@ -60,70 +57,34 @@ pub(super) struct AuditArguments {
 
 pub(super) fn audit(arguments: &AuditArguments) -> ExitCode {
     let Some(path) = &arguments.list else {
-        show(&Detection::shipped());
+        show(&Detection::shipped(), true);
         return ExitCode::Valid;
     };
-    let request = AuditList::read(path, &Group::Checks.names()).map_err(|error| {
-        err!("{error}");
-        ExitCode::Usage
-    });
-    let request = request.and_then(|mut list| {
-        let generic = arguments.generic(&list)?;
-        let inputs = inputs(&list, &generic)?;
-        arguments.restrict(&mut list)?;
-        arguments.ask_doctor(&list, &generic)?;
-        Ok((list.series(arguments.kind, &generic, &arguments.seeds), generic, inputs))
-    });
-    let (series, generic, inputs) = match request {
-        Ok(request) => request,
-        Err(code) => return code,
-    };
-    let journal = std::fs::create_dir_all(&arguments.out)
-        .and_then(|()| Journal::open(&arguments.out.join("trials.jsonl"), &inputs));
-    let journal = match journal {
-        Ok(journal) => Mutex::new(journal),
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
-    // Signals are handled beside the trials.
-    let runtime =
-        tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    let runtime = match runtime {
-        Ok(runtime) => runtime,
-        Err(error) => return super::fail(ExitCode::RunFailed, &error),
-    };
-    let stop = runtime.block_on(async { interrupt_on_signals() });
-    let place = Place { out: arguments.out.clone(), jobs: arguments.jobs.into() };
-    let ended = |series: &Series, trial: &Trial, outcome: &Outcome| {
-        out!("{}", line(series, trial, outcome));
-    };
-    let result = perform(&series, &journal, arguments.until_found, &place, &stop, ended);
-    let journal = journal.into_inner().expect("no thread panicked");
-    let detection = arguments.detection(&series, &journal, &generic);
-    show(&detection);
-    let path = arguments.out.join("audit.json");
-    let saved = result.and_then(|()| {
-        output_file::write(&path, |file| Ok(serde_json::to_writer_pretty(file, &detection)?))
-    });
-    match saved {
-        Err(error) => super::fail(ExitCode::RunFailed, &error),
-        Ok(()) if stop.is_cancelled() => exit_code(&detection).merge(ExitCode::Undecided),
-        Ok(()) => exit_code(&detection),
-    }
+    arguments.audit(path).unwrap_or_else(|code| code)
 }
 
 impl AuditArguments {
-    /// Reduces a list to the bugs of the command line.
-    fn restrict(&self, list: &mut AuditList) -> Result<(), ExitCode> {
-        let known: Vec<_> = list.bugs.keys().map(String::as_str).collect();
-        if let Some(bug) = self.bugs.iter().find(|bug| !known.contains(&bug.as_str())) {
-            let reason = format!("--bugs: `{bug}` is not in the list{}", suggest(bug, &known));
-            return Err(super::fail(ExitCode::Usage, &reason));
-        }
-        if !self.bugs.is_empty() {
-            list.bugs.retain(|name, _| self.bugs.contains(name));
-            list.harness.clear();
-        }
-        Ok(())
+    fn audit(&self, path: &Path) -> Result<ExitCode, ExitCode> {
+        let mut list = AuditList::read(path, &Group::Checks.names()).map_err(diagnosed)?;
+        let generic = self.generic(&list)?;
+        let inputs = inputs(&list, &generic)?;
+        list.restrict(&self.bugs).map_err(usage)?;
+        self.ask_doctor(&list, &generic)?;
+        let series = list.series(self.kind, &generic, &self.seeds);
+        let mut audit = Audit::open(&self.out, &inputs).map_err(usage)?;
+        let stop = interrupt_in_background().map_err(run_failed)?;
+        let runner = Runner::new(Some(self.jobs.into()), stop.clone());
+        let result = audit.run(&series, self.until_found, &runner, &|line| out!("{line}"));
+        let detection = audit.detection(&series, Conditions::now(&generic));
+        show(&detection, list.is_of_reference_node());
+        result.map_err(run_failed)?;
+        let path = self.out.join("audit.json");
+        output_file::write(&path, |file| {
+            anyhow::Ok(serde_json::to_writer_pretty(file, &detection)?)
+        })
+        .map_err(run_failed)?;
+        let code = detection.exit_code();
+        Ok(if stop.is_cancelled() { code.merge(ExitCode::Undecided) } else { code })
     }
 
     /// Fails if this machine cannot run the workloads.
@@ -146,123 +107,21 @@ impl AuditArguments {
         let workloads = super::run::load(files, &[], None)?;
         Ok(workloads.into_iter().map(|(file, _)| file).collect())
     }
-
-    fn detection(&self, series: &[Series], journal: &Journal, generic: &[PathBuf]) -> Detection {
-        let arguments: Vec<_> = std::env::args().skip(1).collect();
-        let mut detection = Detection {
-            conditions: Conditions {
-                faultline: env!("CARGO_PKG_VERSION").into(),
-                command: format!("faultline {}", arguments.join(" ")),
-                date: humantime::format_rfc3339_seconds(std::time::SystemTime::now()).to_string(),
-                cpus: std::thread::available_parallelism().map_or(0, std::num::NonZero::get),
-                generic: generic.iter().map(|file| file.display().to_string()).collect(),
-            },
-            ..Detection::default()
-        };
-        for series in series {
-            let tally = series.tally(journal);
-            match &series.subject {
-                Subject::Correct => *detection.sound.of_mut(series.kind) = tally,
-                Subject::Bug(bug) => {
-                    *detection.bugs.entry(bug.clone()).or_default().of_mut(series.kind) = tally;
-                }
-                Subject::Mutant(mutant) => drop(detection.harness.insert(mutant.name(), tally)),
-            }
-        }
-        detection
-    }
 }
 
-fn show(detection: &Detection) {
+fn show(detection: &Detection, is_of_reference_node: bool) {
     out!("\n{}\n{}", markdown(detection), summary(detection));
-    if detection.all(Kind::Generic).found > 0 {
-        out!("{}", detection.worth(Kind::Generic, WORTH_TRIALS));
+    if is_of_reference_node && detection.all(Kind::Generic).found > 0 {
+        out!("{}", detection.worth(Kind::Generic, WORTH_RUNS));
     }
 }
 
-/// Checks all recipes, and returns a hash of all programs and workloads. Trials of other ones must
-/// not be counted.
+/// Validates all recipes, and returns the hash of all binaries and workloads.
 fn inputs(list: &AuditList, generic: &[PathBuf]) -> Result<String, ExitCode> {
-    let mut hash = Sha256::new();
     for bug in list.bugs.values() {
-        let settings =
-            bug.set.iter().map(|text| Setting::parse(text)).collect::<Result<Vec<_>, _>>();
-        let settings = settings.map_err(|error| super::fail(ExitCode::Usage, &error))?;
-        super::run::load(bug.recipe.as_slice(), &settings, None)?;
+        let settings: Result<Vec<_>, _> = bug.set.iter().map(|text| Setting::parse(text)).collect();
+        super::run::load(bug.recipe.as_slice(), &settings.map_err(usage)?, None)?;
     }
-    for workload in list.recipes().chain(generic) {
-        let text = yaml::read(workload, "workload").map_err(|error| {
-            err!("{error}");
-            ExitCode::Usage
-        })?;
-        hash.update(text);
-    }
-    let programs = list.bugs.values().filter_map(|bug| bug.program.as_ref());
-    for program in programs.chain(&list.program).chain([&PathBuf::from(OURSELVES)]) {
-        let program = fingerprint(program);
-        hash.update(program.map_err(|error| super::fail(ExitCode::Usage, &error))?);
-    }
-    Ok(hash.finalize().iter().take(8).map(|byte| format!("{byte:02x}")).collect())
-}
-
-/// Returns the result of a trial in one line.
-fn line(series: &Series, trial: &Trial, outcome: &Outcome) -> String {
-    let subject = match &series.subject {
-        Subject::Correct => "correct binary".into(),
-        Subject::Bug(bug) => bug.clone(),
-        Subject::Mutant(mutant) => format!("harness with {}", mutant.name()),
-    };
-    let word = match (series.found(outcome), &series.subject) {
-        (true, Subject::Correct) => "FALSE POSITIVE",
-        (true, _) => "found",
-        (false, _) if !outcome.decided => "unknown",
-        (false, Subject::Correct) => "clean",
-        (false, _) => "missed",
-    };
-    let checks: Vec<_> = outcome.violated.iter().map(String::as_str).collect();
-    let why = trial.error.clone().unwrap_or_else(|| checks.join(", "));
-    let (name, seed) = (trial.plan.name(), trial.plan.seed);
-    let line =
-        format!("{word:<14}  {subject}: {name}, seed {seed}, {:.0} s  {why}", outcome.seconds);
-    sanitize::line(&line.trim_end())
-}
-
-fn exit_code(detection: &Detection) -> ExitCode {
-    let missed = |tally: &Tally| tally.trials > 0 && tally.found == 0;
-    let sound = Kind::ALL.map(|kind| detection.sound.of(kind));
-    let recipes = detection.bugs.values().map(|sets| &sets.recipe);
-    if recipes.chain(detection.harness.values()).any(missed)
-        || sound.iter().any(|tally| tally.found > 0)
-    {
-        return ExitCode::Violation;
-    }
-    match sound.iter().any(|tally| tally.undecided > 0) {
-        true => ExitCode::Undecided,
-        false => ExitCode::Valid,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use faultline_search::detection::ByKind;
-
-    use super::*;
-
-    #[test]
-    fn a_recipe_that_misses_its_bug_fails_the_audit() {
-        let tally = |found, undecided| Tally { trials: 5, found, undecided, first: None };
-        let check = |recipe, generic, sound, expected| {
-            let sets = ByKind { recipe, generic, ..ByKind::default() };
-            let bugs = [("a".to_string(), sets)].into();
-            let sound = ByKind { recipe: sound, ..ByKind::default() };
-            let detection = Detection { bugs, sound, ..Detection::default() };
-            assert_eq!(exit_code(&detection), expected, "{detection:?}");
-        };
-        let (found, missed, undecided) = (tally(1, 0), tally(0, 0), tally(0, 1));
-        check(found.clone(), missed.clone(), missed.clone(), ExitCode::Valid);
-        check(missed.clone(), found.clone(), missed.clone(), ExitCode::Violation);
-        check(undecided.clone(), found.clone(), missed.clone(), ExitCode::Violation);
-        check(found.clone(), missed.clone(), undecided, ExitCode::Undecided);
-        check(found.clone(), missed, found, ExitCode::Violation);
-    }
+    let texts = list.recipes().chain(generic).map(|workload| yaml::read(workload, "workload"));
+    list.hash(texts.collect::<Result<_, _>>().map_err(diagnosed)?).map_err(usage)
 }

@@ -86,7 +86,7 @@ impl BinaryArguments {
     }
 
     /// Returns the program of all nodes for the trials of a search, if the command line names one.
-    pub(super) fn for_trials(&self) -> Result<Option<PathBuf>, String> {
+    pub(super) fn for_runs(&self) -> Result<Option<PathBuf>, String> {
         match (self.node_bin.as_slice(), &self.next_bin) {
             ([], None) => Ok(None),
             ([(None, _)], None) => Ok(Some(self.programs([])?.all)),

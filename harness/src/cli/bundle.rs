@@ -2,28 +2,26 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use checker::verdict::{ExitCode, Judgement};
 use clap::Args;
 use faultline_base::console::{err, out};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
-use faultline_base::script_files::interpreter;
-use faultline_results::bundle::{About, Bundle, Repetition, SYSTEM, WORKLOAD, refuse_links};
-use faultline_search::campaign::{TrialPlan, Variant};
-use faultline_search::shrink::{Case, Found, Journal, Rate, Runs};
+use faultline_results::bundle::{About, Bundle, Repetition, SYSTEM, bundled_run, refuse_links};
+use faultline_search::shrink::{Case, Failure, Found, Rate, Shrinker, wanted};
 use faultline_systems::described::file::SystemFile;
 use serde_json::json;
 use tempfile::TempDir;
 
 use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
-use super::failure::{Failure, wanted};
 use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
-use super::run::interrupt_on_signals;
+use super::run::interrupt_in_background;
 use super::shrink::folder_for_runs;
+use super::{failure, run_failed, usage};
 
 /// Arguments of a bundle.
 #[derive(Debug, Args)]
@@ -63,14 +61,8 @@ pub(super) struct BundleArguments {
 }
 
 pub(super) fn bundle(arguments: &BundleArguments) -> ExitCode {
-    let request = match Request::read(arguments) {
-        Ok(request) => request,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
-    match request.carry_out() {
-        Ok(code) => code,
-        Err(error) => super::fail(ExitCode::RunFailed, &format!("{error:#}")),
-    }
+    Request::read(arguments)
+        .map_or_else(usage, |request| request.execute().unwrap_or_else(run_failed))
 }
 
 /// A bundle that is wanted.
@@ -121,7 +113,7 @@ impl<'a> Request<'a> {
         Ok(Self { arguments, recording, violations, may_run })
     }
 
-    fn carry_out(self) -> anyhow::Result<ExitCode> {
+    fn execute(self) -> anyhow::Result<ExitCode> {
         let place = folder_for_runs(&std::env::temp_dir())?;
         let Recording { info, workload, .. } = &self.recording;
         let name = format!("{}-{}", info.workload, info.seed);
@@ -143,12 +135,17 @@ impl<'a> Request<'a> {
         }
         let binaries = Some(&self.arguments.binaries).filter(|_| self.may_run);
         let violations = self.violations.clone();
-        let failure = match Failure::of(&self.recording, violations, system.as_deref(), binaries) {
+        let failure = match failure::read(&self.recording, violations, system.as_deref(), binaries)
+        {
             Ok(failure) => failure,
-            Err(error) => return Ok(super::fail(ExitCode::Usage, &error)),
+            Err(error) => return Ok(usage(error)),
         };
         let evidence = self.evidence(&failure, &place)?;
-        let repetition = self.repetition(&failure, &evidence);
+        let (seed, tries, trust) = (evidence.info.seed, self.arguments.tries, self.arguments.trust);
+        let repetition = Repetition {
+            rate: evidence.rate,
+            ..Repetition::of(&failure, &workload.system, (seed, tries), trust)
+        };
         let text = match (system, &workload.system.maelstrom) {
             (Some(_), _) => evidence.case.text_with_system(Path::new(SYSTEM)),
             (None, Some(program)) => {
@@ -157,10 +154,11 @@ impl<'a> Request<'a> {
             (None, None) => evidence.case.text(),
         };
         bundle.add_workload(&format!("name: {}\n{text}", info.workload))?;
-        let plan = plan(&failure, evidence.info.seed);
         let Evidence { directory, info, judgement, .. } = &evidence;
-        let recorded = bundle.add_recording(directory, info, judgement, &plan.command())?;
-        bundle.add_texts(&self.about(&repetition.check, info), &repetition, &recorded)?;
+        let command = bundled_run(&failure, seed).command();
+        let recorded = bundle.add_recording(directory, info, judgement, &command)?;
+        let about = About::of(workload, &repetition.check, info, self.may_run);
+        bundle.add_texts(&about, &repetition, &recorded)?;
         let file = format!("{name}.tar.gz");
         let file = self.arguments.output.clone().unwrap_or_else(|| file.into());
         bundle.pack(&name, &info.started, &file)?;
@@ -171,12 +169,9 @@ impl<'a> Request<'a> {
 
     /// Looks for the best evidence: a run of the smallest workload, or else the run itself.
     fn evidence(&self, failure: &Failure, place: &TempDir) -> anyhow::Result<Evidence> {
-        let found = if self.may_run { Some(self.run_again(failure, place)?) } else { None };
-        let rate = found.as_ref().map(|(rate, _)| *rate);
-        let example = found.and_then(|(_, found)| {
-            let found = found?;
-            Some((found.case, found.example?.result?))
-        });
+        let (rate, found) =
+            if self.may_run { self.run_again(failure, place)? } else { (None, None) };
+        let example = found.and_then(|found| Some((found.case, found.example?.result?)));
         if let Some((case, result)) = example {
             let info = RunInfo::read(&result.directory)?;
             let directory = std::fs::canonicalize(&result.directory)?;
@@ -196,107 +191,19 @@ impl<'a> Request<'a> {
         &self,
         failure: &Failure,
         place: &TempDir,
-    ) -> anyhow::Result<(Rate, Option<Found>)> {
-        let runtime =
-            tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        let runs = Runs {
-            violations: failure.violations.clone(),
-            variant: failure.variant.clone(),
-            seed: failure.seed,
-            times: self.arguments.tries,
-            folder: place.path().into(),
-            end: Instant::now() + self.arguments.time,
-            stop: runtime.block_on(async { interrupt_on_signals() }),
-        };
-        let journal = match self.arguments.printed.is_verbose() {
-            true => Journal::shown(runs.end),
-            false => Journal::default(),
-        };
-        let best = self.best(failure, &runs, &journal)?;
+    ) -> anyhow::Result<(Option<Rate>, Option<Found>)> {
+        let BundleArguments { time, tries, no_shrink, printed, .. } = *self.arguments;
+        let stop = interrupt_in_background()?;
+        let shrinker =
+            Shrinker::new(failure, place.path(), (time, tries), printed.is_verbose(), stop);
+        let (best, journal) = (shrinker.most_reliable(!no_shrink)?, &shrinker.journal);
         journal.close();
         let found = best.filter(|found| found.rate.hits > 0);
         if found.is_none() {
             err!("faultline: the violation reproduced in none of {}", journal.runs());
         }
         let none = Rate { hits: 0, runs: u32::try_from(journal.count()).unwrap_or(u32::MAX) };
-        Ok((found.as_ref().map_or(none, |found| found.rate), found))
-    }
-
-    /// Returns the smallest workload that shows the violation often, or else the one that shows it
-    /// most.
-    fn best(
-        &self,
-        failure: &Failure,
-        runs: &Runs,
-        journal: &Journal,
-    ) -> anyhow::Result<Option<Found>> {
-        let folder = |name: &str| runs.folder.join(name).join(format!("{}.yaml", failure.name));
-        let (mut best, mut others) = (None, failure.cases());
-        if !self.arguments.no_shrink {
-            best = failure.smallest(runs, &folder("smallest"), journal)?;
-            others = vec![&failure.original];
-        }
-        // Some violations need the moments of the original rules, and not only their times.
-        for (number, case) in others.into_iter().enumerate() {
-            if best.as_ref().is_some_and(Found::is_frequent) || runs.stop.is_cancelled() {
-                break;
-            }
-            journal.tell(&format!("running {case}"));
-            let found = runs.confirm(case.clone(), &folder(&number.to_string()), journal)?;
-            if best.as_ref().is_none_or(|best| found.rate.share() > best.rate.share()) {
-                best = Some(found);
-            }
-        }
-        Ok(best)
-    }
-
-    fn repetition(&self, failure: &Failure, evidence: &Evidence) -> Repetition {
-        let seed = evidence.info.seed;
-        let others = 0..u64::from(self.arguments.tries.max(1));
-        let others = others.map(|number| failure.seed.wrapping_add(number));
-        let arguments = plan(failure, seed).arguments();
-        let system = &self.recording.workload.system;
-        let described = SystemFile::of(system);
-        let program = failure.variant.program.as_ref();
-        let node = program.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy();
-        let mut programs = described.map_or_else(BTreeSet::new, |file| file.programs(system));
-        programs.extend((!node.is_empty()).then(|| node.to_string()));
-        let of_maelstrom = system.maelstrom.iter().map(|program| program.program.clone());
-        programs.extend(of_maelstrom.filter(|name| !name.contains('/')));
-        let script = system.maelstrom.as_deref().filter(|_| self.arguments.trust);
-        programs
-            .extend(script.and_then(|script| interpreter(&script.folder.join(&script.program))));
-        Repetition {
-            arguments: arguments.into_iter().filter(|word| !word.starts_with("--seed")).collect(),
-            seeds: [seed].into_iter().chain(others.filter(|other| *other != seed)).collect(),
-            check: failure.violations.first().cloned().unwrap_or_default(),
-            node: node.into(),
-            programs,
-            install: described.and_then(|file| file.install.clone()).unwrap_or_default(),
-            rate: evidence.rate,
-        }
-    }
-
-    /// Collects what is known of the system. `info` is that of the run that the bundle has.
-    fn about(&self, check: &str, info: &RunInfo) -> About {
-        let workload = &self.recording.workload;
-        let (system, kind) = (&workload.system, workload.workload.kind);
-        let Some(file) = SystemFile::of(system) else {
-            let path = system.maelstrom.as_ref().map(|program| Path::new(&program.program));
-            let name = path.and_then(Path::file_name).map(|name| name.display().to_string());
-            let name = name.unwrap_or_else(|| "faultline node".to_string());
-            return About { name, versions: versions(info), ..About::default() };
-        };
-        let told = if self.may_run { file.ask_version(system, "n1") } else { None };
-        let told = told.map(|version| (file.name.clone(), version));
-        About {
-            name: file.name.clone(),
-            promise: file.promise(system, check),
-            settings: file.settings(system),
-            requests: file.requests(system, kind),
-            has_bridge: file.has_bridge(kind),
-            versions: told.into_iter().chain(versions(info)).collect(),
-        }
+        Ok((Some(found.as_ref().map_or(none, |found| found.rate)), found))
     }
 
     fn tell(&self, bundle: &Bundle, file: &Path, evidence: &Evidence) {
@@ -332,21 +239,4 @@ impl<'a> Request<'a> {
         }
         out!("bundle       {} ({} KiB)", sanitize::line(&file.display()), bytes.div_ceil(1024));
     }
-}
-
-/// Returns the versions that a run recorded.
-fn versions(info: &RunInfo) -> Vec<(String, String)> {
-    let hash = info.node_binary.get("sha256").map(|hash| format!("SHA-256 {hash}"));
-    let commit = info.commit.as_ref().map_or_else(String::new, |commit| format!(" ({commit})"));
-    let kernel = info.host.get("os").and_then(|os| os.as_str()).unwrap_or("unknown");
-    let faultline = format!("{}{commit}", info.faultline);
-    let rest = [("faultline", faultline), ("kernel", kernel.into())];
-    let program = hash.map(|hash| ("node binary", hash));
-    program.into_iter().chain(rest).map(|(name, version)| (name.into(), version)).collect()
-}
-
-/// Returns how the bundle runs its workload.
-fn plan(failure: &Failure, seed: u64) -> TrialPlan {
-    let variant = Variant { program: None, ..failure.variant.clone() };
-    TrialPlan { workload: WORKLOAD.into(), seed, variant }
 }

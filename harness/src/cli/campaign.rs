@@ -1,33 +1,30 @@
 //! `faultline campaign FILE…`
 
-use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
-use std::time::{Duration, Instant};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::sanitize;
 use faultline_os::processes::executable;
-use faultline_results::report::{campaign_summary, trial_line, write_campaign};
+use faultline_results::report::{campaign_summary, record_line, write_campaign};
 use faultline_search::campaign::{
-    Archive, CampaignFile, CampaignPlan, CampaignProgress, Case, Known, Place, Results, Shard,
-    StartFailures, Summary, TRIALS, Trial, TrialOutcome, TrialPlan, Variant, run_until, seeds,
+    Archive, Campaign, CampaignFile, CampaignPlan, Case, Known, Record, Results, RunOutcome, Shard,
+    Summary, seeds,
 };
+use faultline_search::runner::{Runner, Variant};
+use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
-use tokio::task::JoinHandle;
-use tokio_util::sync::CancellationToken;
 
 use super::output::OutputArguments;
-use super::run::interrupt_on_signals;
+use super::run::interrupt_in_background;
+use super::{diagnosed, run_failed, usage};
 
 /// The last seed if neither seeds nor time are given.
 const SEEDS: u64 = 10;
-/// How long trials that are under way may go on after `--time`.
-const OVERTIME: Duration = Duration::from_secs(10);
 
 /// Arguments of a campaign.
 #[derive(Debug, Args)]
@@ -97,84 +94,63 @@ impl KnownArguments {
     }
 }
 
-/// Warns of accepted violations that no trial has.
-pub(super) fn warn_of_unmatched(known: &Known, results: &Results) {
-    known
-        .unmatched(results)
-        .iter()
-        .for_each(|warning| err!("faultline: {}", sanitize::line(warning)));
+/// Writes the reports of a campaign directory.
+pub(super) fn report(
+    folder: &Path,
+    results: &Results,
+    known: &Known,
+    shard: Option<Shard>,
+) -> anyhow::Result<Summary> {
+    let summary = Summary::of(results, known, shard);
+    write_campaign(folder, results, known, &summary)?;
+    Ok(summary)
 }
 
-pub(super) fn campaign(arguments: &CampaignArguments) -> ExitCode {
-    let (plan, jobs) = match arguments.plan() {
-        Ok(plan) => plan,
-        Err(code) => return code,
-    };
-    let prepared = arguments
-        .known
-        .read()
-        .and_then(|known| Ok(Campaign { known, plan, jobs, archive: arguments.archive()? }));
-    let campaign = match prepared {
-        Ok(campaign) => campaign,
-        Err(error) => return super::fail(ExitCode::Usage, &format!("{error:#}")),
-    };
-    match campaign.run(arguments) {
-        Ok(code) => code,
-        Err(error) => super::fail(ExitCode::RunFailed, &format!("{error:#}")),
+/// Warns of known violations that no run has.
+pub(super) fn warn_of_unmatched(known: &Known, results: &Results) {
+    for warning in known.unmatched(results) {
+        err!("faultline: {}", sanitize::line(&warning));
     }
 }
 
-/// A campaign that is ready to run.
-struct Campaign {
-    known: Known,
-    plan: CampaignPlan,
-    /// How many trials run at a time.
-    jobs: usize,
-    archive: Archive,
+pub(super) fn campaign(arguments: &CampaignArguments) -> ExitCode {
+    let code = arguments.plan().and_then(|(plan, jobs)| {
+        let campaign = Campaign {
+            plan,
+            shard: arguments.shard,
+            known: arguments.known.read().map_err(usage)?,
+            time: arguments.time,
+            failures_max: if arguments.until_failure { Some(1) } else { arguments.stop_after },
+            shows_progress: arguments.output.is_verbose(),
+        };
+        let archive = Archive::open(arguments.folder(), arguments.resume.is_some());
+        arguments.run(&campaign, archive.map_err(usage)?, jobs).map_err(run_failed)
+    });
+    code.unwrap_or_else(|code| code)
 }
 
-impl Campaign {
-    fn run(mut self, arguments: &CampaignArguments) -> anyhow::Result<ExitCode> {
-        let end = arguments.time.map(|time| Instant::now() + time);
-        // With a time limit, nobody knows which trials there will be, so none can be missing.
-        let last_seed = self.plan.last_seed.filter(|_| end.is_none());
-        self.archive.add_plan(CampaignPlan { last_seed, ..self.plan.clone() })?;
+impl CampaignArguments {
+    fn run(
+        &self,
+        campaign: &Campaign,
+        mut archive: Archive,
+        jobs: Option<usize>,
+    ) -> anyhow::Result<ExitCode> {
+        let (folder, known) = (self.folder(), &campaign.known);
+        archive.add_plan(campaign.required())?;
         // A campaign that is killed leaves no older report in place.
-        self.report(arguments)?;
-        let done = self.archive.results().clone();
-        let plans = || self.plan.trials_of(arguments.shard).filter(|plan| !done.has(plan));
-        let count = last_seed.map(|_| plans().count() as u64);
-        let cases = self.plan.cases_of(arguments.shard);
-        let starts = RefCell::new(StartFailures::default());
-        let plans = plans()
-            .take_while(|_| end.is_none_or(|end| Instant::now() < end))
-            .take_while(|_| !starts.borrow().excludes_all(&cases))
-            .filter(|plan| !starts.borrow().excludes(plan));
-
-        // Signals are handled beside the trials.
-        let runtime =
-            tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        let interrupt = runtime.block_on(async { interrupt_on_signals() });
-        let stop = interrupt.child_token();
-        let overtime = end.map(|end| runtime.spawn(stop_at(end + OVERTIME, stop.clone())));
-        let place = Place { out: arguments.folder().join(TRIALS), jobs: self.jobs };
-        let mut tally = Tally::new(arguments, CampaignProgress::new(count, end), &starts);
-        let (archive, known) = (&mut self.archive, &self.known);
-        let result =
-            run_until(end, plans, &place, &stop, |trial| tally.add(&trial, archive, known, &stop));
-        let interrupted = tally.into_interrupted();
-        overtime.iter().for_each(JoinHandle::abort);
-        result?;
-        let is_late = end.is_some_and(|end| Instant::now() >= end + OVERTIME);
-        let is_incomplete = is_late && self.note_untested(interrupted)?;
-        let summary = self.report(arguments)?;
-        warn_of_unmatched(&self.known, self.archive.results());
-        if !arguments.output.json(&summary) {
+        report(folder, archive.results(), known, self.shard)?;
+        let interrupt = interrupt_in_background()?;
+        let runner = Runner::new(jobs, interrupt.clone());
+        let is_incomplete = campaign.run(&mut archive, runner, &|record| self.show(record))?;
+        let summary = report(folder, archive.results(), known, self.shard)?;
+        warn_of_unmatched(known, archive.results());
+        if !self.output.json(&summary) {
             out!("{}", campaign_summary(&summary, &Screen::of(&std::io::stdout())));
-            out!("report  {}", arguments.folder().join("report.html").display());
+            out!("report  {}", folder.join("report.html").display());
         }
         if interrupt.is_cancelled() {
-            let folder = arguments.folder().display();
+            let folder = folder.display();
             err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
         }
         if interrupt.is_cancelled() || is_incomplete {
@@ -183,165 +159,63 @@ impl Campaign {
         Ok(summary.exit_code())
     }
 
-    /// Makes an interrupted trial a missing one if no trial of its workload has ended. Returns
-    /// whether there is such a workload.
-    fn note_untested(&mut self, interrupted: Vec<TrialPlan>) -> anyhow::Result<bool> {
-        let trials = self.archive.results().trials();
-        let mut known: BTreeSet<_> = trials.iter().map(|record| Case::of(&record.plan)).collect();
-        let untested: Vec<_> =
-            interrupted.into_iter().filter(|plan| known.insert(Case::of(plan))).collect();
-        for plan in &untested {
-            err!("faultline: no run of {} finished within --time", sanitize::line(&plan.title()));
-            let (cases, first_seed) = (vec![Case::of(plan)], plan.seed);
-            self.archive.add_plan(CampaignPlan {
-                cases,
-                first_seed,
-                last_seed: Some(first_seed),
-            })?;
-        }
-        Ok(!untested.is_empty())
-    }
-
-    /// Writes the reports.
-    fn report(&self, arguments: &CampaignArguments) -> anyhow::Result<Summary> {
-        let results = self.archive.results();
-        let summary = Summary::of(results, &self.known, arguments.shard);
-        write_campaign(arguments.folder(), results, &self.known, &summary)?;
-        Ok(summary)
-    }
-}
-
-/// Interrupts the trials that are still under way at a moment.
-async fn stop_at(moment: Instant, stop: CancellationToken) {
-    tokio::time::sleep_until(moment.into()).await;
-    err!("faultline: --time has expired: runs in progress are interrupted and do not count");
-    stop.cancel();
-}
-
-/// Counts and shows trials while the campaign runs.
-struct Tally<'a> {
-    arguments: &'a CampaignArguments,
-    progress: CampaignProgress,
-    ended: u64,
-    passed: u64,
-    /// The causes of violations that are not known.
-    failures: BTreeSet<String>,
-    starts: &'a RefCell<StartFailures>,
-    /// The trials that were interrupted, and have no result.
-    interrupted: Vec<TrialPlan>,
-}
-
-impl<'a> Tally<'a> {
-    fn new(
-        arguments: &'a CampaignArguments,
-        progress: CampaignProgress,
-        starts: &'a RefCell<StartFailures>,
-    ) -> Self {
-        Self {
-            arguments,
-            progress,
-            ended: 0,
-            passed: 0,
-            failures: BTreeSet::new(),
-            starts,
-            interrupted: Vec::new(),
+    fn show(&self, record: &Record) {
+        if !self.output.json(record) && record.outcome != RunOutcome::Valid {
+            out!("{}", record_line(record, &Screen::of(&std::io::stdout())));
         }
     }
 
-    /// Ends the display of progress, and returns the interrupted trials.
-    fn into_interrupted(self) -> Vec<TrialPlan> {
-        self.interrupted
-    }
-
-    /// Records a trial, and stops the campaign after enough failures.
-    fn add(
-        &mut self,
-        trial: &Trial,
-        archive: &mut Archive,
-        known: &Known,
-        stop: &CancellationToken,
-    ) -> anyhow::Result<()> {
-        let is_decided = matches!(trial.exit_code, ExitCode::Valid | ExitCode::Violation);
-        if stop.is_cancelled() && !is_decided {
-            // It was interrupted, and runs again when the campaign goes on.
-            self.interrupted.push(trial.plan.clone());
-            return Ok(trial.discard()?);
-        }
-        let record = archive.add_trial(trial)?;
-        self.ended += 1;
-        self.passed += u64::from(record.outcome == TrialOutcome::Valid);
-        let output = self.arguments.output;
-        let given_up = self.starts.borrow_mut().add(&record);
-        self.progress.above(|| {
-            if !output.json(&record) && record.outcome != TrialOutcome::Valid {
-                out!("{}", trial_line(&record, &Screen::of(&std::io::stdout())));
-            }
-            if let Some(message) = &given_up {
-                err!("faultline: {}", sanitize::line(message));
-            }
-        });
-        if record.outcome == TrialOutcome::Violation && !known.covers(&record) {
-            self.failures.insert(record.cause().to_string());
-        }
-        if self.arguments.failures_max().is_some_and(|max| self.failures.len() as u64 >= max) {
-            stop.cancel();
-        }
-        if output.is_verbose() {
-            let text =
-                format!("{} passed, {} different failures", self.passed, self.failures.len());
-            self.progress.update(self.ended, &text);
-        }
-        Ok(())
-    }
-}
-
-impl CampaignArguments {
     /// Reads the campaign file, if there is one, and every workload with all of its settings.
-    /// Returns how many trials can run at a time, too.
-    fn plan(&self) -> Result<(CampaignPlan, usize), ExitCode> {
-        let usage = |error: &dyn std::fmt::Display| super::fail(ExitCode::Usage, error);
-        let file = CampaignFile::read(&self.files).map_err(|problems| {
-            err!("{problems}");
-            ExitCode::Usage
-        })?;
+    /// Returns the limit on parallel runs, too.
+    fn plan(&self) -> Result<(CampaignPlan, Option<usize>), ExitCode> {
+        let file = CampaignFile::read(&self.files).map_err(diagnosed)?;
+        let programs = self.programs(&file).map_err(usage)?;
+        let sets = if file.set.is_empty() { &vec![vec![]] } else { &file.set };
+        let (mut cases, mut jobs) = (Vec::new(), self.jobs.map(usize::from));
+        for set in sets {
+            let set = set.iter().map(|text| Setting::parse(text)).collect::<Result<Vec<_>, _>>();
+            let settings = [self.settings.clone(), set.map_err(usage)?].concat();
+            let workloads = self.load(&file, &settings)?;
+            if !self.simulate && workloads.iter().any(|(_, one)| one.system.runs_already()) {
+                jobs = Some(1); // Parallel runs would break each other's cluster.
+            }
+            for program in &programs {
+                for (workload, _) in &workloads {
+                    let case = Case::new(workload, self.variant(&settings, program.clone()));
+                    cases.push(case.map_err(usage)?);
+                }
+            }
+        }
+        let (first_seed, last_seed) = match self.seeds.clone().or_else(|| file.seeds()) {
+            Some(seeds) => (*seeds.start(), Some(*seeds.end())),
+            None => (1, self.time.is_none().then_some(SEEDS)),
+        };
+        Ok((CampaignPlan { cases, first_seed, last_seed }, jobs))
+    }
+
+    /// Returns the node binaries. None is the reference node.
+    fn programs(&self, file: &CampaignFile) -> Result<Vec<Option<PathBuf>>, String> {
         let programs = match &self.node_bin {
             None if !file.programs.is_empty() => file.programs.iter().cloned().map(Some).collect(),
             program => vec![program.clone()],
         };
-        let checked =
-            programs.iter().flatten().try_for_each(|program| executable(program).map(drop));
-        checked.map_err(|reason| usage(&reason))?;
-        let sets = if file.set.is_empty() { &vec![vec![]] } else { &file.set };
-        let (mut cases, mut jobs) = (Vec::new(), self.jobs());
-        for set in sets {
-            let set = set.iter().map(|text| Setting::parse(text)).collect::<Result<Vec<_>, _>>();
-            let settings = [self.settings.clone(), set.map_err(|error| usage(&error))?].concat();
-            let workloads = super::run::load(&file.workloads, &settings, None)?;
-            if !self.simulate {
-                let files = workloads.iter().map(|(file, workload)| (file.as_path(), workload));
-                super::doctor::refuse(files, self.folder(), &Default::default())?;
-                let only = workloads.iter().map(|(_, workload)| workload);
-                super::trust::ask_before_faults(only.clone(), self.trust)?;
-                if only.into_iter().any(|workload| workload.system.runs_already()) {
-                    jobs = 1; // Trials would break each other's cluster.
-                }
-            }
-            let pairs = programs
-                .iter()
-                .flat_map(|program| workloads.iter().map(move |(file, _)| (program, file)));
-            for (program, workload) in pairs {
-                let variant = self.variant(&settings, program.clone());
-                let case = Case::new(workload, variant);
-                cases.push(case.map_err(|error| usage(&format!("{error:#}")))?);
-            }
+        programs.iter().flatten().try_for_each(|program| executable(program).map(drop))?;
+        Ok(programs)
+    }
+
+    /// Loads the workloads, and makes sure that running them is possible and wanted.
+    fn load(
+        &self,
+        file: &CampaignFile,
+        settings: &[Setting],
+    ) -> Result<Vec<(PathBuf, Workload)>, ExitCode> {
+        let workloads = super::run::load(&file.workloads, settings, None)?;
+        if !self.simulate {
+            let files = workloads.iter().map(|(file, workload)| (file.as_path(), workload));
+            super::doctor::refuse(files, self.folder(), &Default::default())?;
+            super::trust::ask_before_faults(workloads.iter().map(|(_, one)| one), self.trust)?;
         }
-        let (first_seed, last_seed) = match (self.seeds.clone().or_else(|| file.seeds()), self.time)
-        {
-            (Some(seeds), _) => (*seeds.start(), Some(*seeds.end())),
-            (None, Some(_)) => (1, None),
-            (None, None) => (1, Some(SEEDS)),
-        };
-        Ok((CampaignPlan { cases, first_seed, last_seed }, jobs))
+        Ok(workloads)
     }
 
     fn variant(&self, settings: &[Setting], program: Option<PathBuf>) -> Variant {
@@ -355,22 +229,8 @@ impl CampaignArguments {
         }
     }
 
-    fn archive(&self) -> anyhow::Result<Archive> {
-        Archive::open(self.folder(), self.resume.is_some())
-    }
-
     /// Returns the directory of the campaign.
     fn folder(&self) -> &PathBuf {
         self.resume.as_ref().unwrap_or(&self.out)
-    }
-
-    fn jobs(&self) -> usize {
-        let cpus = || std::thread::available_parallelism().map_or(1, usize::from);
-        self.jobs.map_or_else(cpus, usize::from)
-    }
-
-    /// Returns after how many different failures the campaign stops.
-    fn failures_max(&self) -> Option<u64> {
-        if self.until_failure { Some(1) } else { self.stop_after }
     }
 }

@@ -33,7 +33,7 @@ pub(super) fn diff(arguments: &DiffArguments) -> ExitCode {
         Results::read(&arguments.base).and_then(|base| Ok((base, Results::read(&arguments.new)?)));
     let (base, new) = match read {
         Ok(results) => results,
-        Err(error) => return super::fail(ExitCode::Usage, &format!("{error:#}")),
+        Err(error) => return super::usage(error),
     };
     let found = Difference::between(&base, &new, f64::from(arguments.tolerance) / 100.0);
     if !arguments.output.json(&found) {

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, out};
-use faultline_results::report::{campaign_summary, write_campaign};
+use faultline_results::report::campaign_summary;
 use faultline_search::campaign::{Archive, Summary};
 
-use super::campaign::{KnownArguments, warn_of_unmatched};
+use super::campaign::{KnownArguments, report, warn_of_unmatched};
 use super::output::OutputArguments;
 
 /// Arguments of a merge.
@@ -35,7 +35,7 @@ pub(super) fn merge(arguments: &MergeArguments) -> ExitCode {
             }
             summary.exit_code()
         }
-        Err(error) => super::fail(ExitCode::Usage, &format!("{error:#}")),
+        Err(error) => super::usage(error),
     }
 }
 
@@ -43,9 +43,7 @@ fn merged(arguments: &MergeArguments) -> anyhow::Result<Summary> {
     let known = arguments.known.read()?;
     let mut archive = Archive::open(&arguments.out, true)?;
     arguments.parts.iter().try_for_each(|part| archive.merge(part))?;
-    let results = archive.results();
-    let summary = Summary::of(results, &known, None);
-    write_campaign(&arguments.out, results, &known, &summary)?;
-    warn_of_unmatched(&known, results);
+    let summary = report(&arguments.out, archive.results(), &known, None)?;
+    warn_of_unmatched(&known, archive.results());
     Ok(summary)
 }

@@ -213,6 +213,20 @@ fn fail_in_lines(code: ExitCode, error: &str) -> ExitCode {
     code
 }
 
+fn usage(error: impl std::fmt::Display) -> ExitCode {
+    fail(ExitCode::Usage, &error)
+}
+
+fn run_failed(error: impl std::fmt::Display) -> ExitCode {
+    fail(ExitCode::RunFailed, &error)
+}
+
+/// Prints the errors in a file, which name their own locations.
+fn diagnosed(diagnostics: faultline_spec::yaml::Diagnostics) -> ExitCode {
+    err!("{diagnostics}");
+    ExitCode::Usage
+}
+
 /// Prints an error with its causes on one line, and returns the code.
 fn fail(code: ExitCode, error: &dyn std::fmt::Display) -> ExitCode {
     err!("faultline: {}", sanitize::line(&format!("{error:#}")));

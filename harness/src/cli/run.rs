@@ -399,6 +399,14 @@ pub(super) fn fresh_seed() -> u64 {
     random % 1_000_000_000
 }
 
+/// Like [`interrupt_on_signals`], for a command without an async runtime.
+pub(super) fn interrupt_in_background() -> std::io::Result<CancellationToken> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let interrupt = runtime.block_on(async { interrupt_on_signals() });
+    std::thread::spawn(move || runtime.block_on(std::future::pending::<()>()));
+    Ok(interrupt)
+}
+
 /// Interrupts the run on the first SIGINT, SIGTERM or SIGHUP: faults are healed and the recording
 /// so far is judged. The second signal ends the harness at once. The kernel ends the nodes with it.
 pub(super) fn interrupt_on_signals() -> CancellationToken {

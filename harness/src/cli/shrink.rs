@@ -5,7 +5,7 @@ use std::fs::Permissions;
 use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use checker::verdict::ExitCode;
@@ -13,17 +13,17 @@ use clap::Args;
 use faultline_base::console::{Screen, out};
 use faultline_base::{output_file, sanitize};
 use faultline_results::report;
-use faultline_search::campaign::TrialPlan;
-use faultline_search::shrink::{Found, Journal, Runs};
+use faultline_search::runner::RunPlan;
+use faultline_search::shrink::{Failure, Found, Journal, Shrinker, wanted, words};
 use serde_json::json;
 use tempfile::TempDir;
 
 use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
-use super::failure::{Failure, wanted, words};
 use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
-use super::run::{check_out, interrupt_on_signals};
+use super::run::{check_out, interrupt_in_background};
+use super::{failure, run_failed, usage};
 
 /// Arguments of a search for a smaller workload.
 #[derive(Debug, Args)]
@@ -61,87 +61,58 @@ pub(super) struct ShrinkArguments {
 }
 
 pub(super) fn shrink(arguments: &ShrinkArguments) -> ExitCode {
-    if let Err(code) = check_out(&arguments.out) {
-        return code;
+    check_out(&arguments.out).err().unwrap_or_else(|| execute(arguments).unwrap_or_else(run_failed))
+}
+
+/// Reads the run, and the violations to reproduce.
+fn read(arguments: &ShrinkArguments) -> Result<(Recording, BTreeSet<String>), String> {
+    let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
+    let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
+    if recording.workload.system.runs_already() {
+        let why = "shrinking runs workloads in parallel, which an existing cluster does not allow: \
+                   shrink the workload by hand";
+        return Err(why.into());
     }
-    let request = match Request::read(arguments) {
-        Ok(request) => request,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
+    let judgement = recording.comparable_judgement(&arguments.limits)?;
+    let violations = wanted(&judgement, arguments.violation.as_deref())?;
+    Ok((recording, violations))
+}
+
+fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
+    let (recording, violations) = match read(arguments) {
+        Ok(read) => read,
+        Err(error) => return Ok(usage(error)),
     };
-    match request.carry_out(arguments) {
-        Ok(code) => code,
-        Err(error) => super::fail(ExitCode::RunFailed, &format!("{error:#}")),
-    }
-}
-
-/// A run for which a smaller workload is wanted.
-struct Request {
-    recording: Recording,
-    violations: BTreeSet<String>,
-}
-
-impl Request {
-    fn read(arguments: &ShrinkArguments) -> Result<Self, String> {
-        let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
-        let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
-        if recording.workload.system.runs_already() {
-            return Err(
-                "shrinking runs workloads in parallel, which an existing cluster does not allow: \
-                 shrink the workload by hand"
-                    .into(),
-            );
-        }
-        let judgement = recording.comparable_judgement(&arguments.limits)?;
-        let violations = wanted(&judgement, arguments.violation.as_deref())?;
-        Ok(Self { recording, violations })
-    }
-
-    fn carry_out(self, arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
-        let Self { recording, violations } = self;
-        let name = &recording.info.workload;
-        let file = arguments.out.join(format!("{name}.yaml"));
-        ensure!(!file.exists(), "{} exists: remove it, or name another --out", file.display());
-        let copies = arguments.out.join(format!("{name}-system"));
-        let system = recording.system_file(&copies).context("cannot copy the system file")?;
-        let failure =
-            Failure::of(&recording, violations, system.as_deref(), Some(&arguments.binaries));
-        let failure = match failure {
-            Ok(failure) => failure,
-            Err(error) => return Ok(super::fail(ExitCode::Usage, &error)),
-        };
-        std::fs::create_dir_all(&arguments.out)
-            .with_context(|| format!("cannot write to {}", arguments.out.display()))?;
-        let place = folder_for_runs(&arguments.out)?;
-        // Signals are handled beside the runs.
-        let runtime =
-            tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
-        let runs = Runs {
-            violations: failure.violations.clone(),
-            variant: failure.variant.clone(),
-            seed: failure.seed,
-            times: arguments.times,
-            folder: place.path().into(),
-            end: Instant::now() + arguments.time,
-            stop: runtime.block_on(async { interrupt_on_signals() }),
-        };
-        let journal = match arguments.output.is_verbose() {
-            true => Journal::shown(runs.end),
-            false => Journal::default(),
-        };
-        let found = failure.smallest(&runs, &file, &journal);
-        journal.close();
-        match found? {
-            Some(found) => finish(&failure, &found, &file, &journal, arguments),
-            None => {
-                let reason = format!(
-                    "{} did not reproduce, so the workload cannot be shrunk. Tried in {}: the \
+    let name = &recording.info.workload;
+    let file = arguments.out.join(format!("{name}.yaml"));
+    ensure!(!file.exists(), "{} exists: remove it, or name another --out", file.display());
+    let copies = arguments.out.join(format!("{name}-system"));
+    let system = recording.system_file(&copies).context("cannot copy the system file")?;
+    let failure =
+        failure::read(&recording, violations, system.as_deref(), Some(&arguments.binaries));
+    let failure = match failure {
+        Ok(failure) => failure,
+        Err(error) => return Ok(usage(error)),
+    };
+    std::fs::create_dir_all(&arguments.out)
+        .with_context(|| format!("cannot write to {}", arguments.out.display()))?;
+    let place = folder_for_runs(&arguments.out)?;
+    let (budget, is_verbose) = ((arguments.time, arguments.times), arguments.output.is_verbose());
+    let stop = interrupt_in_background()?;
+    let shrinker = Shrinker::new(&failure, place.path(), budget, is_verbose, stop);
+    let (found, journal) = (shrinker.smallest(&file)?, &shrinker.journal);
+    journal.close();
+    match found {
+        Some(found) => finish(&failure, &found, &file, journal, arguments),
+        None => {
+            let reason = format!(
+                "{} did not reproduce, so the workload cannot be shrunk. Tried in {}: the \
                      faults at their recorded times, and the original workload. If the violation \
                      is rare, raise --times",
-                    words(&failure.violations),
-                    journal.runs()
-                );
-                Ok(super::fail(ExitCode::Undecided, &reason))
-            }
+                words(&failure.violations),
+                journal.runs()
+            );
+            Ok(super::fail(ExitCode::Undecided, &reason))
         }
     }
 }
@@ -165,7 +136,7 @@ fn finish(
     let (before, after) = (failure.explicit.as_ref().unwrap_or(&failure.original), &found.case);
     let violations = sanitize::line(&words(&failure.violations)).to_string();
     let seed = found.example.as_ref().map_or(failure.seed, |example| example.plan.seed);
-    let plan = TrialPlan { workload: file.into(), seed, variant: failure.variant.clone() };
+    let plan = RunPlan { workload: file.into(), seed, variant: failure.variant.clone() };
     let again = sanitize::line(&plan.command()).to_string();
     let text = format!(
         "# Made smaller by `faultline shrink`: {} with {before}.\n\

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
 use checker::verdict::{ExitCode, Verdict};
@@ -13,17 +12,16 @@ use faultline_base::sanitize;
 use faultline_os::processes::Programs;
 use faultline_results::report::{self, Outcome, RunRecord};
 use faultline_run::{Finished, Options, Simulated, simulation};
+use faultline_search::runner::Runner;
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
 use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted};
 use super::output::OutputArguments;
 use super::run::{check_out, fresh_seed, load, plant_help};
-
-/// How many seeds each processor simulates before the results are shown.
-const SEEDS_AHEAD: usize = 8;
 
 /// Arguments of a simulation.
 #[derive(Debug, Args)]
@@ -87,34 +85,31 @@ impl SimulateArguments {
         if self.repeat == 1 {
             self.output.announce(&format!("{} with seed {first}, simulated", workload.name));
         }
-        let mut summary = Summary::new(&workload.name, first);
-        let threads = std::thread::available_parallelism().map_or(1, usize::from);
-        let mut seeds = (0..self.repeat).map(|offset| first.wrapping_add(offset));
-        loop {
-            let batch: Vec<_> = seeds.by_ref().take(threads * SEEDS_AHEAD).collect();
-            if batch.is_empty() {
-                break;
-            }
-            let simulate = |seed| {
-                let options = self.options(file, seed);
-                let began = Instant::now();
-                let simulated = faultline_run::simulate(workload, seed, &options);
-                (seed, options, simulated, began.elapsed())
-            };
-            for (seed, options, simulated, took) in side_by_side(&batch, threads, simulate) {
-                let ended = simulated.and_then(|simulated| {
-                    self.keep(file, (seed, took), &options, simulated, &mut summary)
-                });
-                if let Err(error) = ended {
-                    err!("faultline: again with: {}", sanitize::line(&options.command));
-                    return super::fail(ExitCode::RunFailed, &format!("{error:#}"));
-                }
-            }
+        let mut summary =
+            Summary { workload: &workload.name, first_seed: first, ..Summary::default() };
+        let began = Instant::now();
+        let seeds = (0..self.repeat).map(|offset| first.wrapping_add(offset));
+        let simulate = |seed| {
+            let (options, began) = (self.options(file, seed), Instant::now());
+            (faultline_run::simulate(workload, seed, &options), seed, options, began.elapsed())
+        };
+        // A simulation starts no processes, so a signal may end it at once.
+        let runner = Runner::new(None, CancellationToken::new());
+        let ended = runner.run_in_order(seeds, simulate, |(run, seed, options, took)| {
+            let kept =
+                run.and_then(|run| self.keep(file, (seed, took), &options, run, &mut summary));
+            kept.inspect_err(|_| {
+                err!("faultline: again with: {}", sanitize::line(&options.command))
+            })
+        });
+        if let Err(error) = ended {
+            return super::run_failed(error);
         }
+        summary.took = began.elapsed();
         if self.repeat > 1 && !self.output.json(&summary.json()) {
             out!("{}", summary.text());
         }
-        summary.code
+        summary.code()
     }
 
     /// Counts a run, and shows or removes it.
@@ -187,29 +182,8 @@ impl SimulateArguments {
     }
 }
 
-/// Performs the same work on several items at a time, and returns the results in the order of the
-/// items.
-fn side_by_side<T: Copy + Sync, R: Send>(
-    items: &[T],
-    threads: usize,
-    work: impl Fn(T) -> R + Sync,
-) -> Vec<R> {
-    let next = AtomicUsize::new(0);
-    let worker = || -> Vec<(usize, R)> {
-        let places = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        let places = places.take_while(|place| *place < items.len());
-        places.map(|place| (place, work(items[place]))).collect()
-    };
-    let mut results: Vec<_> = std::thread::scope(|scope| {
-        let workers: Vec<_> = (0..threads.min(items.len())).map(|_| scope.spawn(worker)).collect();
-        let results = workers.into_iter().map(|worker| worker.join().expect("no worker panics"));
-        results.flatten().collect()
-    });
-    results.sort_by_key(|(place, _)| *place);
-    results.into_iter().map(|(_, result)| result).collect()
-}
-
 /// The results of many seeds of a workload.
+#[derive(Default)]
 struct Summary<'a> {
     workload: &'a str,
     first_seed: u64,
@@ -222,32 +196,23 @@ struct Summary<'a> {
     virtual_time: Duration,
     /// The processor time that the simulations took, without judging them.
     recording: Duration,
-    began: Instant,
-    code: ExitCode,
+    took: Duration,
     /// The last run whose directory was kept.
     kept: Option<RunDirectory>,
 }
 
-impl<'a> Summary<'a> {
-    fn new(workload: &'a str, first_seed: u64) -> Self {
-        Self {
-            workload,
-            first_seed,
-            runs: 0,
-            invalid: 0,
-            undecided: 0,
-            violated: BTreeMap::new(),
-            virtual_time: Duration::ZERO,
-            recording: Duration::ZERO,
-            began: Instant::now(),
-            code: ExitCode::Valid,
-            kept: None,
+impl Summary<'_> {
+    fn code(&self) -> ExitCode {
+        match (self.invalid, self.undecided) {
+            (0, 0) => ExitCode::Valid,
+            (0, _) => ExitCode::Undecided,
+            _ => ExitCode::Violation,
         }
     }
 
     /// Adds a run. Returns whether it ended worse than all before.
     fn add(&mut self, seed: u64, simulated: &Simulated) -> bool {
-        let judgement = &simulated.finished.judgement;
+        let (judgement, before) = (&simulated.finished.judgement, self.code());
         self.runs += 1;
         self.invalid += u64::from(judgement.verdict == Verdict::Invalid);
         self.undecided += u64::from(judgement.verdict == Verdict::Unknown);
@@ -256,9 +221,7 @@ impl<'a> Summary<'a> {
         }
         self.virtual_time += simulated.virtual_time;
         self.recording += simulated.recording;
-        let before = self.code;
-        self.code = before.merge(judgement.verdict.into());
-        self.code != before
+        self.code() != before
     }
 
     fn text(&self) -> String {
@@ -274,8 +237,7 @@ impl<'a> Summary<'a> {
             text += &format!("\n  {check}: violated in {count} runs, first with seed {seed}");
         }
         let [simulated, recording, took] =
-            [self.virtual_time, self.recording, self.began.elapsed()]
-                .map(|time| time.as_secs_f64());
+            [self.virtual_time, self.recording, self.took].map(|time| time.as_secs_f64());
         text + &format!(
             "\n  {simulated:.0} s simulated and checked in {took:.1} s ({:.0} times real time); \
              one CPU simulates {:.0} times real time",
@@ -294,8 +256,8 @@ impl<'a> Summary<'a> {
             "violated": self.violated,
             "simulated_seconds": self.virtual_time.as_secs_f64(),
             "recording_seconds": self.recording.as_secs_f64(),
-            "seconds": self.began.elapsed().as_secs_f64(),
-            "exit_code": self.code as i32,
+            "seconds": self.took.as_secs_f64(),
+            "exit_code": self.code() as i32,
         })
     }
 }

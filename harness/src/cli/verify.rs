@@ -10,7 +10,7 @@ use checker::history::History;
 use checker::judge::fits;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
-use faultline_base::console::out;
+use faultline_base::console::{counted, out};
 use faultline_spec::objects::ObjectFile;
 
 use super::check::duration;
@@ -49,10 +49,6 @@ impl VerifyArguments {
 const EXIT_CODES: &str = "Exit codes: 0 the certificate proves its verdict (valid or invalid), 1 \
     it does not, 2 a malformed certificate or unreadable file, 3 the verifier reached a limit, or \
     the certificate claims that a truncated history is valid";
-
-fn counted(count: usize, noun: &str) -> String {
-    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
-}
 
 pub(super) fn verify(arguments: &VerifyArguments) -> ExitCode {
     let limits = arguments.input_limits.limits();
@@ -116,8 +112,8 @@ fn tell(certificate: &Certificate, accepted: &Accepted, operations: usize) {
         Verdict::Invalid => format!("invalid, shown on {} of", accepted.invalid),
         _ => "valid,".to_string(),
     };
-    let objects = counted(accepted.valid + accepted.invalid + accepted.unproved, "object");
-    let operations = counted(operations, "operation");
+    let objects = counted((accepted.valid + accepted.invalid + accepted.unproved) as u64, "object");
+    let operations = counted(operations as u64, "operation");
     out!("proved: {verdict} {objects}, {operations} ({model}, {consistency})");
     if accepted.unproved > 0 {
         out!("{} of the objects have no proof", accepted.unproved);

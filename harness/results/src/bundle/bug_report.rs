@@ -8,6 +8,7 @@ use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{markdown, markdown_code, message};
 use regex::Regex;
 
+use super::about::About;
 use super::script::Repetition;
 use crate::reference::Group;
 use crate::report::seconds;
@@ -20,22 +21,6 @@ static CLIENT: LazyLock<Regex> =
 
 static TIME: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r" at [\d.]+ s\b").expect("the pattern is well-formed"));
-
-/// What the recording does not tell of the system.
-#[derive(Clone, Debug, Default)]
-pub struct About {
-    pub name: String,
-    /// What the system promises, and where.
-    pub promise: Option<String>,
-    /// The values of `with`, one on each line.
-    pub settings: String,
-    /// Examples of the requests of clients, by the word for the operation.
-    pub requests: Vec<(&'static str, String)>,
-    /// Whether a program in the folder of the system file sends them.
-    pub has_bridge: bool,
-    /// The versions of all programs.
-    pub versions: Vec<(String, String)>,
-}
 
 /// Writes the report of the first violation of a check.
 pub(super) fn text(

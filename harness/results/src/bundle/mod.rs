@@ -3,6 +3,7 @@
 //! It has the workload, the system file, the recording, a script that runs them, and a text for a
 //! bug report. [`redact`] removes what tells of the machine on which it was made.
 
+mod about;
 mod archive;
 mod bug_report;
 mod folder;
@@ -23,19 +24,19 @@ use faultline_spec::objects;
 use faultline_spec::workload::MaelstromProgram;
 use faultline_systems::described::file::COPIES;
 
-pub use self::bug_report::About;
+pub use self::about::About;
 use self::folder::Folder;
 use self::machine::Machine;
 use self::redact::Redactor;
 pub(crate) use self::redact::Replaced;
-pub use self::script::Repetition;
+pub use self::script::{Repetition, bundled_run};
 use crate::report;
 
 /// The largest list of node names that is read.
 const HOSTS_MIB_MAX: u64 = 1;
 
 /// The workload in a bundle.
-pub const WORKLOAD: &str = "workload.yaml";
+const WORKLOAD: &str = "workload.yaml";
 /// The system file in a bundle.
 pub const SYSTEM: &str = "system/system.yaml";
 /// The folder of the run in a bundle.

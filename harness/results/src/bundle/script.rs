@@ -2,7 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use faultline_search::shrink::Rate;
+use faultline_base::script_files::interpreter;
+use faultline_search::runner::{RunPlan, Variant};
+use faultline_search::shrink::{Failure, Rate};
+use faultline_spec::workload::SystemSection;
+use faultline_systems::described::file::SystemFile;
 
 /// What all scripts have in common.
 const BODY: &str = include_str!("reproduce.sh");
@@ -26,7 +30,44 @@ pub struct Repetition {
     pub rate: Option<Rate>,
 }
 
+/// Returns how the bundle runs its workload.
+pub fn bundled_run(failure: &Failure, seed: u64) -> RunPlan {
+    let variant = Variant { program: None, ..failure.variant.clone() };
+    RunPlan { workload: super::WORKLOAD.into(), seed, variant }
+}
+
 impl Repetition {
+    /// Plans to run `seed`, then the first `tries` seeds of the failure. Scripts are read only if
+    /// the run `is_trusted`.
+    pub fn of(
+        failure: &Failure,
+        system: &SystemSection,
+        (seed, tries): (u64, u32),
+        is_trusted: bool,
+    ) -> Self {
+        let others = (0..tries.max(1)).map(|offset| failure.seed.wrapping_add(offset.into()));
+        let arguments = bundled_run(failure, seed).arguments();
+        let described = SystemFile::of(system);
+        let program = failure.variant.program.as_ref();
+        let node = program.and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy();
+        let mut programs = described.map_or_else(BTreeSet::new, |file| file.programs(system));
+        programs.extend((!node.is_empty()).then(|| node.to_string()));
+        let of_maelstrom = system.maelstrom.iter().map(|program| program.program.clone());
+        programs.extend(of_maelstrom.filter(|name| !name.contains('/')));
+        let script = system.maelstrom.as_deref().filter(|_| is_trusted);
+        programs
+            .extend(script.and_then(|script| interpreter(&script.folder.join(&script.program))));
+        Self {
+            arguments: arguments.into_iter().filter(|word| !word.starts_with("--seed")).collect(),
+            seeds: [seed].into_iter().chain(others.filter(|other| *other != seed)).collect(),
+            check: failure.violations.first().cloned().unwrap_or_default(),
+            node: node.into(),
+            programs,
+            install: described.and_then(|file| file.install.clone()).unwrap_or_default(),
+            rate: None,
+        }
+    }
+
     /// Says how often the violation came back.
     pub(super) fn told(&self) -> String {
         match self.rate {

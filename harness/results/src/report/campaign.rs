@@ -11,14 +11,14 @@ use anyhow::Context;
 use faultline_base::console::Screen;
 use faultline_base::output_file;
 use faultline_base::sanitize::{line, markdown, markdown_code};
-use faultline_search::campaign::{Gap, Known, Results, Summary, TrialOutcome, TrialRecord};
+use faultline_search::campaign::{Gap, Known, Record, Results, RunOutcome, Summary};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::terminal::{painted_rows, table};
 use super::{code_word, html};
 
 /// Returns a trial in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
-pub fn trial_line(record: &TrialRecord, screen: &Screen) -> String {
+pub fn record_line(record: &Record, screen: &Screen) -> String {
     let (word, title) = (code_word(record.outcome.into()), record.plan.title());
     let mut text = format!("{word}  {title}, seed {}", record.plan.seed);
     let found = record.violations.iter().chain(&record.reason);
@@ -116,12 +116,12 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
     Ok(report.to_string()?)
 }
 
-fn status(record: &TrialRecord, known: &Known) -> TestCaseStatus {
+fn status(record: &Record, known: &Known) -> TestCaseStatus {
     let kind = match record.outcome {
-        TrialOutcome::Valid => return TestCaseStatus::success(),
-        TrialOutcome::Violation if known.covers(record) => return TestCaseStatus::success(),
-        TrialOutcome::Violation => NonSuccessKind::Failure,
-        TrialOutcome::Undecided | TrialOutcome::Failed => NonSuccessKind::Error,
+        RunOutcome::Valid => return TestCaseStatus::success(),
+        RunOutcome::Violation if known.covers(record) => return TestCaseStatus::success(),
+        RunOutcome::Violation => NonSuccessKind::Failure,
+        RunOutcome::Undecided | RunOutcome::Failed => NonSuccessKind::Error,
     };
     let mut status = TestCaseStatus::non_success(kind);
     status.set_message(line(&record.cause()));

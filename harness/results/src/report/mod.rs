@@ -31,7 +31,7 @@ use faultline_base::{output_file, sanitize};
 
 use crate::old_runs::OldRun;
 pub(crate) use campaign::campaign_page;
-pub use campaign::{campaign_summary, trial_line, write_campaign};
+pub use campaign::{campaign_summary, record_line, write_campaign};
 pub use difference::difference;
 pub use github::GitHub;
 pub use invocation::{Invocation, ReportFiles};

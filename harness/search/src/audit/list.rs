@@ -5,14 +5,15 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 use faultline_base::sabotage::Sabotage;
+use faultline_os::processes::{OURSELVES, fingerprint, sha256};
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Node, Segment, suggest};
 use faultline_systems::raft::PlantedBug;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::series::{Series, Subject};
-use crate::campaign::{TrialPlan, Variant};
 use crate::detection::Kind;
+use crate::runner::{RunPlan, Variant};
 
 /// A file with bugs to find. Its paths are relative to it.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -123,6 +124,33 @@ impl AuditList {
         self.bugs.values().filter_map(|bug| bug.recipe.as_ref()).chain(self.harness.values())
     }
 
+    /// Reduces the list to these bugs, without harness mutants. An empty selection keeps all.
+    pub fn restrict(&mut self, bugs: &[String]) -> Result<(), String> {
+        let known: Vec<_> = self.bugs.keys().map(String::as_str).collect();
+        if let Some(bug) = bugs.iter().find(|bug| !known.contains(&bug.as_str())) {
+            return Err(format!("--bugs: `{bug}` is not in the list{}", suggest(bug, &known)));
+        }
+        if !bugs.is_empty() {
+            self.bugs.retain(|name, _| bugs.contains(name));
+            self.harness.clear();
+        }
+        Ok(())
+    }
+
+    /// Whether all bugs are planted in the reference node.
+    pub fn is_of_reference_node(&self) -> bool {
+        self.program.is_none() && self.bugs.values().all(ListedBug::is_planted)
+    }
+
+    /// Returns a hash of the text of all workloads and of all binaries, this one included.
+    pub fn hash(&self, mut workloads: String) -> anyhow::Result<String> {
+        let programs = self.bugs.values().filter_map(|bug| bug.program.as_deref());
+        for program in programs.chain(self.program.as_deref()).chain([Path::new(OURSELVES)]) {
+            workloads += &fingerprint(program)?;
+        }
+        Ok(sha256(workloads.as_bytes())[..16].into())
+    }
+
     fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
         let bugs =
             self.bugs.values_mut().flat_map(|bug| bug.program.iter_mut().chain(&mut bug.recipe));
@@ -175,8 +203,8 @@ impl ListedBug {
 }
 
 /// Returns a trial for each seed and workload.
-fn plans(files: &[PathBuf], seeds: &RangeInclusive<u64>, variant: &Variant) -> Vec<TrialPlan> {
-    let plan = |seed, workload: &PathBuf| TrialPlan {
+fn plans(files: &[PathBuf], seeds: &RangeInclusive<u64>, variant: &Variant) -> Vec<RunPlan> {
+    let plan = |seed, workload: &PathBuf| RunPlan {
         workload: workload.clone(),
         seed,
         variant: variant.clone(),
@@ -202,6 +230,7 @@ mod tests {
             "expect: [linearizable]\nbugs: { double-vote: {}, mine: { program: bin/mine } }\n",
         )
         .unwrap();
+        assert!(!list.is_of_reference_node());
         let sound = Variant::default();
         let variant = |name: &str| list.bugs[name].variant(name, &sound);
         assert_eq!(variant("double-vote").plant.as_deref(), Some("double-vote"));

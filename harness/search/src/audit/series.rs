@@ -1,19 +1,18 @@
-//! Performs the trials of an audit, and counts what they found.
+//! The runs of one subject of an audit, and what they detected.
 
-use std::collections::BTreeSet;
-use std::io;
-use std::sync::Mutex;
+use std::collections::{BTreeMap, BTreeSet};
 
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::sabotage::Sabotage;
-use tokio_util::sync::CancellationToken;
+use faultline_base::sanitize;
+use serde::{Deserialize, Serialize};
 
-use super::journal::{Journal, Outcome};
-use crate::campaign::{Place, Trial, TrialPlan, run_all};
 use crate::detection::{Effort, Kind, Tally};
+use crate::runner::{Run, RunPlan};
 
 /// The subject of a series.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Subject {
+pub(super) enum Subject {
     /// The correct program.
     Correct,
     /// A program with this bug.
@@ -22,32 +21,60 @@ pub enum Subject {
     Mutant(Sabotage),
 }
 
-/// The trials of one subject under one kind of workloads, in their order.
+/// The runs of one subject under one kind of workloads, in their order.
 #[derive(Clone, Debug)]
 pub struct Series {
-    pub subject: Subject,
-    pub kind: Kind,
-    /// The checks that convict the bug.
-    pub expect: BTreeSet<String>,
-    pub plans: Vec<TrialPlan>,
+    pub(super) subject: Subject,
+    pub(super) kind: Kind,
+    /// The checks that detect the bug.
+    pub(super) expect: BTreeSet<String>,
+    pub(super) plans: Vec<RunPlan>,
 }
 
-impl Series {
-    /// Whether a trial found the bug. For the correct program, any violation is a finding. A broken
-    /// harness is found out if the run does not pass.
-    pub fn found(&self, outcome: &Outcome) -> bool {
-        match self.subject {
-            Subject::Correct => !outcome.violated.is_empty(),
-            Subject::Bug(_) => !self.expect.is_disjoint(&outcome.violated),
-            Subject::Mutant(_) => !outcome.decided || !outcome.violated.is_empty(),
+/// How a run ended.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Outcome {
+    /// Whether it ended with a verdict: valid or a violation.
+    pub(super) decided: bool,
+    /// The checks that found a violation.
+    pub(super) violated: BTreeSet<String>,
+    pub(super) seconds: f64,
+}
+
+pub(super) type Outcomes = BTreeMap<RunPlan, Outcome>;
+
+impl Outcome {
+    pub(super) fn of(run: &Run) -> Self {
+        let checks = run.result.iter().flat_map(|result| &result.judgement.checks);
+        let violated = checks.filter(|check| check.verdict == Verdict::Invalid);
+        Self {
+            decided: matches!(run.exit_code, ExitCode::Valid | ExitCode::Violation),
+            violated: violated.map(|check| check.name.clone()).collect(),
+            seconds: run.took.as_secs_f64(),
         }
     }
 
-    /// Counts the outcomes of the trials that have ended.
-    pub fn tally(&self, journal: &Journal) -> Tally {
+    pub(super) fn passed(&self) -> bool {
+        self.decided && self.violated.is_empty()
+    }
+}
+
+impl Series {
+    /// Whether a run found the bug. For the correct program, any violation is a finding. A broken
+    /// harness is found out if the run does not pass.
+    pub(super) fn found(&self, outcome: &Outcome) -> bool {
+        match self.subject {
+            Subject::Correct => !outcome.violated.is_empty(),
+            Subject::Bug(_) => !self.expect.is_disjoint(&outcome.violated),
+            Subject::Mutant(_) => !outcome.passed(),
+        }
+    }
+
+    /// Counts the outcomes of the runs that have ended.
+    pub(super) fn tally(&self, outcomes: &Outcomes) -> Tally {
         let mut tally = Tally::default();
         let mut effort = Effort::default();
-        for outcome in self.plans.iter().filter_map(|plan| journal.outcome(plan)) {
+        for outcome in self.plans.iter().filter_map(|plan| outcomes.get(plan)) {
             let found = self.found(outcome);
             effort = Effort { runs: effort.runs + 1, seconds: effort.seconds + outcome.seconds };
             tally.trials += 1;
@@ -57,46 +84,28 @@ impl Series {
         }
         tally
     }
-}
 
-/// Performs the trials that the journal lacks: the first of each series, then the second, and so
-/// on. `until_found` ends the series of a bug when a trial finds it, and that of the correct
-/// program after one seed. `ended` is called after each trial.
-pub fn perform(
-    series: &[Series],
-    journal: &Mutex<Journal>,
-    until_found: bool,
-    place: &Place,
-    stop: &CancellationToken,
-    mut ended: impl FnMut(&Series, &Trial, &Outcome),
-) -> io::Result<()> {
-    let longest = series.iter().map(|series| series.plans.len()).max().unwrap_or_default();
-    let rounds = (0..longest).flat_map(|round| series.iter().map(move |series| (series, round)));
-    let plans = rounds.filter_map(|(series, round)| {
-        let plan = series.plans.get(round)?;
-        let journal = journal.lock().expect("no thread panicked");
-        let enough = match series.subject {
-            Subject::Correct => plan.seed != series.plans[0].seed,
-            Subject::Bug(_) | Subject::Mutant(_) => series.tally(&journal).found > 0,
+    /// Returns the result of a run in one line.
+    pub(super) fn line(&self, run: &Run, outcome: &Outcome) -> String {
+        let subject = match &self.subject {
+            Subject::Correct => "correct binary".into(),
+            Subject::Bug(bug) => bug.clone(),
+            Subject::Mutant(mutant) => format!("harness with {}", mutant.name()),
         };
-        let wanted = !(until_found && enough) && journal.outcome(plan).is_none();
-        wanted.then(|| plan.clone())
-    });
-    run_all(plans, place, stop, |trial| {
-        if stop.is_cancelled() {
-            return Ok(()); // An interrupted trial proves nothing.
-        }
-        let outcome = journal.lock().expect("no thread panicked").push(&trial)?;
-        let of = series.iter().find(|series| series.plans.contains(&trial.plan));
-        let of = of.expect("every trial belongs to a series");
-        ended(of, &trial, &outcome);
-        // The result is in the journal, and the seed repeats the run. What speaks against the
-        // correct program is worth a look.
-        match of.subject == Subject::Correct && (!outcome.decided || !outcome.violated.is_empty()) {
-            true => Ok(()),
-            false => std::fs::remove_dir_all(place.out.join(trial.plan.id())),
-        }
-    })
+        let word = match (self.found(outcome), &self.subject) {
+            (true, Subject::Correct) => "FALSE POSITIVE",
+            (true, _) => "found",
+            (false, _) if !outcome.decided => "unknown",
+            (false, Subject::Correct) => "clean",
+            (false, _) => "missed",
+        };
+        let checks: Vec<_> = outcome.violated.iter().map(String::as_str).collect();
+        let why = run.error.clone().unwrap_or_else(|| checks.join(", "));
+        let (name, seed) = (run.plan.name(), run.plan.seed);
+        let line =
+            format!("{word:<14}  {subject}: {name}, seed {seed}, {:.0} s  {why}", outcome.seconds);
+        sanitize::line(&line.trim_end())
+    }
 }
 
 #[cfg(test)]
@@ -104,16 +113,16 @@ mod tests {
     use std::path::PathBuf;
     use std::time::Duration;
 
-    use checker::verdict::{CheckReport, ExitCode, Judgement, Verdict};
+    use checker::verdict::{CheckReport, Judgement};
 
     use super::*;
-    use crate::campaign::{TrialResult, Variant};
+    use crate::runner::{RunResult, Variant};
 
-    fn plan(seed: u64) -> TrialPlan {
-        TrialPlan { workload: "a.yaml".into(), seed, variant: Variant::default() }
+    fn plan(seed: u64) -> RunPlan {
+        RunPlan { workload: "a.yaml".into(), seed, variant: Variant::default() }
     }
 
-    fn trial(seed: u64, exit_code: ExitCode, judged_by: Option<&str>) -> Trial {
+    fn run(seed: u64, exit_code: ExitCode, judged_by: Option<&str>) -> Run {
         let verdict = if exit_code == ExitCode::Valid { Verdict::Valid } else { Verdict::Invalid };
         let result = judged_by.map(|check| {
             let judgement = Judgement {
@@ -123,26 +132,34 @@ mod tests {
                 operations: Default::default(),
                 failures: vec![],
             };
-            TrialResult { directory: PathBuf::new(), judgement }
+            RunResult { directory: PathBuf::new(), judgement }
         });
         let (took, folder) = (Duration::from_secs(10), PathBuf::new());
-        Trial { plan: plan(seed), exit_code, took, folder, result, error: None }
+        Run {
+            plan: plan(seed),
+            exit_code,
+            took,
+            folder,
+            result,
+            error: None,
+            was_interrupted: false,
+        }
     }
 
     fn tally(subject: Subject) -> Tally {
-        let folder = tempfile::tempdir().unwrap();
-        let mut journal = Journal::open(&folder.path().join("trials.jsonl"), "").unwrap();
-        journal.push(&trial(1, ExitCode::RunFailed, None)).unwrap();
-        journal.push(&trial(2, ExitCode::Violation, Some("nodes-alive"))).unwrap();
-        journal.push(&trial(3, ExitCode::Violation, Some("vote-once"))).unwrap();
-        journal.push(&trial(4, ExitCode::Valid, Some("vote-once"))).unwrap();
+        let runs = [
+            run(1, ExitCode::RunFailed, None),
+            run(2, ExitCode::Violation, Some("nodes-alive")),
+            run(3, ExitCode::Violation, Some("vote-once")),
+            run(4, ExitCode::Valid, Some("vote-once")),
+        ];
         let series = Series {
             subject,
             kind: Kind::Recipe,
             expect: ["vote-once".to_string()].into(),
             plans: (1..=5).map(plan).collect(),
         };
-        series.tally(&journal)
+        series.tally(&runs.iter().map(|run| (run.plan.clone(), Outcome::of(run))).collect())
     }
 
     #[test]

@@ -1,26 +1,18 @@
-//! The directory of a campaign: the log of its trials, and the recordings that were kept.
+//! The directory of a campaign: the log of its runs, and the recordings that were kept.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail, ensure};
-use faultline_base::bounded_file::read_text;
-use faultline_base::lock::Lock;
+use anyhow::{Context, ensure};
 use faultline_os::ledger::cleanup;
 
 use super::plan::CampaignPlan;
-use super::record::{TrialOutcome, TrialRecord};
+use super::record::{Record, RunOutcome};
 use super::results::{Line, Results};
-use super::trial::Trial;
+use crate::runner::{Log, Run};
 
-/// The log: a line for each plan and each trial.
-const LOG: &str = "trials.jsonl";
-/// The folder of the trials.
+/// The folder of the runs.
 pub const TRIALS: &str = "trials";
-/// The largest log that is read, in MiB: some two million trials.
-const LOG_MIB_MAX: u64 = 1024;
 /// How many recordings are kept of the same failure, and in all. They bound the disk space.
 const SAME_KEPT_MAX: usize = 5;
 const KEPT_MAX: usize = 200;
@@ -29,43 +21,39 @@ const KEPT_MAX: usize = 200;
 #[derive(Debug)]
 pub struct Archive {
     folder: PathBuf,
-    log: File,
-    _lock: Lock,
+    log: Log,
     results: Results,
     /// The number of kept recordings by cause.
     kept: BTreeMap<String, usize>,
 }
 
 impl Archive {
-    /// Opens the directory of a campaign that goes on, or makes a new one. Removes the trials that
+    /// Opens the directory of a campaign that goes on, or makes a new one. Removes the runs that
     /// a killed campaign left unfinished, and ends their processes.
     ///
     /// # Errors
     ///
     /// If another campaign is writing there, if the log cannot be read, or if the directory has
-    /// trials already and `resumes` is false.
+    /// runs already and `resumes` is false.
     pub fn open(folder: &Path, resumes: bool) -> anyhow::Result<Self> {
-        let unwritable = || format!("cannot write to {}", folder.display());
-        std::fs::create_dir_all(folder.join(TRIALS)).with_context(unwritable)?;
-        let path = folder.join(LOG);
-        let log = File::options().append(true).create(true).open(&path).with_context(unwritable)?;
-        let Some(lock) = Lock::take(log.try_clone()?) else {
-            bail!("another campaign is writing to {}", folder.display());
-        };
-        let (results, length) = read(&path)?;
+        let mut results = Results::default();
+        let log = Log::open(folder, "campaign", |line| {
+            results.add(line);
+            Ok(())
+        })?;
+        std::fs::create_dir_all(folder.join(TRIALS))
+            .with_context(|| format!("cannot write to {}", folder.display()))?;
         ensure!(
             resumes || results.trials.is_empty(),
             "{} already has {} runs: continue with --resume {0}, or name another --out",
             folder.display(),
             results.trials.len()
         );
-        // A line that was torn by a kill would swallow the next one.
-        log.set_len(length).with_context(unwritable)?;
         let mut kept = BTreeMap::new();
         for record in results.trials.values().filter(|record| record.recording.is_some()) {
             *kept.entry(record.cause().to_string()).or_default() += 1;
         }
-        let archive = Self { folder: folder.into(), log, _lock: lock, results, kept };
+        let archive = Self { folder: folder.into(), log, results, kept };
         archive.remove_unfinished()?;
         Ok(archive)
     }
@@ -75,17 +63,21 @@ impl Archive {
         &self.results
     }
 
+    pub(super) fn runs_directory(&self) -> PathBuf {
+        self.folder.join(TRIALS)
+    }
+
     /// Records what the campaign is going to run.
     pub fn add_plan(&mut self, plan: CampaignPlan) -> anyhow::Result<()> {
         self.append(Line::Plan(plan))
     }
 
-    /// Records a trial. Its recording is kept if it did not pass and there is room.
-    pub fn add_trial(&mut self, trial: &Trial) -> anyhow::Result<TrialRecord> {
-        let mut record = TrialRecord::new(trial);
+    /// Records a run. Its recording is kept if it did not pass and there is room.
+    pub(super) fn add_run(&mut self, run: &Run) -> anyhow::Result<Record> {
+        let mut record = Record::new(run);
         let same = self.kept.get(record.cause()).copied().unwrap_or_default();
         let all: usize = self.kept.values().sum();
-        let keeps = record.outcome != TrialOutcome::Valid && same < SAME_KEPT_MAX && all < KEPT_MAX;
+        let keeps = record.outcome != RunOutcome::Valid && same < SAME_KEPT_MAX && all < KEPT_MAX;
         if keeps {
             *self.kept.entry(record.cause().to_string()).or_default() += 1;
         } else {
@@ -95,31 +87,24 @@ impl Archive {
         // recording.
         self.append(Line::Trial(Box::new(record.clone())))?;
         if !keeps {
-            trial.discard().context("cannot remove a run directory")?;
+            run.discard().context("cannot remove a run directory")?;
         }
         Ok(record)
     }
 
     /// Adds the results of another campaign directory.
     pub fn merge(&mut self, other: &Path) -> anyhow::Result<()> {
-        let other = read(&other.join(LOG))?.0;
-        other.lines().try_for_each(|line| self.append(line))
+        Results::read(other)?.lines().try_for_each(|line| self.append(line))
     }
 
     /// Writes a line, unless it says nothing new.
     fn append(&mut self, line: Line) -> anyhow::Result<()> {
-        let mut text = serde_json::to_string(&line)?;
-        text.push('\n');
-        match self.results.add(line) {
-            true => self.log.write_all(text.as_bytes()).context("cannot write the log"),
-            false => Ok(()),
-        }
+        if self.results.add(line.clone()) { self.log.append(&line) } else { Ok(()) }
     }
 
-    /// Removes the folders of trials without a record.
+    /// Removes the folders of runs without a record.
     fn remove_unfinished(&self) -> anyhow::Result<()> {
-        let folder = self.folder.join(TRIALS);
-        for entry in std::fs::read_dir(&folder)?.flatten() {
+        for entry in std::fs::read_dir(self.runs_directory())?.flatten() {
             let name = entry.file_name().to_string_lossy().into_owned();
             let is_finished =
                 self.results.trials.get(&name).is_some_and(|known| known.recording.is_some());
@@ -138,26 +123,19 @@ impl Archive {
 
 /// Whether a folder is the directory of a campaign.
 pub fn is_campaign(folder: &Path) -> bool {
-    folder.join(LOG).symlink_metadata().is_ok_and(|log| log.is_file())
+    Log::path(folder).symlink_metadata().is_ok_and(|log| log.is_file())
 }
 
 impl Results {
     /// Reads the results of a campaign directory.
     pub fn read(folder: &Path) -> anyhow::Result<Self> {
-        read(&folder.join(LOG)).map(|(results, _)| results)
+        let mut results = Self::default();
+        Log::read(folder, |line| {
+            results.add(line);
+            Ok(())
+        })?;
+        Ok(results)
     }
-}
-
-/// Reads a log. Returns the results, and the length of its complete lines.
-fn read(path: &Path) -> anyhow::Result<(Results, u64)> {
-    let text = read_text(path, LOG_MIB_MAX).with_context(|| format!("{}", path.display()))?;
-    let complete = text.rfind('\n').map_or(0, |end| end + 1);
-    let mut results = Results::default();
-    for (number, line) in text[..complete].lines().enumerate() {
-        let line = serde_json::from_str(line);
-        results.add(line.with_context(|| format!("{}:{}", path.display(), number + 1))?);
-    }
-    Ok((results, complete as u64))
 }
 
 #[cfg(test)]
@@ -171,20 +149,20 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let mut archive = Archive::open(place.path(), false).unwrap();
         archive.add_plan(plan(Some(2))).unwrap();
-        let record = |seed| Line::Trial(Box::new(record(seed, TrialOutcome::Valid, &[])));
+        let record = |seed| Line::Trial(Box::new(record(seed, RunOutcome::Valid, &[])));
         archive.append(record(1)).unwrap();
         archive.append(record(2)).unwrap();
         let whole = archive.results.clone();
         drop(archive);
-        let path = place.path().join(LOG);
+        let path = Log::path(place.path());
         let text = std::fs::read(&path).unwrap();
         for length in 0..=text.len() {
             std::fs::write(&path, &text[..length]).unwrap();
             let mut archive = Archive::open(place.path(), true).unwrap();
             archive.add_plan(plan(Some(2))).unwrap();
             for seed in [1, 2] {
-                let trial = super::super::examples::record(seed, TrialOutcome::Valid, &[]);
-                if !archive.results.has(&trial.plan) {
+                let run = super::super::examples::record(seed, RunOutcome::Valid, &[]);
+                if !archive.results.has(&run.plan) {
                     archive.append(record(seed)).unwrap();
                 }
             }
@@ -199,10 +177,10 @@ mod tests {
         let mut archive = Archive::open(place.path(), false).unwrap();
         let refusal = |resumes| Archive::open(place.path(), resumes).unwrap_err().to_string();
         assert!(refusal(true).contains("another campaign"), "{}", refusal(true));
-        archive.append(Line::Trial(Box::new(record(1, TrialOutcome::Valid, &[])))).unwrap();
+        archive.append(Line::Trial(Box::new(record(1, RunOutcome::Valid, &[])))).unwrap();
         drop(archive);
         assert!(refusal(false).contains("--resume"), "{}", refusal(false));
-        std::fs::write(place.path().join(LOG), "{}\n").unwrap();
+        std::fs::write(Log::path(place.path()), "{}\n").unwrap();
         assert!(refusal(true).ends_with("trials.jsonl:1"), "{}", refusal(true));
     }
 }

@@ -11,7 +11,7 @@ use std::path::Path;
 use checker::verdict::ExitCode;
 use serde::Serialize;
 
-use super::record::{TrialOutcome, TrialRecord};
+use super::record::{Record, RunOutcome};
 use super::results::Results;
 
 /// The chance that the interval misses the median.
@@ -94,8 +94,8 @@ impl Difference {
 /// What two trials must have in common to be compared.
 type Input<'a> = (&'a Path, u64, &'a [String]);
 
-fn by_input(results: &Results) -> BTreeMap<Input<'_>, &TrialRecord> {
-    let input = |record: &'_ TrialRecord| -> bool { record.outcome == TrialOutcome::Valid };
+fn by_input(results: &Results) -> BTreeMap<Input<'_>, &Record> {
+    let input = |record: &'_ Record| -> bool { record.outcome == RunOutcome::Valid };
     let trials = results.trials().into_iter().filter(|record| input(record));
     trials
         .map(|record| {
@@ -114,10 +114,10 @@ fn violations(results: &Results) -> BTreeMap<String, usize> {
     counts
 }
 
-fn effects(pairs: &[(&TrialRecord, &TrialRecord)], tolerance: f64) -> Vec<Effect> {
+fn effects(pairs: &[(&Record, &Record)], tolerance: f64) -> Vec<Effect> {
     let names: BTreeSet<_> = pairs.iter().flat_map(|(old, _)| old.figures.keys()).collect();
     let effect = |name: &String| {
-        let ratio = |(old, new): &(&TrialRecord, &TrialRecord)| {
+        let ratio = |(old, new): &(&Record, &Record)| {
             let [old, new] = [old, new].map(|record| record.figures.get(name).copied());
             let ratio = new?.max(1) as f64 / old?.max(1) as f64;
             Some(if name == OPERATIONS { 1.0 / ratio } else { ratio })
@@ -163,9 +163,9 @@ mod tests {
 
     /// A campaign whose longest gaps are these.
     fn campaign(gaps: &[u64]) -> Results {
-        results(gaps.iter().zip(1..).map(|(gap, seed)| TrialRecord {
+        results(gaps.iter().zip(1..).map(|(gap, seed)| Record {
             figures: BTreeMap::from([("longest_gap_ns".to_string(), *gap)]),
-            ..record(seed, TrialOutcome::Valid, &[])
+            ..record(seed, RunOutcome::Valid, &[])
         }))
     }
 
@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn new_violation_fails_the_gate_and_an_old_one_does_not() {
-        let with = |violation| results([record(1, TrialOutcome::Violation, &[violation])]);
+        let with = |violation| results([record(1, RunOutcome::Violation, &[violation])]);
         let gate = |new| Difference::between(&with("bank: total"), &with(new), 0.25);
         assert_eq!(gate("bank: total").new.len(), 0);
         let changed = gate("linearizable: stale read");

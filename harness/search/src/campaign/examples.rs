@@ -2,29 +2,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::record::{TrialOutcome, TrialRecord};
+use super::record::{Record, RunOutcome};
 use super::results::{Line, Results};
-use super::trial::{TrialPlan, Variant};
+use crate::runner::{RunPlan, Variant};
 
 /// Two failures of one kind, one of another, and one trial of every other outcome.
 pub fn mixed() -> Results {
-    let mut failed = record(6, TrialOutcome::Failed, &[]);
+    let mut failed = record(6, RunOutcome::Failed, &[]);
     failed.reason = Some("exit status: 4: <b>no such program</b>".into());
     results([
-        record(1, TrialOutcome::Valid, &[]),
-        record(2, TrialOutcome::Violation, &["linearizable: stale read", "recovery"]),
-        record(3, TrialOutcome::Violation, &["linearizable: stale read"]),
-        record(4, TrialOutcome::Violation, &["vote-once: … voted twice"]),
-        record(5, TrialOutcome::Undecided, &[]),
+        record(1, RunOutcome::Valid, &[]),
+        record(2, RunOutcome::Violation, &["linearizable: stale read", "recovery"]),
+        record(3, RunOutcome::Violation, &["linearizable: stale read"]),
+        record(4, RunOutcome::Violation, &["vote-once: … voted twice"]),
+        record(5, RunOutcome::Undecided, &[]),
         failed,
     ])
 }
 
-pub(super) fn record(seed: u64, outcome: TrialOutcome, violations: &[&str]) -> TrialRecord {
-    let reason = (outcome == TrialOutcome::Undecided).then(|| "host: too slow".to_string());
-    TrialRecord {
+pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Record {
+    let reason = (outcome == RunOutcome::Undecided).then(|| "host: too slow".to_string());
+    Record {
         outcome,
-        plan: TrialPlan { workload: "w.yaml".into(), seed, variant: Variant::default() },
+        plan: RunPlan { workload: "w.yaml".into(), seed, variant: Variant::default() },
         took_ms: 3_000,
         violations: violations.iter().map(ToString::to_string).collect(),
         skipped_violations: BTreeSet::new(),
@@ -37,7 +37,7 @@ pub(super) fn record(seed: u64, outcome: TrialOutcome, violations: &[&str]) -> T
     }
 }
 
-pub(super) fn results(records: impl IntoIterator<Item = TrialRecord>) -> Results {
+pub(super) fn results(records: impl IntoIterator<Item = Record>) -> Results {
     let mut results = Results::default();
     for record in records {
         results.add(Line::Trial(Box::new(record)));

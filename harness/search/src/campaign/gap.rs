@@ -6,7 +6,7 @@ use std::fmt;
 use checker::coverage::situations;
 use serde::Serialize;
 
-use super::record::TrialRecord;
+use super::record::Record;
 
 /// Stands between a step of the protocol and the fault that was in force.
 const DURING: &str = " during ";
@@ -26,7 +26,7 @@ impl Gap {
 
     /// Returns the gaps of a campaign: first what was never reached at all, then by kind of fault.
     /// Without traces of nodes, nobody knows.
-    pub(super) fn all(trials: &[&TrialRecord]) -> Vec<Self> {
+    pub(super) fn all(trials: &[&Record]) -> Vec<Self> {
         let reached: BTreeSet<_> = trials.iter().flat_map(|trial| &trial.reached).collect();
         if reached.is_empty() {
             return Vec::new();
@@ -64,17 +64,17 @@ impl fmt::Display for Gap {
 #[cfg(test)]
 mod tests {
     use super::super::examples::record;
-    use super::super::record::TrialOutcome;
+    use super::super::record::RunOutcome;
     use super::*;
 
     fn gaps(reached: &[&[&str]]) -> Vec<String> {
         let names = |names: &[&str]| names.iter().map(ToString::to_string).collect();
         let trials: Vec<_> = reached
             .iter()
-            .map(|reached| TrialRecord {
+            .map(|reached| Record {
                 reached: names(reached),
                 faults: names(&["kill"]),
-                ..record(1, TrialOutcome::Valid, &[])
+                ..record(1, RunOutcome::Valid, &[])
             })
             .collect();
         Gap::all(&trials.iter().collect::<Vec<_>>()).iter().map(ToString::to_string).collect()

@@ -7,7 +7,7 @@ use anyhow::Context;
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
 
-use super::record::TrialRecord;
+use super::record::Record;
 use super::results::Results;
 
 /// The largest list that is read, in MiB.
@@ -55,7 +55,7 @@ impl Known {
     }
 
     /// Whether every violation of a trial is known. One new violation makes the trial new.
-    pub fn covers(&self, record: &TrialRecord) -> bool {
+    pub fn covers(&self, record: &Record) -> bool {
         !record.violations.is_empty()
             && record.violations.iter().all(|one| self.lines.contains_key(one))
     }
@@ -74,7 +74,7 @@ fn fingerprint(line: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::super::examples::{record, results};
-    use super::super::record::TrialOutcome;
+    use super::super::record::RunOutcome;
     use super::*;
 
     fn list(text: &str) -> Known {
@@ -85,7 +85,7 @@ mod tests {
     fn known_failure_never_hides_a_new_one() {
         let known = list("# issue 7\nlinearizable: stale read\n\n  recovery: never  \n");
         let covers =
-            |violations: &[&str]| known.covers(&record(1, TrialOutcome::Violation, violations));
+            |violations: &[&str]| known.covers(&record(1, RunOutcome::Violation, violations));
         assert!(covers(&["linearizable: stale read"]));
         assert!(covers(&["linearizable: stale read", "recovery: never"]));
         assert!(!covers(&["linearizable: stale read", "linearizable: lost write"]));
@@ -101,14 +101,14 @@ mod tests {
             "\"linearizable: stale read\"\t#7",
         ] {
             let known = list(line);
-            let trial = record(1, TrialOutcome::Violation, &["linearizable: stale read"]);
+            let trial = record(1, RunOutcome::Violation, &["linearizable: stale read"]);
             assert!(known.covers(&trial), "{line}: {known:?}");
         }
     }
 
     #[test]
     fn line_that_matches_nothing_gets_a_warning_with_the_nearest_fingerprint() {
-        let trial = record(1, TrialOutcome::Violation, &["linearizable: stale read"]);
+        let trial = record(1, RunOutcome::Violation, &["linearizable: stale read"]);
         let known = list("linearizable: stale read\n# note\nlinearisable: stale read\n");
         assert_eq!(
             known.unmatched(&results([trial])),

@@ -8,7 +8,7 @@ use faultline_spec::shipped;
 use serde::{Deserialize, Serialize};
 
 use super::shard::Shard;
-use super::trial::{TrialPlan, Variant};
+use crate::runner::{RunPlan, Variant};
 
 /// Every case with every seed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -29,7 +29,7 @@ pub struct Case {
 
 impl Case {
     /// Returns the case of a trial.
-    pub fn of(plan: &TrialPlan) -> Self {
+    pub(super) fn of(plan: &RunPlan) -> Self {
         Self { workload: plan.workload.clone(), variant: plan.variant.clone() }
     }
 
@@ -64,9 +64,9 @@ fn short(hash: &str) -> String {
 impl CampaignPlan {
     /// Returns the trials: all cases with the first seed, then with the next one. So a campaign
     /// that ends early has tried every case about as often.
-    fn trials(&self) -> impl Iterator<Item = TrialPlan> + '_ {
+    fn trials(&self) -> impl Iterator<Item = RunPlan> + '_ {
         (self.first_seed..=self.last_seed.unwrap_or(u64::MAX)).flat_map(|seed| {
-            self.cases.iter().map(move |Case { workload, variant }| TrialPlan {
+            self.cases.iter().map(move |Case { workload, variant }| RunPlan {
                 workload: workload.clone(),
                 seed,
                 variant: variant.clone(),
@@ -75,14 +75,14 @@ impl CampaignPlan {
     }
 
     /// Returns the cases that have trials in one part of the campaign. A part may lack some.
-    pub fn cases_of(&self, part: Option<Shard>) -> Vec<Case> {
+    pub(super) fn cases_of(&self, part: Option<Shard>) -> Vec<Case> {
         // The places of a part repeat after as many trials as there are cases.
         self.trials_of(part).take(self.cases.len()).map(|plan| Case::of(&plan)).collect()
     }
 
     /// Returns the trials of one part of the campaign, or of all of it.
-    pub fn trials_of(&self, part: Option<Shard>) -> impl Iterator<Item = TrialPlan> + '_ {
-        let own = move |(place, trial): (u64, TrialPlan)| {
+    pub(super) fn trials_of(&self, part: Option<Shard>) -> impl Iterator<Item = RunPlan> + '_ {
+        let own = move |(place, trial): (u64, RunPlan)| {
             part.is_none_or(|part| part.has(place)).then_some(trial)
         };
         (0..).zip(self.trials()).filter_map(own)

@@ -1,4 +1,4 @@
-//! What a campaign keeps of a trial.
+//! What a campaign keeps of a run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -12,12 +12,12 @@ use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::trial::{Trial, TrialPlan};
+use crate::runner::{Run, RunPlan};
 
-/// The result of a trial, from the best to the worst.
+/// The result of a run, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum TrialOutcome {
+pub enum RunOutcome {
     Valid,
     Undecided,
     /// The run itself failed.
@@ -25,13 +25,13 @@ pub enum TrialOutcome {
     Violation,
 }
 
-/// A trial in one line.
+/// A run in one line.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct TrialRecord {
-    /// Comes first, so that the worst record of a trial is the greatest.
-    pub outcome: TrialOutcome,
+pub struct Record {
+    /// Comes first, so that the worst record of a run is the greatest.
+    pub outcome: RunOutcome,
     #[serde(flatten)]
-    pub plan: TrialPlan,
+    pub plan: RunPlan,
     /// How long it took, in milliseconds.
     pub took_ms: u64,
     /// The fingerprints of all violations. The first one is that of the report's first violation.
@@ -46,13 +46,13 @@ pub struct TrialRecord {
     /// Availability, latencies and operations. A name ends with its unit.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub figures: BTreeMap<String, u64>,
-    /// What the trial would have noticed ([`checker::power`]), by the name of the mistake.
+    /// What the run would have noticed ([`checker::power`]), by the name of the mistake.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub notices: BTreeMap<String, Noticed>,
     /// The kinds of faults that had an effect.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub faults: BTreeSet<String>,
-    /// The situations that the trial reached ([`checker::coverage`]).
+    /// The situations that the run reached ([`checker::coverage`]).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reached: BTreeSet<String>,
     /// The run directory, if it was kept.
@@ -60,9 +60,9 @@ pub struct TrialRecord {
     pub recording: Option<PathBuf>,
 }
 
-impl TrialRecord {
-    pub fn new(trial: &Trial) -> Self {
-        let judgement = trial.result.as_ref().map(|result| &result.judgement);
+impl Record {
+    pub(super) fn new(run: &Run) -> Self {
+        let judgement = run.result.as_ref().map(|result| &result.judgement);
         let undecided = judgement.filter(|judged| judged.verdict == Verdict::Unknown);
         let reason = undecided.and_then(|judgement| {
             let unknown = judgement.checks.iter().filter(|it| it.verdict == Verdict::Unknown);
@@ -70,17 +70,17 @@ impl TrialRecord {
             let check = unknown.min_by_key(|check| check.name != host::NAME)?;
             Some(format!("{}: {}", check.name, check.detail))
         });
-        let recording = trial.result.as_ref().map(|result| result.directory.clone());
+        let recording = run.result.as_ref().map(|result| result.directory.clone());
         let info = recording.as_deref().and_then(|directory| RunInfo::read(directory).ok());
         let faults = judgement.into_iter().flat_map(|judgement| &judgement.faults);
         let faults = faults.filter(|fault| fault.effective).map(|fault| fault.kind.clone());
         Self {
-            outcome: trial.exit_code.into(),
-            plan: trial.plan.clone(),
-            took_ms: trial.took.as_millis() as u64,
-            violations: violations(trial),
+            outcome: run.exit_code.into(),
+            plan: run.plan.clone(),
+            took_ms: run.took.as_millis() as u64,
+            violations: violations(run),
             skipped_violations: judgement.map(skipped_violations).unwrap_or_default(),
-            reason: reason.or_else(|| trial.error.clone()),
+            reason: reason.or_else(|| run.error.clone()),
             figures: judgement.zip(recording.as_deref()).map(figures).unwrap_or_default(),
             notices: judgement.map(notices).unwrap_or_default(),
             faults: faults.collect(),
@@ -89,13 +89,13 @@ impl TrialRecord {
         }
     }
 
-    /// Returns what the trial has in common with others of the same cause: the fingerprint of its
+    /// Returns what the run has in common with others of the same cause: the fingerprint of its
     /// first violation, or the check that was undecided.
     pub fn cause(&self) -> &str {
         let check = |reason: &'_ String| reason.split(':').next().map(str::len).unwrap_or_default();
         match (self.violations.first(), &self.reason) {
             (Some(violation), _) => violation,
-            (None, Some(reason)) if self.outcome == TrialOutcome::Undecided => {
+            (None, Some(reason)) if self.outcome == RunOutcome::Undecided => {
                 &reason[..check(reason)]
             }
             (None, Some(reason)) => reason,
@@ -115,9 +115,9 @@ fn notices(judgement: &Judgement) -> BTreeMap<String, Noticed> {
 }
 
 /// Returns all fingerprints, that of the report's first violation first.
-fn violations(trial: &Trial) -> Vec<String> {
-    let first = trial.result.as_ref().and_then(|result| first_fingerprint(&result.judgement));
-    let others = trial.fingerprints().into_iter().filter(|other| Some(other) != first.as_ref());
+fn violations(run: &Run) -> Vec<String> {
+    let first = run.result.as_ref().and_then(|result| first_fingerprint(&result.judgement));
+    let others = run.fingerprints().into_iter().filter(|other| Some(other) != first.as_ref());
     first.clone().into_iter().chain(others).collect()
 }
 
@@ -143,7 +143,7 @@ fn latencies(report: &CheckReport) -> impl Iterator<Item = (String, u64)> + '_ {
     })
 }
 
-impl From<ExitCode> for TrialOutcome {
+impl From<ExitCode> for RunOutcome {
     fn from(code: ExitCode) -> Self {
         match code {
             ExitCode::Valid => Self::Valid,
@@ -154,13 +154,13 @@ impl From<ExitCode> for TrialOutcome {
     }
 }
 
-impl From<TrialOutcome> for ExitCode {
-    fn from(outcome: TrialOutcome) -> Self {
+impl From<RunOutcome> for ExitCode {
+    fn from(outcome: RunOutcome) -> Self {
         match outcome {
-            TrialOutcome::Valid => Self::Valid,
-            TrialOutcome::Undecided => Self::Undecided,
-            TrialOutcome::Failed => Self::RunFailed,
-            TrialOutcome::Violation => Self::Violation,
+            RunOutcome::Valid => Self::Valid,
+            RunOutcome::Undecided => Self::Undecided,
+            RunOutcome::Failed => Self::RunFailed,
+            RunOutcome::Violation => Self::Violation,
         }
     }
 }

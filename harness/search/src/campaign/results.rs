@@ -4,27 +4,27 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::TrialPlan;
 use super::plan::CampaignPlan;
-use super::record::TrialRecord;
+use super::record::Record;
 use super::shard::Shard;
+use crate::runner::RunPlan;
 
 /// A line of `trials.jsonl`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Line {
     Plan(CampaignPlan),
-    Trial(Box<TrialRecord>),
+    Trial(Box<Record>),
 }
 
-/// What was planned, and the trials that have ended.
+/// What was planned, and the runs that have ended.
 ///
 /// Results merge in any order and any number of times with the same result. If two machines ran the
-/// same trial, the worse outcome counts.
+/// same run, the worse outcome counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Results {
     pub(super) plans: BTreeSet<CampaignPlan>,
-    pub(super) trials: BTreeMap<String, TrialRecord>,
+    pub(super) trials: BTreeMap<String, Record>,
 }
 
 impl Results {
@@ -49,24 +49,24 @@ impl Results {
         plans.chain(self.trials.values().map(|record| Line::Trial(Box::new(record.clone()))))
     }
 
-    /// Returns the trials that have ended, in the order of workload and seed.
-    pub fn trials(&self) -> Vec<&TrialRecord> {
+    /// Returns the runs that have ended, in the order of workload and seed.
+    pub fn trials(&self) -> Vec<&Record> {
         let mut trials: Vec<_> = self.trials.values().collect();
         trials.sort_by_key(|record| &record.plan);
         trials
     }
 
-    /// Whether a trial has ended.
-    pub fn has(&self, plan: &TrialPlan) -> bool {
+    /// Whether a run has ended.
+    pub(super) fn has(&self, plan: &RunPlan) -> bool {
         self.trials.contains_key(&plan.id())
     }
 
-    /// Returns the number of planned trials without a result, in one part of the campaign or in all
+    /// Returns the number of planned runs without a result, in one part of the campaign or in all
     /// of it. They are no passes.
-    pub fn missing(&self, part: Option<Shard>) -> u64 {
+    pub(super) fn missing(&self, part: Option<Shard>) -> u64 {
         let has_end = self.plans.iter().filter(|plan| plan.last_seed.is_some());
         let planned = has_end.flat_map(|plan| plan.trials_of(part));
-        let missing = planned.map(|trial| trial.id()).filter(|id| !self.trials.contains_key(id));
+        let missing = planned.map(|run| run.id()).filter(|id| !self.trials.contains_key(id));
         missing.collect::<BTreeSet<_>>().len() as u64
     }
 }
@@ -75,9 +75,9 @@ impl Results {
 pub(super) mod tests {
     use super::super::examples::{record, results};
     use super::super::plan::Case;
-    use super::super::record::TrialOutcome;
-    use super::super::trial::Variant;
+    use super::super::record::RunOutcome;
     use super::*;
+    use crate::runner::Variant;
 
     pub(crate) fn plan(last_seed: Option<u64>) -> CampaignPlan {
         let case = Case { workload: "w.yaml".into(), variant: Variant::default() };
@@ -86,7 +86,7 @@ pub(super) mod tests {
 
     #[test]
     fn part_misses_only_its_own_trials() {
-        let mut results = results([1, 3].map(|seed| record(seed, TrialOutcome::Valid, &[])));
+        let mut results = results([1, 3].map(|seed| record(seed, RunOutcome::Valid, &[])));
         results.add(Line::Plan(plan(Some(4))));
         let missing = |part: &str| results.missing(Some(part.parse().unwrap()));
         assert_eq!((missing("1/2"), missing("2/2")), (0, 2));
@@ -94,7 +94,7 @@ pub(super) mod tests {
 
     #[test]
     fn trials_without_a_result_are_missing_and_never_passes() {
-        let mut results = results([1, 2].map(|seed| record(seed, TrialOutcome::Valid, &[])));
+        let mut results = results([1, 2].map(|seed| record(seed, RunOutcome::Valid, &[])));
         results.add(Line::Plan(plan(Some(5))));
         assert_eq!(results.missing(None), 3);
         results.add(Line::Plan(plan(Some(6))));
@@ -110,9 +110,9 @@ pub(super) mod tests {
 
         fn part() -> impl Strategy<Value = Results> {
             let outcomes =
-                [TrialOutcome::Valid, TrialOutcome::Undecided, TrialOutcome::Violation].to_vec();
+                [RunOutcome::Valid, RunOutcome::Undecided, RunOutcome::Violation].to_vec();
             let drawn = (1..6_u64, proptest::sample::select(outcomes), 0..3_u64);
-            let drawn = drawn.prop_map(|(seed, outcome, took_ms)| TrialRecord {
+            let drawn = drawn.prop_map(|(seed, outcome, took_ms)| Record {
                 took_ms,
                 ..record(seed, outcome, &[])
             });

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::plan::Case;
-use super::record::{TrialOutcome, TrialRecord};
-use super::trial::TrialPlan;
+use super::record::{Record, RunOutcome};
+use crate::runner::RunPlan;
 
 /// After so many identical failures in a row, a workload gets no more trials.
 const FAILURES_MAX: u32 = 3;
@@ -13,7 +13,7 @@ const FAILURES_MAX_AFTER_START: u32 = 10;
 
 /// The latest start failures of each workload.
 #[derive(Debug, Default)]
-pub struct StartFailures(BTreeMap<Case, Streak>);
+pub(super) struct StartFailures(BTreeMap<Case, Streak>);
 
 #[derive(Debug, Default)]
 struct Streak {
@@ -26,7 +26,7 @@ struct Streak {
 
 impl StartFailures {
     /// Takes note of a trial. Returns a message if its workload is given up because of it.
-    pub fn add(&mut self, record: &TrialRecord) -> Option<String> {
+    pub(super) fn add(&mut self, record: &Record) -> Option<String> {
         let streak = self.0.entry(Case::of(&record.plan)).or_default();
         let Some(reason) = start_failure(record) else {
             (streak.count, streak.has_started) = (0, true);
@@ -45,22 +45,22 @@ impl StartFailures {
     }
 
     /// Whether the workload of a trial is given up.
-    pub fn excludes(&self, plan: &TrialPlan) -> bool {
+    pub(super) fn excludes(&self, plan: &RunPlan) -> bool {
         self.0.get(&Case::of(plan)).is_some_and(|streak| streak.is_given_up)
     }
 
     /// Whether all of these workloads are given up.
-    pub fn excludes_all(&self, cases: &[Case]) -> bool {
+    pub(super) fn excludes_all(&self, cases: &[Case]) -> bool {
         cases.iter().all(|case| self.0.get(case).is_some_and(|streak| streak.is_given_up))
     }
 }
 
 /// Returns why a trial ended before any operation succeeded, if it did.
-fn start_failure(record: &TrialRecord) -> Option<&str> {
+fn start_failure(record: &Record) -> Option<&str> {
     let has_failed = match record.outcome {
-        TrialOutcome::Failed => true,
-        TrialOutcome::Undecided => record.figures.get("succeeded_operations") == Some(&0),
-        TrialOutcome::Valid | TrialOutcome::Violation => false,
+        RunOutcome::Failed => true,
+        RunOutcome::Undecided => record.figures.get("succeeded_operations") == Some(&0),
+        RunOutcome::Valid | RunOutcome::Violation => false,
     };
     record.reason.as_deref().filter(|_| has_failed)
 }
@@ -74,13 +74,11 @@ mod tests {
     fn given_up_after(reasons: &[&str]) -> Option<usize> {
         let mut failures = StartFailures::default();
         let place = reasons.iter().position(|reason| {
-            let outcome =
-                if reason.is_empty() { TrialOutcome::Valid } else { TrialOutcome::Failed };
-            let record =
-                TrialRecord { reason: Some(reason.to_string()), ..record(1, outcome, &[]) };
+            let outcome = if reason.is_empty() { RunOutcome::Valid } else { RunOutcome::Failed };
+            let record = Record { reason: Some(reason.to_string()), ..record(1, outcome, &[]) };
             let message = failures.add(&record);
             assert_eq!(failures.excludes(&record.plan), message.is_some());
-            assert!(!failures.excludes(&TrialPlan { workload: "other".into(), ..record.plan }));
+            assert!(!failures.excludes(&RunPlan { workload: "other".into(), ..record.plan }));
             message.is_some()
         });
         place.map(|place| place + 1)

@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::gap::Gap;
 use super::known::Known;
 use super::plan::unchanged;
-use super::record::{TrialOutcome, TrialRecord};
+use super::record::{Record, RunOutcome};
 use super::results::Results;
 use super::shard::Shard;
 use crate::detection::{Detection, Kind};
@@ -73,7 +73,7 @@ pub struct Group {
     /// The command that repeats the example.
     pub command: String,
     /// One of the trials, with a recording if there is one.
-    pub example: TrialRecord,
+    pub example: Record,
 }
 
 impl Summary {
@@ -81,14 +81,14 @@ impl Summary {
     pub fn of(results: &Results, known: &Known, part: Option<Shard>) -> Self {
         let trials = results.trials();
         let with = |outcome| trials.iter().filter(move |record| record.outcome == outcome);
-        let (known, new): (Vec<&TrialRecord>, Vec<_>) =
-            with(TrialOutcome::Violation).partition(|record| known.covers(record));
+        let (known, new): (Vec<&Record>, Vec<_>) =
+            with(RunOutcome::Violation).partition(|record| known.covers(record));
         let counts = Counts {
-            valid: with(TrialOutcome::Valid).count() as u64,
+            valid: with(RunOutcome::Valid).count() as u64,
             violation: new.len() as u64,
             known: known.len() as u64,
-            undecided: with(TrialOutcome::Undecided).count() as u64,
-            failed: with(TrialOutcome::Failed).count() as u64,
+            undecided: with(RunOutcome::Undecided).count() as u64,
+            failed: with(RunOutcome::Failed).count() as u64,
             missing: results.missing(part),
         };
         Self {
@@ -96,12 +96,10 @@ impl Summary {
             trials: counts,
             failures: groups(new),
             known: groups(known),
-            undecided: groups(with(TrialOutcome::Undecided).copied()),
-            errors: groups(with(TrialOutcome::Failed).copied()),
+            undecided: groups(with(RunOutcome::Undecided).copied()),
+            errors: groups(with(RunOutcome::Failed).copied()),
             never: Gap::all(&trials),
-            notices: notices(
-                with(TrialOutcome::Valid).chain(with(TrialOutcome::Undecided)).copied(),
-            ),
+            notices: notices(with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied()),
             skipped_violations: skipped_violations(&trials),
             miss_probability: miss_probability(&trials),
         }
@@ -189,7 +187,7 @@ impl fmt::Display for Counts {
     }
 }
 
-fn skipped_violations(trials: &[&TrialRecord]) -> BTreeMap<String, u64> {
+fn skipped_violations(trials: &[&Record]) -> BTreeMap<String, u64> {
     let mut counts = BTreeMap::new();
     for name in trials.iter().flat_map(|record| &record.skipped_violations) {
         *counts.entry(name.clone()).or_default() += 1;
@@ -199,14 +197,14 @@ fn skipped_violations(trials: &[&TrialRecord]) -> BTreeMap<String, u64> {
 
 /// Says how probably the clean trials would have missed a bug. The audit measured that for the
 /// reference node under its generic workloads in turn, so only whole rounds of these count.
-fn miss_probability(trials: &[&TrialRecord]) -> Option<String> {
+fn miss_probability(trials: &[&Record]) -> Option<String> {
     let detection = Detection::shipped();
     let workloads = &detection.conditions.generic;
     [Kind::Generic, Kind::Simulated].into_iter().find_map(|kind| {
         let clean = |path: &String| {
             let variant = unchanged(shipped::original(Path::new(path))?, kind == Kind::Simulated);
             let own = trials.iter().filter(|record| record.plan.variant == variant);
-            Some(own.filter(|record| record.outcome == TrialOutcome::Valid).count())
+            Some(own.filter(|record| record.outcome == RunOutcome::Valid).count())
         };
         let rounds = workloads.iter().map(clean).min()?.filter(|rounds| *rounds > 0)?;
         let worth = detection.worth(kind, (rounds * workloads.len()) as u64);
@@ -215,7 +213,7 @@ fn miss_probability(trials: &[&TrialRecord]) -> Option<String> {
 }
 
 /// Adds up what trials would have noticed.
-fn notices<'a>(records: impl Iterator<Item = &'a TrialRecord>) -> BTreeMap<String, Noticed> {
+fn notices<'a>(records: impl Iterator<Item = &'a Record>) -> BTreeMap<String, Noticed> {
     let mut sums: BTreeMap<String, Noticed> = BTreeMap::new();
     for (name, noticed) in records.flat_map(|record| &record.notices) {
         let sum = sums.entry(name.clone()).or_default();
@@ -225,7 +223,7 @@ fn notices<'a>(records: impl Iterator<Item = &'a TrialRecord>) -> BTreeMap<Strin
 }
 
 /// Groups trials by their cause, the most frequent one first.
-fn groups<'a>(records: impl IntoIterator<Item = &'a TrialRecord>) -> Vec<Group> {
+fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
     let mut groups: BTreeMap<&str, Group> = BTreeMap::new();
     for record in records {
         let group = groups.entry(record.cause()).or_insert_with(|| Group {
@@ -250,8 +248,8 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a TrialRecord>) -> Vec<Group> 
 mod tests {
     use super::super::examples::{mixed, record, results};
     use super::super::plan::Case;
-    use super::super::trial::{TrialPlan, Variant};
     use super::*;
+    use crate::runner::{RunPlan, Variant};
 
     #[test]
     fn failures_are_grouped_by_their_first_violation() {
@@ -266,12 +264,12 @@ mod tests {
 
     #[test]
     fn exit_code_is_that_of_the_worst_trial() {
-        let code = |outcomes: &[TrialOutcome]| {
+        let code = |outcomes: &[RunOutcome]| {
             let records =
                 outcomes.iter().zip(1..).map(|(outcome, seed)| record(seed, *outcome, &[]));
             Summary::of(&results(records), &Known::default(), None).exit_code()
         };
-        use TrialOutcome::{Failed, Undecided, Valid, Violation};
+        use RunOutcome::{Failed, Undecided, Valid, Violation};
         assert_eq!(code(&[Valid, Valid]), ExitCode::Valid);
         assert_eq!(code(&[]), ExitCode::Undecided);
         assert_eq!(code(&[Valid, Undecided]), ExitCode::Undecided);
@@ -281,7 +279,7 @@ mod tests {
 
     #[test]
     fn clean_trials_bound_the_frequency_of_missed_failures() {
-        let records = (1..=100).map(|seed| record(seed, TrialOutcome::Valid, &[]));
+        let records = (1..=100).map(|seed| record(seed, RunOutcome::Valid, &[]));
         let share =
             Summary::of(&results(records), &Known::default(), None).missed_share_max().unwrap();
         assert!((0.029..0.030).contains(&share), "{share}");
@@ -292,8 +290,8 @@ mod tests {
         let meaning = |workloads: &[&str], variant: Variant| {
             let trial = |name: &&str| {
                 let case = Case::new(Path::new(name), variant.clone()).unwrap();
-                let plan = TrialPlan { workload: case.workload, seed: 1, variant: case.variant };
-                TrialRecord { plan, ..record(1, TrialOutcome::Valid, &[]) }
+                let plan = RunPlan { workload: case.workload, seed: 1, variant: case.variant };
+                Record { plan, ..record(1, RunOutcome::Valid, &[]) }
             };
             Summary::of(&results(workloads.iter().map(trial)), &Known::default(), None).meaning()
         };
@@ -315,7 +313,7 @@ mod tests {
     #[test]
     fn violations_of_skipped_checks_are_named() {
         let skipped_violations = ["linearizable".to_string()].into();
-        let trial = TrialRecord { skipped_violations, ..record(1, TrialOutcome::Valid, &[]) };
+        let trial = Record { skipped_violations, ..record(1, RunOutcome::Valid, &[]) };
         let summary = Summary::of(&results([trial]), &Known::default(), None);
         assert!(
             summary.meaning().contains("VIOLATED in 1 of the runs: linearizable"),

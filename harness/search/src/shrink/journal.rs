@@ -1,14 +1,13 @@
 //! What a search for a smaller workload has tried, and how it goes on.
 
 use std::cell::RefCell;
-use std::time::Instant;
 
 use faultline_base::console::out;
 use faultline_base::sanitize;
 use serde::Serialize;
 
 use super::case::Case;
-use crate::campaign::CampaignProgress;
+use crate::runner::Progress;
 
 /// The most attempts that are listed for people.
 const LISTED_MAX: usize = 40;
@@ -25,65 +24,56 @@ pub struct Attempt {
 }
 
 /// Shows the progress of a search, and remembers what was tried.
-#[derive(Default)]
 pub struct Journal(RefCell<State>);
 
-#[derive(Default)]
 struct State {
-    /// None if nobody watches.
-    progress: Option<CampaignProgress>,
+    progress: Progress,
     attempts: Vec<Attempt>,
     /// What is being tried.
     current: String,
-    runs: u64,
     /// Why runs failed, the last one.
     failure: Option<String>,
     failed: u64,
 }
 
 impl Journal {
-    /// Begins a journal that people watch. The search ends at `end`.
-    pub fn shown(end: Instant) -> Self {
-        let progress = Some(CampaignProgress::new(None, Some(end)));
-        Self(RefCell::new(State { progress, ..State::default() }))
+    pub(super) fn new(progress: Progress) -> Self {
+        let (attempts, current) = Default::default();
+        Self(RefCell::new(State { progress, attempts, current, failure: None, failed: 0 }))
     }
 
     /// Says something that stays on the screen.
-    pub fn tell(&self, text: &str) {
-        if let Some(progress) = &self.0.borrow().progress {
+    pub(super) fn tell(&self, text: &str) {
+        let progress = &self.0.borrow().progress;
+        if progress.is_shown {
             progress.above(|| out!("faultline: {text}"));
         }
     }
 
     /// Notes that the runs of a case begin.
     pub(super) fn measure(&self, case: &Case) {
-        self.0.borrow_mut().current = case.to_string();
-        self.update();
+        self.update(|state| state.current = case.to_string());
     }
 
     /// Notes that a simpler case is tried.
     pub(super) fn begin(&self, change: String) {
-        let mut state = self.0.borrow_mut();
-        state.current = format!("trying {change}");
-        state.attempts.push(Attempt { change, still_there: None, runs: 0 });
-        drop(state);
-        self.update();
+        self.update(|state| {
+            state.current = format!("trying {change}");
+            state.attempts.push(Attempt { change, still_there: None, runs: 0 });
+        });
     }
 
     /// Notes that a run has ended, with the reason if it failed.
     pub(super) fn ran(&self, failure: Option<String>) {
-        let mut state = self.0.borrow_mut();
-        state.runs += 1;
-        if failure.is_some() {
-            state.failed += 1;
-            state.failure = failure;
-        }
-        if let Some(attempt) = state.attempts.last_mut().filter(|tried| tried.still_there.is_none())
-        {
-            attempt.runs += 1;
-        }
-        drop(state);
-        self.update();
+        self.update(|state| {
+            state.progress.ended += 1;
+            state.failed += u64::from(failure.is_some());
+            state.failure = failure.or_else(|| state.failure.take());
+            if let Some(open) = state.attempts.last_mut().filter(|last| last.still_there.is_none())
+            {
+                open.runs += 1;
+            }
+        });
     }
 
     /// Notes the result of the last attempt.
@@ -93,21 +83,20 @@ impl Journal {
         }
     }
 
-    fn update(&self) {
-        let State { progress, current, runs, .. } = &mut *self.0.borrow_mut();
-        if let Some(progress) = progress {
-            progress.update(*runs, current);
-        }
+    fn update(&self, change: impl FnOnce(&mut State)) {
+        let state = &mut *self.0.borrow_mut();
+        change(state);
+        state.progress.show(&state.current);
     }
 
     /// Removes the progress from the screen.
     pub fn close(&self) {
-        self.0.borrow_mut().progress = None;
+        self.0.borrow_mut().progress.clear();
     }
 
     /// Returns the number of runs.
     pub fn count(&self) -> u64 {
-        self.0.borrow().runs
+        self.0.borrow().progress.ended
     }
 
     /// Returns what was tried.
@@ -117,11 +106,11 @@ impl Journal {
 
     /// Returns the number of runs, and why some of them failed.
     pub fn runs(&self) -> String {
-        let State { runs, failed, failure, .. } = &*self.0.borrow();
+        let State { progress, failed, failure, .. } = &*self.0.borrow();
         let failure = failure.as_ref().map_or_else(String::new, |reason| {
             format!(" ({failed} failed: {})", sanitize::line(reason))
         });
-        format!("{runs} runs{failure}")
+        format!("{} runs{failure}", progress.ended)
     }
 
     /// Says what was tried, a line for each attempt.

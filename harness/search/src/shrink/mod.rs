@@ -1,20 +1,23 @@
 //! Makes a failing run small: the fewest faults, the shortest duration, and the fewest clients,
 //! keys and nodes that still show the same violation.
 //!
-//! A [`Case`] is a workload that can be taken apart. [`search`] tries what may be left out of it,
-//! and leaves out what the violation does not need. [`Runs`] performs the runs that tell.
+//! A [`Case`] is a workload that can be taken apart. `search` tries what may be left out of it,
+//! and leaves out what the violation does not need. A [`Shrinker`] executes the runs that
+//! decide this for a [`Failure`].
 
 mod case;
 mod change;
 mod comparison;
+mod failure;
 mod journal;
 mod recorded;
-mod runs;
 mod search;
+mod shrinker;
 mod simpler;
 
 pub use case::Case;
+pub use failure::{Failure, wanted, words};
 pub use journal::Journal;
 pub use recorded::as_rules;
-pub use runs::{Found, Runs};
 pub use search::Rate;
+pub use shrinker::{Found, Shrinker};

@@ -14,6 +14,11 @@ pub struct Rate {
 }
 
 impl Rate {
+    pub(super) fn add(&mut self, has_violation: bool) {
+        self.hits += u32::from(has_violation);
+        self.runs += 1;
+    }
+
     /// Returns the share of runs with the violation.
     pub fn share(self) -> f64 {
         f64::from(self.hits) / f64::from(self.runs.max(1))
@@ -38,8 +43,7 @@ pub(super) fn measure<E>(
     let mut rate = Rate::default();
     while rate.runs < runs_max && rate.hits < hits_max {
         let Some(has_violation) = trial(case, rate.runs)? else { break };
-        rate.hits += u32::from(has_violation);
-        rate.runs += 1;
+        rate.add(has_violation);
     }
     Ok(rate)
 }
@@ -120,12 +124,16 @@ faults:
 expect: { recovers_within: 10s }
 ";
 
+    fn journal() -> Journal {
+        Journal::new(crate::runner::Progress::new(false, None, None))
+    }
+
     /// Shrinks the large workload. `shows` says whether the text of a case shows the violation.
     fn shrunk(shows: impl Fn(&str, &Case) -> bool) -> String {
         let case = Case::read(LARGE, None).unwrap();
         let mut trial = |case: &Case, _| Ok::<_, Infallible>(Some(shows(&case.text(), case)));
         let rate = Rate { hits: 3, runs: 3 };
-        let Ok(small) = shrink(case, rate, 10, &mut trial, &Journal::default(), |_| {});
+        let Ok(small) = shrink(case, rate, 10, &mut trial, &journal(), |_| {});
         small.text()
     }
 
@@ -170,7 +178,7 @@ expect: { recovers_within: 10s }
         };
         let rate = measure(&case, (3, 10), &mut trial).unwrap();
         assert_eq!(rate, Rate { hits: 3, runs: 3 });
-        let Ok(small) = shrink(case, rate, 10, &mut trial, &Journal::default(), |_| {});
+        let Ok(small) = shrink(case, rate, 10, &mut trial, &journal(), |_| {});
         assert!(small.workload.faults.is_empty(), "two steps of two runs: {}", small.text());
     }
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use checker::verdict::ExitCode;
-use faultline_search::campaign::{Gap, Group, Results, Summary, TRIALS, TrialOutcome};
+use faultline_base::console::counted;
+use faultline_search::campaign::{Gap, Group, Results, RunOutcome, Summary, TRIALS};
 
 use super::super::code_word;
 use super::tables::table;
@@ -38,11 +39,10 @@ pub(in super::super) fn campaign(folder: &Path, results: &Results, summary: &Sum
 }
 
 fn section(folder: &Path, group: &Group) -> String {
-    let trials = if group.trials == 1 { "run" } else { "runs" };
     let mut text = format!(
-        "<section class=\"violation\"><h3>{} <small>{} {trials}</small></h3>\n",
+        "<section class=\"violation\"><h3>{} <small>{}</small></h3>\n",
         escape(&group.cause),
-        group.trials,
+        counted(group.trials, "run"),
     );
     if let Some(reason) = &group.example.reason {
         text += &format!("<p>{}</p>\n", escape(reason));
@@ -78,9 +78,9 @@ fn workloads(results: &Results) -> String {
         *trials += 1;
         *took_ms += record.took_ms;
         *match record.outcome {
-            TrialOutcome::Valid => passed,
-            TrialOutcome::Violation => violated,
-            TrialOutcome::Undecided | TrialOutcome::Failed => undecided,
+            RunOutcome::Valid => passed,
+            RunOutcome::Violation => violated,
+            RunOutcome::Undecided | RunOutcome::Failed => undecided,
         } += 1;
     }
     let row = |(title, [trials, passed, violated, undecided, took_ms]): (&String, &[u64; 5])| {

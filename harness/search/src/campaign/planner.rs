@@ -1,0 +1,144 @@
+//! Executes a campaign: the planned runs that have no result yet.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use checker::verdict::ExitCode;
+use faultline_base::console::err;
+use faultline_base::sanitize;
+
+use super::archive::Archive;
+use super::known::Known;
+use super::plan::{CampaignPlan, Case};
+use super::record::{Record, RunOutcome};
+use super::shard::Shard;
+use super::starts::StartFailures;
+use crate::runner::{Planner, Progress, Run, RunPlan, Runner};
+
+/// How long runs in progress may continue after the time limit.
+const OVERTIME: Duration = Duration::from_secs(10);
+
+/// What a campaign runs, and when it stops.
+#[derive(Debug)]
+pub struct Campaign {
+    pub plan: CampaignPlan,
+    pub shard: Option<Shard>,
+    pub known: Known,
+    /// No run starts after this much time.
+    pub time: Option<Duration>,
+    /// Stop after this many different violations that are not known.
+    pub failures_max: Option<u64>,
+    pub shows_progress: bool,
+}
+
+impl Campaign {
+    /// Returns the plan whose runs count as missing until they have a result. With a time limit,
+    /// the runs are not known in advance, so none can be missing.
+    pub fn required(&self) -> CampaignPlan {
+        let last_seed = self.plan.last_seed.filter(|_| self.time.is_none());
+        CampaignPlan { last_seed, ..self.plan.clone() }
+    }
+
+    /// Executes the runs that the archive lacks, and passes each result to `show`. Returns whether
+    /// the time limit left a workload without any result.
+    pub fn run(
+        &self,
+        archive: &mut Archive,
+        runner: Runner,
+        show: &dyn Fn(&Record),
+    ) -> anyhow::Result<bool> {
+        let deadline = self.time.map(|time| Instant::now() + time);
+        let runner = Runner { deadline, cutoff: deadline.map(|end| end + OVERTIME), ..runner };
+        let left = self.plan.trials_of(self.shard).filter(|plan| !archive.results().has(plan));
+        let total = self.required().last_seed.map(|_| left.count() as u64);
+        let out = archive.runs_directory();
+        let mut planner = CampaignPlanner {
+            campaign: self,
+            archive,
+            show,
+            plans: Box::new(self.plan.trials_of(self.shard)),
+            cases: self.plan.cases_of(self.shard),
+            starts: StartFailures::default(),
+            progress: Progress::new(self.shows_progress, total, deadline),
+            passed: 0,
+            failures: BTreeSet::new(),
+            interrupted: Vec::new(),
+        };
+        runner.run_processes(&mut planner, &out)?;
+        planner.progress.clear();
+        let is_late = runner.cutoff.is_some_and(|cutoff| Instant::now() >= cutoff);
+        Ok(is_late && require_untested(planner.archive, planner.interrupted)?)
+    }
+}
+
+struct CampaignPlanner<'a> {
+    campaign: &'a Campaign,
+    archive: &'a mut Archive,
+    show: &'a dyn Fn(&Record),
+    plans: Box<dyn Iterator<Item = RunPlan> + 'a>,
+    /// The cases of this shard.
+    cases: Vec<Case>,
+    starts: StartFailures,
+    progress: Progress,
+    passed: u64,
+    /// The causes of violations that are not known.
+    failures: BTreeSet<String>,
+    /// The runs that were interrupted before they had a verdict.
+    interrupted: Vec<RunPlan>,
+}
+
+impl Planner for CampaignPlanner<'_> {
+    fn next(&mut self) -> Option<RunPlan> {
+        // The plan may be endless.
+        if self.starts.excludes_all(&self.cases) {
+            return None;
+        }
+        self.plans.find(|plan| !self.starts.excludes(plan) && !self.archive.results().has(plan))
+    }
+
+    fn record(&mut self, run: Run) -> anyhow::Result<()> {
+        if run.was_interrupted && !matches!(run.exit_code, ExitCode::Valid | ExitCode::Violation) {
+            // It runs again when the campaign is resumed.
+            run.discard()?;
+            self.interrupted.push(run.plan);
+            return Ok(());
+        }
+        let record = self.archive.add_run(&run)?;
+        self.progress.above(|| (self.show)(&record));
+        self.count(&record);
+        Ok(())
+    }
+
+    fn is_done(&self) -> bool {
+        self.campaign.failures_max.is_some_and(|max| self.failures.len() as u64 >= max)
+    }
+}
+
+impl CampaignPlanner<'_> {
+    fn count(&mut self, record: &Record) {
+        if let Some(given_up) = self.starts.add(record) {
+            self.progress.above(|| err!("faultline: {}", sanitize::line(&given_up)));
+        }
+        self.passed += u64::from(record.outcome == RunOutcome::Valid);
+        if record.outcome == RunOutcome::Violation && !self.campaign.known.covers(record) {
+            self.failures.insert(record.cause().to_string());
+        }
+        self.progress.ended += 1;
+        let (passed, failures) = (self.passed, self.failures.len());
+        self.progress.show(&format!("{passed} passed, {failures} different failures"));
+    }
+}
+
+/// Makes an interrupted run a missing one if no run of its workload has ended. Returns whether
+/// there is such a workload.
+fn require_untested(archive: &mut Archive, mut runs: Vec<RunPlan>) -> anyhow::Result<bool> {
+    let records = archive.results().trials();
+    let mut tested: BTreeSet<_> = records.iter().map(|record| Case::of(&record.plan)).collect();
+    runs.retain(|plan| tested.insert(Case::of(plan)));
+    for plan in &runs {
+        err!("faultline: no run of {} finished within --time", sanitize::line(&plan.title()));
+        let (cases, seed) = (vec![Case::of(plan)], plan.seed);
+        archive.add_plan(CampaignPlan { cases, first_seed: seed, last_seed: Some(seed) })?;
+    }
+    Ok(!runs.is_empty())
+}

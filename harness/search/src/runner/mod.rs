@@ -1,0 +1,169 @@
+//! Executes many runs in parallel.
+//!
+//! A `Planner` chooses the runs and sees each result. The [`Runner`] executes them until the plan
+//! is exhausted, the deadline passes or the user interrupts it. A planner that can be resumed
+//! appends its results to a `Log`, and one that users watch reports to a `Progress`.
+//!
+//! A run is usually a child process ([`RunPlan`]), so nothing here knows of systems or faults.
+
+mod log;
+mod ordered;
+mod pace;
+mod plan;
+mod process;
+mod progress;
+
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::mpsc::{Receiver, channel};
+use std::time::Instant;
+
+use faultline_base::console::err;
+use tokio_util::sync::CancellationToken;
+
+pub(crate) use log::Log;
+pub use plan::{RunPlan, Variant};
+pub use process::{Run, RunResult};
+pub(crate) use progress::Progress;
+
+/// Chooses the runs to execute.
+pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
+    /// Returns a run that can start now. The runner asks again after every result, and ends when
+    /// there is none and none is in progress.
+    fn next(&mut self) -> Option<Plan>;
+
+    /// Takes the result of a run, also of one that was interrupted. An error stops the runner.
+    fn record(&mut self, output: Output) -> anyhow::Result<()>;
+
+    /// Whether to interrupt the runs in progress, and start no more.
+    fn is_done(&self) -> bool {
+        false
+    }
+}
+
+/// The limits within which runs are executed.
+#[derive(Clone, Debug)]
+pub struct Runner {
+    /// The maximum number of parallel runs.
+    pub(crate) jobs: usize,
+    /// No run starts after this time.
+    pub(crate) deadline: Option<Instant>,
+    /// Runs still in progress at this time are interrupted.
+    pub(crate) cutoff: Option<Instant>,
+    /// Interrupts the runs in progress, and starts no more.
+    pub(crate) stop: CancellationToken,
+}
+
+impl Runner {
+    /// Returns a runner without a time limit. `jobs` defaults to the number of CPUs.
+    pub fn new(jobs: Option<usize>, stop: CancellationToken) -> Self {
+        let cpus = || std::thread::available_parallelism().map_or(1, usize::from);
+        Self { jobs: jobs.unwrap_or_else(cpus), deadline: None, cutoff: None, stop }
+    }
+
+    /// Executes the runs of a planner, and blocks until all have ended. Returns the first error.
+    ///
+    /// Each run has its own thread, because the kernel ends a child process with the thread that
+    /// started it.
+    fn run<Plan: Send, Output: Send>(
+        &self,
+        planner: &mut impl Planner<Plan, Output>,
+        execute: impl Fn(Plan, &CancellationToken) -> anyhow::Result<Output> + Sync,
+    ) -> anyhow::Result<()> {
+        let (stop, execute) = (&self.stop.child_token(), &execute);
+        let (sender, outputs) = channel();
+        let (mut running, mut result) = (0, Ok(()));
+        std::thread::scope(|scope| {
+            let _interrupts_on_panic = stop.clone().drop_guard();
+            loop {
+                while running < self.jobs && !stop.is_cancelled() && !self.is_past_deadline() {
+                    let Some(plan) = planner.next() else { break };
+                    let (sender, job) = (sender.clone(), move || execute(plan, stop));
+                    scope.spawn(move || drop(sender.send(catch_unwind(AssertUnwindSafe(job)))));
+                    running += 1;
+                }
+                if running == 0 {
+                    return result;
+                }
+                let output = self.wait(&outputs, stop).unwrap_or_else(|panic| resume_unwind(panic));
+                running -= 1;
+                result = result.and(output.and_then(|output| planner.record(output)));
+                if result.is_err() || planner.is_done() {
+                    stop.cancel();
+                }
+            }
+        })
+    }
+
+    fn is_past_deadline(&self) -> bool {
+        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    /// Waits for the next run to end, and enforces the cutoff.
+    fn wait<T>(&self, outputs: &Receiver<T>, stop: &CancellationToken) -> T {
+        if let Some(cutoff) = self.cutoff.filter(|_| !stop.is_cancelled()) {
+            let left = cutoff.saturating_duration_since(Instant::now());
+            if let Ok(output) = outputs.recv_timeout(left) {
+                return output;
+            }
+            err!(
+                "faultline: --time has expired: runs in progress are interrupted and do not count"
+            );
+            stop.cancel();
+        }
+        outputs.recv().expect("the runner holds a sender")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Plans the successor of each result, and stops at 3.
+    struct Chain {
+        planned: Vec<u32>,
+        seen: Vec<u32>,
+    }
+
+    impl Planner<u32, u32> for Chain {
+        fn next(&mut self) -> Option<u32> {
+            self.planned.pop()
+        }
+
+        fn record(&mut self, number: u32) -> anyhow::Result<()> {
+            self.seen.push(number);
+            self.planned.push(number + 1);
+            Ok(())
+        }
+
+        fn is_done(&self) -> bool {
+            self.seen.contains(&3)
+        }
+    }
+
+    /// Returns the results of a chain. Run 0 lasts until it is interrupted.
+    fn seen(runner: &Runner, planned: &[u32]) -> Vec<u32> {
+        let mut chain = Chain { planned: planned.into(), seen: Vec::new() };
+        let execute = |number, stop: &CancellationToken| {
+            while number == 0 && !stop.is_cancelled() {
+                std::thread::yield_now();
+            }
+            Ok(number)
+        };
+        runner.run(&mut chain, execute).unwrap();
+        chain.seen
+    }
+
+    #[test]
+    fn planner_extends_and_stops_the_plan_and_sees_interrupted_runs() {
+        let runner = Runner::new(Some(2), CancellationToken::new());
+        assert_eq!(seen(&runner, &[0, 1]), [1, 2, 3, 0]);
+        assert!(!runner.stop.is_cancelled());
+    }
+
+    #[test]
+    fn deadline_starts_no_run_and_cutoff_interrupts_them() {
+        let (runner, now) = (Runner::new(Some(1), CancellationToken::new()), Some(Instant::now()));
+        assert!(seen(&Runner { deadline: now, ..runner.clone() }, &[1]).is_empty());
+        assert_eq!(seen(&Runner { cutoff: now, ..runner }, &[0]), [0]);
+    }
+}

@@ -1,0 +1,121 @@
+//! The inputs of a run, and the command line that executes it.
+
+use std::path::PathBuf;
+
+use faultline_base::sabotage::Sabotage;
+use faultline_base::sanitize;
+use faultline_os::processes::sha256;
+use serde::{Deserialize, Serialize};
+
+/// How much of the name of a workload is in the name of a folder, in characters.
+const NAME_MAX: usize = 40;
+
+/// The inputs of a run.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct RunPlan {
+    /// The workload file.
+    pub workload: PathBuf,
+    pub seed: u64,
+    #[serde(flatten)]
+    pub variant: Variant,
+}
+
+/// What a run changes of the workload and of the system under test.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Variant {
+    /// The planted bug (`--plant`).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plant: Option<String>,
+    /// The mutant of the harness (`--sabotage`).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sabotage: Option<Sabotage>,
+    /// Whether the run is simulated (`faultline simulate`).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub simulated: bool,
+    /// The program of the nodes (`--node-bin`).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub program: Option<PathBuf>,
+    /// Values of the workload, as in `clients.rate=500/s` (`--set`).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub settings: Vec<String>,
+    /// The version of workload and program, where results of different versions must not mix.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<String>,
+}
+
+impl RunPlan {
+    /// Returns a name for the run that is a good file name: the same for the same plan, another
+    /// one for any other plan.
+    pub(crate) fn id(&self) -> String {
+        let text = serde_json::to_vec(self).expect("plans always serialise");
+        let name: String = self.name().chars().take(NAME_MAX).collect();
+        format!("{name}-{}-{}", self.seed, &sha256(&text)[..8])
+    }
+
+    /// Returns the name of the workload: its file without folder and ending.
+    pub fn name(&self) -> String {
+        sanitize::line(&self.workload.file_stem().unwrap_or_default().to_string_lossy())
+    }
+
+    /// Returns the workload with what is changed of it: all but the seed.
+    pub fn title(&self) -> String {
+        let Variant { plant, sabotage, simulated, program, settings, revision: _ } = &self.variant;
+        let program = program.iter().map(|program| program.display().to_string());
+        let simulated = simulated.then(|| "simulated".to_string());
+        let sabotage = sabotage.map(|mutant| mutant.name());
+        let changes = plant.iter().cloned().chain(sabotage).chain(program).chain(settings.clone());
+        let changes: Vec<_> = changes.chain(simulated).collect();
+        match changes.is_empty() {
+            true => self.name(),
+            false => format!("{} ({})", self.name(), changes.join(", ")),
+        }
+    }
+
+    /// Returns the arguments of `faultline` that execute this run.
+    pub fn arguments(&self) -> Vec<String> {
+        let command = if self.variant.simulated { "simulate" } else { "run" };
+        let mut arguments = vec![command.into(), self.workload.display().to_string()];
+        arguments.extend([format!("--seed={}", self.seed), "--repeat=1".into()]);
+        let Variant { plant, sabotage, program, settings, .. } = &self.variant;
+        arguments.extend(plant.iter().map(|bug| format!("--plant={bug}")));
+        arguments.extend(sabotage.map(|mutant| format!("--sabotage={}", mutant.name())));
+        arguments.extend(program.iter().map(|path| format!("--node-bin={}", path.display())));
+        arguments.extend(settings.iter().map(|setting| format!("--set={setting}")));
+        arguments
+    }
+
+    /// Returns the command that repeats the run.
+    pub fn command(&self) -> String {
+        let quote = |text| shlex::try_quote(text).unwrap_or_default();
+        let arguments = self.arguments();
+        let quoted = arguments.iter().map(|argument| match argument.split_once('=') {
+            Some((option, value)) if option.starts_with("--") => {
+                format!("{option}={}", quote(value))
+            }
+            _ => quote(argument).into_owned(),
+        });
+        format!("faultline {}", quoted.collect::<Vec<_>>().join(" "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    fn plan(seed: u64, settings: &[&str]) -> RunPlan {
+        let settings = settings.iter().map(ToString::to_string).collect();
+        let variant = Variant { settings, ..Variant::default() };
+        RunPlan { workload: "workloads/quick start.yaml".into(), seed, variant }
+    }
+
+    #[test]
+    fn id_depends_on_the_whole_plan() {
+        let ids = [plan(1, &[]), plan(2, &[]), plan(1, &["a=1"]), plan(1, &["a=1", "b=2"])];
+        let ids = ids.map(|plan| plan.id());
+        assert_eq!(ids[0], plan(1, &[]).id());
+        assert_eq!(BTreeSet::from(ids.clone()).len(), 4, "{ids:?}");
+        assert!(ids[0].starts_with("quick start-1-"), "{ids:?}");
+    }
+}

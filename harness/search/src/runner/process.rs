@@ -1,0 +1,194 @@
+//! Executes a run as a child process.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
+use std::time::{Duration, Instant};
+
+use checker::fingerprint::fingerprints;
+use checker::properties::host;
+use checker::verdict::{ExitCode, Judgement, Verdict};
+use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::sanitize;
+use faultline_os::processes::{OURSELVES, fingerprint, guarded};
+use rustix::process::{Pid, Signal, kill_process};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use tokio_util::sync::CancellationToken;
+
+use super::plan::RunPlan;
+
+/// How often to look whether a run has ended.
+const POLL: Duration = Duration::from_millis(10);
+/// How much of the messages of a failed run is read, in bytes.
+const MESSAGES_MAX: u64 = 4096;
+/// Variables that make a run report to CI. The parent process reports for all runs.
+const CI_VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
+
+/// A run that has ended.
+#[derive(Debug)]
+pub struct Run {
+    pub plan: RunPlan,
+    /// The verdict. See [`ExitCode`].
+    pub(crate) exit_code: ExitCode,
+    /// How long the process took.
+    pub(crate) took: Duration,
+    /// The folder of this run alone.
+    pub(crate) folder: PathBuf,
+    /// The run directory, and the judgement with its checks, violations and figures. None if the
+    /// run itself failed.
+    pub result: Option<RunResult>,
+    /// Why the run itself failed.
+    pub error: Option<String>,
+    /// Whether the runner was told to stop before the run ended.
+    pub(crate) was_interrupted: bool,
+}
+
+/// What `faultline run --json` says of a run.
+#[derive(Debug, Deserialize)]
+pub struct RunResult {
+    /// The run directory.
+    pub directory: PathBuf,
+    pub judgement: Judgement,
+}
+
+impl RunPlan {
+    /// Executes the run in `<out>/<id>`, and waits for its end. The caller has found out that
+    /// this machine can run the workload.
+    ///
+    /// When `stop` is cancelled, the run heals its faults and is judged on what it has. If this
+    /// process is killed, the run and its nodes end with it. Errors are those of starting the
+    /// process and of its files.
+    pub(crate) fn execute(self, out: &Path, stop: &CancellationToken) -> io::Result<Run> {
+        let folder = out.join(self.id());
+        std::fs::create_dir_all(&folder)?;
+        let [output, messages] = ["result.json", "messages.txt"].map(|name| folder.join(name));
+        let mut command = self.child(&folder)?;
+        command.stdout(File::create(&output)?).stderr(File::create(&messages)?);
+        let clock = Instant::now();
+        let status = wait(command.spawn()?, stop)?;
+        let (took, was_interrupted) = (clock.elapsed(), stop.is_cancelled());
+        let result: Option<RunResult> = last_line(&output);
+        let error = match result {
+            Some(_) => None,
+            None => {
+                let message = run_error(&output).map_or_else(|| last_message(&messages), Ok)?;
+                Some(format!("{status}: {}", without_directory(&message, &folder)))
+            }
+        };
+        // A verdict without a judgement is none.
+        let exit_code = match (exit_code(status), &result) {
+            (ExitCode::Valid | ExitCode::Violation, None) => ExitCode::RunFailed,
+            (code, _) => code,
+        };
+        Ok(Run { plan: self, exit_code, took, folder, result, error, was_interrupted })
+    }
+
+    fn child(&self, folder: &Path) -> io::Result<Command> {
+        let mut arguments = self.arguments();
+        // A run that passed leaves one line.
+        arguments.extend(["--json".into(), "--report-failures-only".into()]);
+        arguments.push(format!("--out={}", folder.display()));
+        if !self.variant.simulated {
+            let hash = fingerprint(Path::new(OURSELVES)).map_err(io::Error::other)?;
+            arguments.push(format!("--trial={hash}"));
+        }
+        let mut command = guarded(Path::new(OURSELVES), arguments);
+        for variable in CI_VARIABLES {
+            command.env_remove(variable);
+        }
+        // In its own process group, so that Ctrl-C reaches only this process, which passes it on.
+        command.stdin(Stdio::null()).process_group(0);
+        Ok(command)
+    }
+}
+
+impl Run {
+    /// Returns the fingerprints of all violations.
+    pub(crate) fn fingerprints(&self) -> BTreeSet<String> {
+        self.result.as_ref().map(|result| fingerprints(&result.judgement)).unwrap_or_default()
+    }
+
+    /// Whether nothing was decided because the host was too slow.
+    pub(super) fn host_was_too_slow(&self) -> bool {
+        let mut checks = self.result.iter().flat_map(|result| &result.judgement.checks);
+        self.exit_code == ExitCode::Undecided
+            && checks.any(|check| check.name == host::NAME && check.verdict == Verdict::Unknown)
+    }
+
+    /// Removes everything that the run left on disk.
+    pub(crate) fn discard(&self) -> io::Result<()> {
+        std::fs::remove_dir_all(&self.folder)
+    }
+}
+
+/// Waits for a process, and interrupts it once when `stop` is cancelled.
+fn wait(mut child: Child, stop: &CancellationToken) -> io::Result<ExitStatus> {
+    let mut interrupted = false;
+    loop {
+        if let Some(status) = child.try_wait()? {
+            return Ok(status);
+        }
+        if stop.is_cancelled() && !interrupted {
+            interrupted = true;
+            let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
+            let _ = pid.map(|pid| kill_process(pid, Signal::TERM));
+        }
+        std::thread::sleep(POLL);
+    }
+}
+
+/// Returns the exit code of a run. One that a signal ended has failed.
+fn exit_code(status: ExitStatus) -> ExitCode {
+    let known = |code: &ExitCode| status.code() == Some(*code as i32);
+    ExitCode::ALL.into_iter().find(known).unwrap_or(ExitCode::RunFailed)
+}
+
+/// Reads the output of `faultline run --json`. The result is the last line.
+fn last_line<T: DeserializeOwned>(output: &Path) -> Option<T> {
+    let text = read_text(output, RECORDED_MIB_MAX).ok()?;
+    serde_json::from_str(text.lines().last()?).ok()
+}
+
+/// Reads why the run failed from the output of `faultline run --json`.
+fn run_error(output: &Path) -> Option<String> {
+    let record: serde_json::Value = last_line(output)?;
+    Some(sanitize::line(&record["error"].as_str()?))
+}
+
+/// Removes `run DIRECTORY: ` from an error, so that the same error of two runs is the same text.
+fn without_directory<'a>(message: &'a str, folder: &Path) -> &'a str {
+    let rest = message.strip_prefix(&format!("run {}", folder.display()));
+    rest.and_then(|rest| rest.split_once(": ")).map_or(message, |(_, error)| error)
+}
+
+/// Returns the first of the last messages of a process, in one line.
+fn last_message(messages: &Path) -> io::Result<String> {
+    let mut file = File::open(messages)?;
+    let length = file.metadata()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(MESSAGES_MAX)))?;
+    let mut bytes = Vec::new();
+    file.take(MESSAGES_MAX).read_to_end(&mut bytes)?;
+    let text = String::from_utf8_lossy(&bytes);
+    let message = text.lines().find(|line| !line.trim().is_empty()).unwrap_or("no message");
+    Ok(sanitize::line(&message.trim_start_matches("faultline: ")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn message_of_a_failed_run_is_its_first_line_without_the_name_of_the_program() {
+        let place = tempfile::tempdir().unwrap();
+        let file = place.path().join("messages.txt");
+        std::fs::write(&file, "\nfaultline: no such file\x1b[2J\nmore\n").unwrap();
+        let message = last_message(&file).unwrap();
+        assert!(message.starts_with("no such file") && !message.contains('\x1b'), "{message}");
+        std::fs::write(&file, "").unwrap();
+        assert_eq!(last_message(&file).unwrap(), "no message");
+    }
+}

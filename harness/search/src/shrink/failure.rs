@@ -1,0 +1,50 @@
+//! A run with a violation, which `shrink` and `bundle` reproduce.
+
+use std::collections::BTreeSet;
+
+use checker::fingerprint::{fingerprints, first_fingerprint};
+use checker::verdict::Judgement;
+
+use super::case::Case;
+use crate::runner::Variant;
+
+/// A violation, and how to run again what showed it.
+pub struct Failure {
+    /// The name of the workload.
+    pub name: String,
+    pub seed: u64,
+    /// The fingerprints that count as the same violation.
+    pub violations: BTreeSet<String>,
+    /// The workload as it was.
+    pub original: Case,
+    /// The same with the faults that happened, each at its time.
+    pub explicit: Option<Case>,
+    /// What all runs have in common.
+    pub variant: Variant,
+    pub can_simulate: bool,
+}
+
+impl Failure {
+    /// Returns what may show the violation again: first the faults that happened, then the workload
+    /// as it was.
+    pub fn cases(&self) -> Vec<&Case> {
+        self.explicit.iter().chain([&self.original]).collect()
+    }
+}
+
+/// Returns the violations to look for: the first one, or those that the user names.
+pub fn wanted(judgement: &Judgement, named: Option<&str>) -> Result<BTreeSet<String>, String> {
+    let known = fingerprints(judgement);
+    let first = first_fingerprint(judgement);
+    let first = first.ok_or("the run has no violation to reproduce")?;
+    let begin = named.unwrap_or(&first);
+    let wanted: BTreeSet<_> = known.iter().filter(|one| one.starts_with(begin)).cloned().collect();
+    match wanted.is_empty() {
+        true => Err(format!("the run has no violation `{begin}`, but: {}", words(&known))),
+        false => Ok(wanted),
+    }
+}
+
+pub fn words(violations: &BTreeSet<String>) -> String {
+    violations.iter().map(String::as_str).collect::<Vec<_>>().join("; ")
+}

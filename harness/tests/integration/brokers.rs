@@ -1,9 +1,7 @@
 //! Message brokers: runs against one that is sound, or makes a mistake.
 
-use std::path::Path;
-
 use crate::installed::installed;
-use crate::support::{Place, check};
+use crate::support::{Place, check, repository};
 
 /// Runs a workload of the toy broker on a sound server under faults, and on one with a mistake.
 fn put_on_trial(workload: &str, mistake: &str, words: &str) {
@@ -11,9 +9,8 @@ fn put_on_trial(workload: &str, mistake: &str, words: &str) {
         return;
     }
     let place = Place::new();
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../workloads/systems/toy-broker");
-    let workload = folder.canonicalize().unwrap().join(workload);
-    let run = ["run", workload.to_str().unwrap(), "--seed", "1"];
+    let workload = repository(&format!("workloads/systems/toy-broker/{workload}"));
+    let run = ["run", &workload, "--seed", "1"];
     check(&place, &run, 0, &["PASS  every check holds"]);
     let mistake = format!("system.with.mistake={mistake}");
     let set = ["--set", &mistake, "--set", "faults=none"];
@@ -36,9 +33,8 @@ fn drain_that_was_too_short_names_the_limit() {
         return;
     }
     let place = Place::new();
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../workloads/systems/toy-broker");
-    let workload = folder.canonicalize().unwrap().join("at-least-once.yaml");
-    let run = ["run", workload.to_str().unwrap(), "--seed", "1", "--set", "faults=none"];
+    let workload = repository("workloads/systems/toy-broker/at-least-once.yaml");
+    let run = ["run", &workload, "--seed", "1", "--set", "faults=none"];
     let publishes =
         ["--set", "workload.mix={publish: 20, receive: 1}", "--set", "clients.rate=900/s"];
     let short = ["--set", "expect={redelivers_within: 2s, drains_within: 2100ms}"];

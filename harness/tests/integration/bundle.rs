@@ -4,9 +4,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::installed::installed;
-use super::support::{Place, check, text};
-use super::systems::toy;
+use crate::installed::installed;
+use crate::support::{Place, check, text};
+use crate::systems::toy;
 
 const WORKLOAD: &str = "\
 system: { kind: raft, nodes: 3 }
@@ -16,14 +16,6 @@ duration: 6s
 faults:
   - { at: 1s, for: 2s, all_of: [partition: { isolate: leader }] }
 ";
-
-/// Simulates a run with a violation.
-fn violation(place: &Place) {
-    place.file("small.yaml", WORKLOAD);
-    let bug = ["--seed", "1", "--repeat", "20", "--plant", "ack-before-commit", "--quiet"];
-    let found = place.output(&[&["simulate", "small.yaml"], &bug[..]].concat());
-    assert_eq!(found.status.code(), Some(1), "{}", text(&found));
-}
 
 /// Unpacks a bundle into a folder of its own, and returns the folder within.
 fn unpacked(bundle: &Path, place: &Place) -> PathBuf {
@@ -62,7 +54,7 @@ fn texts(folder: &Path) -> Vec<(PathBuf, String)> {
 #[test]
 fn a_bundle_repeats_the_violation_in_an_empty_folder() {
     let place = Place::new();
-    violation(&place);
+    place.simulate_violation("small.yaml", WORKLOAD);
     let output = place.output(&["bundle", "runs/latest", "--tries", "4", "--time", "5s", "--json"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output));
     let result: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -87,7 +79,7 @@ fn a_bundle_repeats_the_violation_in_an_empty_folder() {
 #[test]
 fn a_bundle_tells_nothing_of_the_machine_and_lists_what_it_replaced() {
     let place = Place::new();
-    violation(&place);
+    place.simulate_violation("small.yaml", WORKLOAD);
     let run = std::fs::canonicalize(place.path().join("runs/latest")).unwrap();
     let secret = "hunter2-hunter2";
     let home = "/home/carol/cluster/n1.conf";
@@ -152,7 +144,7 @@ fn with_system_file(place: &Place) -> PathBuf {
 #[test]
 fn a_recording_alone_starts_no_program_and_reads_no_other_file() {
     let place = Place::new();
-    violation(&place);
+    place.simulate_violation("small.yaml", WORKLOAD);
     let run = with_system_file(&place);
     check(&place, &["bundle", "runs/latest", "-o", "b.tar.gz"], 0, &["add --trust"]);
     assert!(!place.path().join("STARTED").exists());
@@ -214,7 +206,7 @@ fn repeats_elsewhere(place: Place) -> String {
 fn bundle_has_a_file_with_a_space_in_its_name_and_reports_the_settings() {
     let Some(place) = toy() else { return };
     std::fs::rename(place.path().join("server.py"), place.path().join("my server.py")).unwrap();
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     place.file("system.yaml", &system.replace("server: server.py", "server: my server.py"));
     check(&place, &["run", "toy.yaml", "--seed", "1", "--set", "clients.rate=300/s"], 1, &[]);
     let report = repeats_elsewhere(place);

@@ -1,7 +1,6 @@
 //! Commands that start nothing, and what `run` prints and writes beside its verdict.
 
-use std::process::{Command, Output, Stdio};
-
+use crate::scheduler::{self, CPU};
 use crate::support::{Place, check, text};
 
 const WORKLOAD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
@@ -78,14 +77,13 @@ fn reports_cover_all_runs_of_a_command() {
     let place = Place::new();
     place.file("w.yaml", WORKLOAD);
     place.script("dies.sh", "#!/bin/sh\nexit 9\n");
-    let output = |arguments: &[&str]| -> Output {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_faultline"));
-        command.args(["run", "w.yaml", "--duration", "1s", "--seed", "7"]).args(arguments);
+    let output = |arguments: &[&str]| {
+        let mut command = place.faultline(&["run", "w.yaml", "--duration", "1s", "--seed", "7"]);
         command.env("GITHUB_ACTIONS", "true").env("GITHUB_WORKSPACE", place.path());
         command.env("GITHUB_STEP_SUMMARY", place.path().join("page.md"));
-        command.current_dir(place.path()).stdin(Stdio::null()).output().unwrap()
+        // Not repeated, because the runs are counted below.
+        scheduler::run(command.args(arguments), CPU)
     };
-    let read = |name: &str| std::fs::read_to_string(place.path().join(name)).unwrap();
 
     let two = output(&["--set", "clients.rate=90/s", "--json", "--repeat", "2"]);
     assert_eq!(two.status.code(), Some(0), "{}", text(&two));
@@ -98,10 +96,10 @@ fn reports_cover_all_runs_of_a_command() {
     let command = runs[0]["command"].as_str().unwrap();
     let settings = "--set clients.rate=90/s --duration 1s";
     assert!(command.replace('\'', "").contains(settings), "{command}");
-    let junit = read("runs/junit.xml");
+    let junit = place.read("runs/junit.xml");
     assert!(junit.contains("name=\"w\"") && junit.contains("name=\"w #2\""), "{junit}");
     assert!(junit.contains("failures=\"0\" errors=\"0\""), "{junit}");
-    assert!(read("runs/latest/workload.yaml").contains("rate: 90/s"));
+    assert!(place.read("runs/latest/workload.yaml").contains("rate: 90/s"));
     // Programs of users read these files, whatever the verdict.
     let files = ["history.jsonl", "trace/n1.1.jsonl", "logs/n1.1.log", "data/n1", "report.html"];
     for name in files.into_iter().chain(["junit.xml", "summary.md", "ledger.jsonl"]) {
@@ -125,8 +123,8 @@ fn reports_cover_all_runs_of_a_command() {
     assert_eq!(failed.status.code(), Some(4), "{}", text(&failed));
     assert!(text(&failed).contains("ERROR  w, seed 7"), "{}", text(&failed));
     assert!(text(&failed).contains("::error file=w.yaml,line=1,title=ERROR"), "{}", text(&failed));
-    assert!(read("j.xml").contains("errors=\"1\""), "{}", read("j.xml"));
-    assert!(read("page.md").contains("| ERROR | w | 7 |"), "{}", read("page.md"));
+    assert!(place.read("j.xml").contains("errors=\"1\""), "{}", place.read("j.xml"));
+    assert!(place.read("page.md").contains("| ERROR | w | 7 |"), "{}", place.read("page.md"));
 
     check(&place, &["runs"], 0, &["valid", "failed", "runs/w-"]);
     check(&place, &["prune"], 2, &["--keep"]);

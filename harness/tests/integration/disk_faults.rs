@@ -3,35 +3,34 @@
 use serde_json::Value;
 
 use crate::installed::installed;
-use crate::support::{Place, check, text};
+use crate::scheduler::concurrently;
+use crate::support::{Place, check, repository, text};
 
-/// Three nodes, with this fault and planted bug.
-fn run(place: &Place, fault: &str, arguments: &[&str]) -> (Option<i32>, String) {
+const RUN: [&str; 4] = ["run", "w.yaml", "--seed", "1"];
+
+/// A directory with a workload of three nodes and this fault.
+fn with_fault(fault: &str) -> Place {
+    let place = Place::new();
     let workload = format!(
         "system: {{ kind: raft, nodes: 3 }}\nclients: {{ count: 6, rate: 200/s, routing: any }}\n\
          workload: {{ kind: register, keys: 3, mix: {{ read: 1, write: 2 }} }}\n\
          duration: 3s\nfaults:\n  - {{ at: 1s, for: 500ms, all_of: [{fault}] }}\n"
     );
     place.file("w.yaml", &workload);
-    let run = place.output(&[&["run", "w.yaml", "--seed", "1"], arguments].concat());
-    (run.status.code(), text(&run))
+    place
 }
 
-/// What the fault did to its first node.
-fn evidence(place: &Place) -> Value {
-    let history = place.history();
-    let line = history.lines().find(|line| line.contains(r#""fault":"f1","stage":"end""#));
-    let end: Value = serde_json::from_str(line.unwrap_or_else(|| panic!("{history}"))).unwrap();
-    end["value"]["nodes"][0].clone()
+/// Runs that workload. Returns its directory, and the effect of the fault on its first node.
+fn run(fault: &str, code: i32, words: &[&str]) -> (Place, Value) {
+    let place = with_fault(fault);
+    check(&place, &RUN, code, words);
+    let evidence = place.end_of("f1")["nodes"][0].take();
+    (place, evidence)
 }
 
 #[test]
 fn damaged_log_is_repaired_and_the_original_kept() {
-    let place = Place::new();
-    let fault = r#"damage: { node: n1, files: "*.wal", bitflip: 5 }"#;
-    let (code, said) = run(&place, fault, &[]);
-    assert_eq!(code, Some(0), "{said}");
-    let evidence = evidence(&place);
+    let (place, evidence) = run(r#"damage: { node: n1, files: "*.wal", bitflip: 5 }"#, 0, &[]);
     let file = evidence["damaged"][0]["file"].as_str().unwrap();
     let runs = place.path().join("runs/latest");
     let original =
@@ -39,32 +38,28 @@ fn damaged_log_is_repaired_and_the_original_kept() {
     let damaged = std::fs::read(runs.join("data/n1.damaged-1").join(file)).unwrap();
     let bits = original.iter().zip(damaged).map(|(a, b)| (a ^ b).count_ones());
     assert_eq!(bits.sum::<u32>(), 5);
-    place.assert_no_processes();
 }
 
 #[test]
 fn disk_that_may_lose_its_power_can_be_damaged() {
-    let place = Place::new();
     // The second fault is there so that the node has such a disk.
     let faults = "damage: { node: n1, files: '*.wal', bitflip: 5 }] }\n  \
                   - { at: 2300ms, for: 300ms, all_of: [power_loss: { node: n1 }";
-    let (code, said) = run(&place, faults, &[]);
-    assert_eq!(code, Some(3), "{said}");
-    assert!(said.contains("files were already damaged"), "{said}");
-    assert_eq!(evidence(&place)["matched"], 1);
+    let (_, evidence) = run(faults, 3, &["files were already damaged"]);
+    assert_eq!(evidence["matched"], 1);
 }
 
 /// Runs a server that makes data durable in one way, and loses its power.
-fn synced_by(how: &str, fault: &str) -> (Option<i32>, String) {
+fn synced_by(how: &str, fault: &str, code: i32) {
     let place = Place::new();
-    let samples = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples/synced");
     for name in ["server.py", "system.yaml", "workload.yaml"] {
-        let text = std::fs::read_to_string(samples.join(name)).unwrap();
+        let text =
+            std::fs::read_to_string(repository(&format!("harness/tests/samples/synced/{name}")))
+                .unwrap();
         place.file(name, &text.replace("files: log, on: fsync", fault));
     }
     let how = format!("system.with.how={how}");
-    let run = place.output(&["run", "workload.yaml", "--seed", "1", "--set", &how]);
-    (run.status.code(), text(&run))
+    check(&place, &["run", "workload.yaml", "--seed", "1", "--set", &how], code, &[]);
 }
 
 #[test]
@@ -83,22 +78,15 @@ fn power_loss_takes_nothing_back_that_any_call_made_durable() {
         ("o_sync", written),
         ("rwf_dsync", written),
     ];
-    std::thread::scope(|scope| {
-        let runs = ways.map(|(how, fault)| (how, scope.spawn(move || synced_by(how, fault))));
-        for (how, run) in runs {
-            let (code, said) = run.join().unwrap();
-            assert_eq!(code, Some(0), "{how}: {said}");
-        }
-    });
-    let (code, said) = synced_by("nothing", written);
-    assert_eq!(code, Some(1), "{said}");
+    concurrently(ways, |(how, fault)| synced_by(how, fault, 0));
+    synced_by("nothing", written, 1);
 }
 
 /// Runs a workload of `tests/samples/power`. Returns the exit code, the output and the file `log`.
 fn power_sample(workload: &str) -> (Option<i32>, String, String) {
     let place = Place::new();
-    let samples = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/samples/power");
-    let run = place.output(&["run", samples.join(workload).to_str().unwrap(), "--seed", "1"]);
+    let workload = repository(&format!("harness/tests/samples/power/{workload}"));
+    let run = place.output(&["run", &workload, "--seed", "1"]);
     let log = std::fs::read_to_string(place.path().join("runs/latest/data/n1/data/log"));
     (run.status.code(), text(&run), log.unwrap_or_default())
 }
@@ -125,42 +113,30 @@ fn log_that_keeps_growing_is_written_back() {
 
 #[test]
 fn damage_without_a_file_proves_nothing() {
-    let place = Place::new();
-    let (code, said) = run(&place, "damage: { node: n1, files: nothing, truncate: 1B }", &[]);
-    assert_eq!(code, Some(3), "{said}");
-    assert!(said.contains("no file matched"), "{said}");
+    let place = with_fault("damage: { node: n1, files: nothing, truncate: 1B }");
+    check(&place, &RUN, 3, &["no file matched"]);
 }
 
 #[test]
 fn node_stops_after_a_failed_fsync_and_waits_for_room() {
-    let place = Place::new();
-    let (code, said) = run(&place, "disk: { node: leader, on: fsync, error: EIO }", &[]);
-    assert_eq!(code, Some(0), "{said}");
-    assert_eq!(evidence(&place)["status"], "exit status: 4");
+    let (_, evidence) = run("disk: { node: leader, on: fsync, error: EIO }", 0, &[]);
+    assert_eq!(evidence["status"], "exit status: 4");
     for file in ["*.wal", "watermark"] {
         let fault = format!("disk: {{ node: leader, files: '{file}', on: write, error: ENOSPC }}");
-        let (code, said) = run(&place, &fault, &[]);
-        assert_eq!(code, Some(0), "{said}");
-        assert!(evidence(&place)["status"].is_null(), "{said}");
+        let (_, evidence) = run(&fault, 0, &[]);
+        assert!(evidence["status"].is_null(), "{evidence}");
     }
-    let (code, said) =
-        run(&place, "disk: { node: n1, files: nothing, on: write, stall: true }", &[]);
-    assert_eq!(code, Some(3), "{said}");
-    place.assert_no_processes();
+    run("disk: { node: n1, files: nothing, on: write, stall: true }", 3, &[]);
 }
 
 #[test]
 fn synced_data_survives_a_power_failure_and_the_rest_is_counted() {
-    let place = Place::new();
-    let (code, said) = run(&place, "power_loss: { node: all, torn: { of: last } }", &[]);
-    assert_eq!(code, Some(0), "{said}");
-    let evidence = evidence(&place);
+    let (place, evidence) = run("power_loss: { node: all, torn: { of: last } }", 0, &[]);
     let count = |name: &str| evidence[name].as_u64().unwrap();
     assert!(count("writes") > 0 && count("syncs") > 0, "{evidence}");
     assert!(evidence["lost"]["bytes"].is_u64(), "{evidence}");
     let data = place.path().join("runs/latest/data");
     assert!(data.join("n1/watermark").exists() && !data.join("n1.disk").exists());
-    place.assert_no_processes();
 }
 
 #[test]
@@ -169,36 +145,26 @@ fn acknowledged_write_is_on_the_disks_of_a_majority() {
     let workload = "system: { kind: raft, nodes: 3 }\nclients: { count: 6, rate: 100/s, routing: leader }\n\
                     workload: { kind: register, keys: 5 }\nduration: 2s\nexpect: { copies: majority }\n";
     place.file("w.yaml", workload);
-    for (command, plant) in [("run", false), ("run", true), ("simulate", false), ("simulate", true)]
-    {
-        let plant: &[&str] = if plant { &["--plant", "ack-before-fsync"] } else { &[] };
-        let said = place.output(&[&[command, "w.yaml", "--seed", "1"], plant].concat());
-        let expected = if plant.is_empty() {
-            (Some(0), "when acknowledged: ")
-        } else {
-            (Some(1), "too few copies")
-        };
-        assert!(text(&said).contains(expected.1), "{command}: {}", text(&said));
-        assert_eq!(said.status.code(), expected.0, "{command}: {}", text(&said));
+    for command in ["run", "simulate"] {
+        let run = [command, "w.yaml", "--seed", "1", "--plant", "ack-before-fsync"];
+        check(&place, &run[..4], 0, &["when acknowledged: "]);
+        check(&place, &run, 1, &["too few copies"]);
     }
 }
 
 #[test]
 fn faults_are_refused_where_the_machine_does_not_allow_them() {
-    let place = Place::new();
     for (fault, capability) in [
         ("disk: { node: leader, on: fsync, error: EIO }", "file-calls"),
         ("power_loss: { node: leader }", "lossy-disk"),
     ] {
-        let (code, said) = run(&place, fault, &["--pretend-missing", capability]);
-        assert_eq!(code, Some(4), "{said}");
-        assert!(said.contains(&format!("needs {capability}")), "{said}");
+        let run = [&RUN[..], &["--pretend-missing", capability]].concat();
+        check(&with_fault(fault), &run, 4, &[&format!("needs {capability}")]);
     }
 }
 
 #[test]
 fn disk_faults_that_make_no_sense_are_refused() {
-    let place = Place::new();
     for (fault, wrong) in [
         ("damage: { files: x }", "exactly one of `bitflip`"),
         ("damage: { files: ../x, bitflip: 1 }", "within the data directory"),
@@ -209,12 +175,6 @@ fn disk_faults_that_make_no_sense_are_refused() {
         ("disk: { node: n1, on: write, error: EIO, lose: true }", "only an `fsync`"),
         ("disk: { node: n1, on: read, error: EIO }", "unknown value `read`"),
     ] {
-        let workload = format!(
-            "system: {{ kind: raft, nodes: 3 }}\nclients: {{ count: 1, rate: 1/s }}\n\
-             workload: {{ kind: register, keys: 1 }}\nduration: 3s\n\
-             faults:\n  - {{ at: 1s, for: 1s, all_of: [{fault}] }}\n"
-        );
-        place.file("w.yaml", &workload);
-        check(&place, &["validate", "w.yaml"], 2, &["w.yaml:6:", wrong]);
+        check(&with_fault(fault), &["validate", "w.yaml"], 2, &["w.yaml:6:", wrong]);
     }
 }

@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::process::Stdio;
 
-use crate::support::{Place, check, text};
+use crate::support::{Place, check};
 
 const GOOD: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
                     workload: { kind: register, keys: 1, mix: { read: 1, write: 1 } }\nduration: 1s\n\
@@ -20,10 +20,8 @@ fn rewrite(place: &Place, name: &str, from: &str, to: &str) {
 #[test]
 fn a_replay_runs_no_program_because_a_recording_names_it() {
     let place = Place::new();
-    place.file("w.yaml", GOOD);
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    let run_json = std::fs::read_to_string(place.path().join("runs/latest/run.json")).unwrap();
+    place.run(GOOD, 0, &[]);
+    let run_json = place.read("runs/latest/run.json");
     let run_info: serde_json::Value = serde_json::from_str(&run_json).unwrap();
     let (path, hash) = (&run_info["node_binary"]["path"], &run_info["node_binary"]["sha256"]);
 
@@ -31,8 +29,7 @@ fn a_replay_runs_no_program_because_a_recording_names_it() {
     let evil = place.path().join("evil.sh").display().to_string();
     rewrite(&place, "run.json", path.as_str().unwrap(), &evil);
     // The hash is that of this faultline, so this faultline runs, whatever the path says.
-    let replay = place.output(&["replay", "runs/latest", "--out", "again"]);
-    assert_eq!(replay.status.code(), Some(0), "{}", text(&replay));
+    check(&place, &["replay", "runs/latest", "--out", "again"], 0, &[]);
     rewrite(&place, "run.json", hash.as_str().unwrap(), &"0".repeat(64));
     let words = ["the run used a binary other than", "evil.sh", "pass --node-bin PATH"];
     check(&place, &["replay", "runs/latest"], 2, &words);
@@ -43,7 +40,12 @@ fn a_replay_runs_no_program_because_a_recording_names_it() {
     let schedule = File::create(place.path().join("runs/latest/schedule.jsonl")).unwrap();
     schedule.set_len(257 << 20).unwrap();
     rewrite(&place, "run.json", "\"planted\": \"nonsense\"", "\"planted\": null");
-    check(&place, &["replay", "runs/latest"], 2, &["schedule.jsonl: larger than 256 MiB"]);
+    check(
+        &place,
+        &["replay", "runs/latest"],
+        2,
+        &["schedule.jsonl: larger than the limit of 256 MiB"],
+    );
 }
 
 #[test]
@@ -57,11 +59,9 @@ fn workloads_without_end_or_with_hostile_text_are_refused_in_a_few_words() {
     );
     let name = "x\x1b[2J\nPASS  every check holds.yaml";
     place.file(name, &format!("{GOOD}{}: \x07\n", "y".repeat(100_000)));
-    let run = place.output(&["run", name]);
-    assert_eq!(run.status.code(), Some(2), "{}", text(&run));
-    let told = text(&run);
-    assert!(told.len() < 8_000, "{}", told.len());
-    assert!(!told.contains(['\x1b', '\x07']) && !told.contains("\nPASS"), "{told}");
+    let said = check(&place, &["run", name], 2, &[]);
+    assert!(said.len() < 8_000, "{}", said.len());
+    assert!(!said.contains(['\x1b', '\x07']) && !said.contains("\nPASS"), "{said}");
     let long = format!("{}.yaml", "n".repeat(230));
     place.file(&long, GOOD);
     check(&place, &["run", &long], 2, &["a name has at most 200 characters"]);
@@ -129,7 +129,6 @@ fn a_node_program_that_ends_at_once_is_told_what_is_expected_of_it() {
     let script =
         "#!/bin/sh\nhead -c 8000000 /dev/zero | tr '\\0' x\nprintf '\\n\\033[2J\\007'\nexit 3\n";
     place.script("loud.sh", script);
-    let run = place.output(&["run", "w.yaml", "--node-bin", "loud.sh"]);
-    assert_eq!(run.status.code(), Some(4), "{}", text(&run));
-    assert!(text(&run).len() < 8_000 && !text(&run).contains(['\x1b', '\x07']), "{}", text(&run));
+    let said = check(&place, &["run", "w.yaml", "--node-bin", "loud.sh"], 4, &[]);
+    assert!(said.len() < 8_000 && !said.contains(['\x1b', '\x07']), "{said}");
 }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use rustix::process::Signal;
 
-use crate::support::{Place, signal, text};
+use crate::support::{Place, check, signal, text};
 use crate::systems::toy;
 
 /// Faults one upon the other, of all kinds that outlive a harness that forgets them.
@@ -73,8 +73,7 @@ fn a_harness_that_is_killed_at_any_moment_leaves_no_process_and_acquits_nobody()
     }
     let cleanup = place.output(&["cleanup"]);
     assert_eq!(cleanup.status.code(), Some(0), "{}", text(&cleanup));
-    let run = place.output(&["run", "quiet.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    check(&place, &["run", "quiet.yaml", "--seed", "1"], 0, &[]);
     place.assert_no_processes();
 }
 
@@ -160,13 +159,11 @@ fn without_pid_namespace_children_of_nodes_outlive_a_killed_harness_until_a_clea
 fn a_run_that_ends_closes_its_ledger() {
     let place = Place::new();
     place.file("quiet.yaml", QUIET);
-    let run = place.output(&["run", "quiet.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    let ledger = std::fs::read_to_string(place.path().join("runs/latest/ledger.jsonl")).unwrap();
+    check(&place, &["run", "quiet.yaml", "--seed", "1"], 0, &[]);
+    let ledger = place.read("runs/latest/ledger.jsonl");
     assert!(ledger.ends_with("{\"closed\":{}}\n"), "{ledger}");
     assert_eq!(ledger.matches("\"undo\"").count(), ledger.matches("\"done\"").count());
-    let nowhere = place.output(&["cleanup", "--out", "nowhere"]);
-    assert_eq!(nowhere.status.code(), Some(2), "{}", text(&nowhere));
+    check(&place, &["cleanup", "--out", "nowhere"], 2, &[]);
 }
 
 /// A node that first starts a process in a session of its own, without any environment. It holds
@@ -202,9 +199,12 @@ fn a_child_that_left_session_and_environment_of_its_node_does_not_outlive_the_ru
     place.file("w.yaml", &QUIET.replace("1s", "2s").replace("faults: none\n", kill));
     let seconds = format!("3{}", std::process::id());
     place.script("node.sh", &with_escaped_child(&seconds));
-    let run = place.output(&["run", "w.yaml", "--seed", "1", "--node-bin", "node.sh"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    assert!(text(&run).contains("killed (signal 9), back as pid"), "{}", text(&run));
+    check(
+        &place,
+        &["run", "w.yaml", "--seed", "1", "--node-bin", "node.sh"],
+        0,
+        &["killed (signal 9), back as pid"],
+    );
     assert_eq!(sleepers(&seconds), 0);
 
     place.file("long.yaml", &QUIET.replace("1s", "60s"));
@@ -226,7 +226,7 @@ fn a_copied_run_directory_kills_no_node_of_the_living_run() {
     let nodes = place.processes().len();
     let copy = place.path().join("others/w-1");
     std::fs::create_dir_all(&copy).unwrap();
-    let ledger = std::fs::read_to_string(place.path().join("runs/latest/ledger.jsonl")).unwrap();
+    let ledger = place.read("runs/latest/ledger.jsonl");
     // As if the harness were dead.
     let dead = ledger.replacen(&format!("\"pid\":{},", child.id()), "\"pid\":1,", 1);
     std::fs::write(copy.join("ledger.jsonl"), dead).unwrap();

@@ -1,35 +1,23 @@
 //! The programs in `workloads/maelstrom/`: they pass, and with their mistakes they do not.
 
-use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::installed::installed;
-use crate::support::{Place, check, text};
+use crate::scheduler::concurrently;
+use crate::support::{Place, check, repository};
 
-/// Runs a program for six seconds, which must pass, and then with the argument by which it makes a
+/// Runs a program for six seconds, which must pass, and with the argument by which it makes a
 /// mistake.
-fn put_on_trial(program: &Path, options: &str, mistake: &str, words: &str) {
-    let place = Place::new();
-    let fixed = ["maelstrom", "--time-limit", "6", "--rate", "100", "--seed", "1", "--bin"];
-    let program = [program.to_str().unwrap()];
-    let options: Vec<_> = options.split_whitespace().collect();
-    let sound = [&fixed[..], &program, &options].concat();
-    check(&place, &sound, 0, &["PASS  every check holds"]);
-    let mistaken = [&sound[..], &["--", mistake]].concat();
-    // A slow host excuses a node that is behind in the end. Such a run is repeated.
-    for _ in 0..2 {
-        let output = place.output(&mistaken);
-        if output.status.code() != Some(3) || !text(&output).contains("the host was slow") {
-            assert_eq!(output.status.code(), Some(1), "{mistaken:?}: {}", text(&output));
-            return assert!(text(&output).contains(words), "{mistaken:?}: {}", text(&output));
-        }
-    }
-    check(&place, &mistaken, 1, &[words]);
+fn put_on_trial(program: &str, options: &str, mistake: &str, words: &str) {
+    let fixed =
+        ["maelstrom", "--time-limit", "6", "--rate", "100", "--seed", "1", "--bin", program];
+    let sound: Vec<_> = fixed.into_iter().chain(options.split_whitespace()).collect();
+    check(&Place::new(), &sound, 0, &["PASS  every check holds"]);
+    check(&Place::new(), &[&sound[..], &["--", mistake]].concat(), 1, &[words]);
 }
 
-fn shipped(program: &str) -> PathBuf {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../workloads/maelstrom");
-    folder.canonicalize().unwrap().join(program)
+fn shipped(program: &str) -> String {
+    repository(&format!("workloads/maelstrom/{program}"))
 }
 
 /// The counter only grows, because lost additions and subtractions could cancel each other.
@@ -43,16 +31,17 @@ fn python_programs_pass_without_their_mistakes() {
     if !installed("python3") {
         return;
     }
-    for (program, options, mistake, words) in [
+    let cases = [
         ("unique_ids", IDS, "--without-start", "duplicate identifier"),
         ("broadcast", "-w broadcast --nemesis partition", "--without-retries", "is lost on n"),
         ("counter", "-w g-counter --node-count 3 --latency 10", "--without-cas", "wrong sum"),
         // Each kill loses what the node has not told others yet.
         ("gossip_counter", KILLS, "--in-memory", "wrong sum"),
         ("kafka", ONE_LOG, "--without-cas", "FAIL  stream"),
-    ] {
+    ];
+    concurrently(cases, |(program, options, mistake, words)| {
         put_on_trial(&shipped(&format!("python/{program}.py")), options, mistake, words);
-    }
+    });
 }
 
 #[test]
@@ -60,13 +49,14 @@ fn lock_and_transactions_that_overwrite_each_other_are_convicted() {
     if !installed("python3") {
         return;
     }
-    for (program, workload, words) in [
+    let cases = [
         ("mutex", "lin-mutex", "FAIL  linearizable"),
         ("list_append", "txn-list-append", "FAIL  strict-serializable"),
-    ] {
+    ];
+    concurrently(cases, |(program, workload, words)| {
         let options = format!("-w {workload} --node-count 2 --concurrency 2n --latency 10");
         put_on_trial(&shipped(&format!("python/{program}.py")), &options, "--without-cas", words);
-    }
+    });
 }
 
 #[test]
@@ -95,5 +85,5 @@ fn rust_program_passes_without_its_mistake() {
     let mut rustc = Command::new("rustc");
     rustc.args(["--edition", "2024", "-o"]).arg(&program).arg(shipped("rust/g_set.rs"));
     assert!(rustc.status().unwrap().success());
-    put_on_trial(&program, "-w g-set --nemesis loss", "--once", "is lost on n");
+    put_on_trial(program.to_str().unwrap(), "-w g-set --nemesis loss", "--once", "is lost on n");
 }

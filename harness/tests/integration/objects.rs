@@ -1,13 +1,7 @@
 //! Objects that a file describes: runs against a server that is sound, or makes a mistake.
 
-use std::path::{Path, PathBuf};
-
 use crate::installed::installed;
-use crate::support::{Place, check};
-
-fn workloads() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../workloads").canonicalize().unwrap()
-}
+use crate::support::{Place, check, repository};
 
 /// Runs the workload of an object on a sound server under faults, and on one that lets two requests
 /// act on the same old state.
@@ -16,8 +10,8 @@ fn put_on_trial(object: &str) {
         return;
     }
     let place = Place::new();
-    let workload = workloads().join(format!("systems/toy-objects/{object}.yaml"));
-    let run = ["run", workload.to_str().unwrap(), "--seed", "1"];
+    let workload = repository(&format!("workloads/systems/toy-objects/{object}.yaml"));
+    let run = ["run", &workload, "--seed", "1"];
     check(&place, &run, 0, &["PASS  every check holds"]);
     let hasty = ["--set", "system.with.mistake=hasty", "--set", "faults=none"];
     check(&place, &[&run[..], &hasty].concat(), 1, &["FAIL  linearizable", "just before: "]);
@@ -54,8 +48,8 @@ fn lease_has_two_holders_only_by_a_mistake() {
         return;
     }
     let place = Place::new();
-    let workload = workloads().join("systems/toy-objects/lease.yaml");
-    let run = ["run", workload.to_str().unwrap(), "--seed", "1"];
+    let workload = repository("workloads/systems/toy-objects/lease.yaml");
+    let run = ["run", &workload, "--seed", "1"];
     check(&place, &run, 0, &["PASS  every check holds", "leases acquired"]);
     for mistake in ["early", "hasty"] {
         let mistaken = format!("system.with.mistake={mistake}");
@@ -77,8 +71,8 @@ const OVERDRAWN: &str = r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"
 fn recording_is_judged_by_a_file_and_the_verdict_has_a_proof() {
     let place = Place::new();
     place.file("history.jsonl", OVERDRAWN);
-    let account = workloads().join("objects/account.yaml");
-    let judge = ["check", "history.jsonl", "--model", account.to_str().unwrap()];
+    let account = repository("workloads/objects/account.yaml");
+    let judge = ["check", "history.jsonl", "--model", &account];
     let words = ["FAIL  linearizable", "balance: 10", "`state.balance >= argument`"];
     check(&place, &[&judge[..], &["--certificate", "proof.json"]].concat(), 1, &words);
     let words = ["proved: invalid", "assuming the object definition in the certificate"];
@@ -98,9 +92,13 @@ fn recording_is_judged_by_a_file_and_the_verdict_has_a_proof() {
 fn verification_ends_at_its_limits() {
     let place = Place::new();
     place.file("history.jsonl", OVERDRAWN);
-    let account = workloads().join("objects/account.yaml");
-    let model = account.to_str().unwrap();
-    check(&place, &["check", "history.jsonl", "--model", model, "--certificate", "proof"], 1, &[]);
+    let account = repository("workloads/objects/account.yaml");
+    check(
+        &place,
+        &["check", "history.jsonl", "--model", &account, "--certificate", "proof"],
+        1,
+        &[],
+    );
     for (flag, limit) in [("--memory-limit", "1"), ("--time-limit", "0s")] {
         check(&place, &["verify", "proof", "history.jsonl", flag, limit], 3, &["unknown: ", flag]);
     }

@@ -101,10 +101,9 @@ fn commands_for_run_directories_take_released_ones() {
             );
             place.file(&format!("{run}/run.json"), &info);
             check(&place, &["report", &run, "--out", "r.html", "--junit", "j.xml"], 0, &["r.html"]);
-            let read = |name: &str| std::fs::read_to_string(place.path().join(name)).unwrap();
-            assert!(read("r.html").contains("isolate leader"), "{release}: {run}");
+            assert!(place.read("r.html").contains("isolate leader"), "{release}: {run}");
             let failures = format!("failures=\"{}\"", i32::from(code == 1));
-            assert!(read("j.xml").contains(&failures), "{release}: {}", read("j.xml"));
+            assert!(place.read("j.xml").contains(&failures), "{release}: {}", place.read("j.xml"));
             let history = format!("{run}/history.jsonl");
             check(&place, &["convert", &history, "-o", "h.edn"], 0, &[]);
             check(&place, &["runs"], 0, &[word, &run]);

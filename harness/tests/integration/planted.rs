@@ -2,15 +2,10 @@
 //! documentation and in `workloads/planted/`.
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use node::bug::Bug;
 
-use super::support::{Place, text};
-
-fn repository(path: &str) -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
-}
+use crate::support::{Place, repository, text};
 
 fn known() -> BTreeSet<String> {
     Bug::ALL.iter().map(Bug::to_string).collect()

@@ -1,7 +1,6 @@
 //! What is done to processes, and that it is found out when it is not.
 
-use serde_json::Value;
-
+use crate::scheduler::concurrently;
 use crate::support::{Place, check, text};
 
 /// Three nodes, with these faults.
@@ -13,14 +12,6 @@ fn workload(system: &str, duration: &str, faults: &str) -> String {
     )
 }
 
-/// The line of the history with which a fault ended.
-fn end(place: &Place, fault: &str) -> Value {
-    let mark = format!(r#""fault":"{fault}","stage":"end""#);
-    let history = place.history();
-    let line = history.lines().find(|line| line.contains(&mark));
-    serde_json::from_str(line.unwrap_or_else(|| panic!("{fault} has no end: {history}"))).unwrap()
-}
-
 #[test]
 fn processes_end_in_every_way_and_come_back() {
     let place = Place::new();
@@ -29,20 +20,18 @@ fn processes_end_in_every_way_and_come_back() {
                   \n  - { at: 5s, for: 1500ms, all_of: [restart: { node: n2, every: 300ms }] }\
                   \n  - { at: 8s, for: 300ms, all_of: [kill: { node: [n1, n3] }] }\
                   \n  - { at: 10s, for: 300ms, all_of: [kill: { node: all }] }";
-    place.file("w.yaml", &workload("", "12s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    place.run(&workload("", "12s", faults), 0, &[]);
 
-    let terminated = end(&place, "f1");
-    assert_eq!(terminated["value"]["nodes"][0]["status"], "exit status: 0");
-    let effect = terminated["value"]["effect"].as_str().unwrap();
+    let terminated = place.end_of("f1");
+    assert_eq!(terminated["nodes"][0]["status"], "exit status: 0");
+    let effect = terminated["effect"].as_str().unwrap();
     assert!(effect.contains("led next, in term"), "{effect}");
-    let once = &end(&place, "f2")["value"]["nodes"][0];
+    let once = &place.end_of("f2")["nodes"][0];
     assert_eq!(
         (&once["restarts"], &once["rounds"][0]["status"]),
         (&1.into(), &"exit status: 0".into())
     );
-    let looped = end(&place, "f3")["value"]["nodes"][0].clone();
+    let looped = place.end_of("f3")["nodes"][0].clone();
     let rounds = looped["rounds"].as_array().unwrap();
     assert!(
         rounds.len() >= 2 && rounds.iter().all(|round| round["status"] == "signal 9"),
@@ -51,11 +40,10 @@ fn processes_end_in_every_way_and_come_back() {
     let pids: std::collections::BTreeSet<_> =
         rounds.iter().map(|round| round["new_pid"].as_u64()).collect();
     assert_eq!(pids.len(), rounds.len(), "another process each time: {looped}");
-    assert_eq!(end(&place, "f4")["value"]["nodes"].as_array().unwrap().len(), 2);
-    assert_eq!(end(&place, "f5")["value"]["nodes"].as_array().unwrap().len(), 3);
+    assert_eq!(place.end_of("f4")["nodes"].as_array().unwrap().len(), 2);
+    assert_eq!(place.end_of("f5")["nodes"].as_array().unwrap().len(), 3);
     // What was done can be done again.
-    let schedule =
-        std::fs::read_to_string(place.path().join("runs/latest/schedule.jsonl")).unwrap();
+    let schedule = place.read("runs/latest/schedule.jsonl");
     assert!(schedule.contains(r#"{"restart":{"node":"n2","every":"300ms"}}"#), "{schedule}");
     place.assert_no_processes();
 }
@@ -65,13 +53,11 @@ fn what_is_lost_for_ever_does_not_come_back() {
     let place = Place::new();
     let faults = "\n  - { at: 500ms, for: ever, all_of: [wipe: { node: n3 }] }\
                   \n  - { at: 1s, for: 200ms, all_of: [members: { remove: n3 }] }";
-    place.file("w.yaml", &workload("", "3s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    let wiped = end(&place, "f1");
-    let effect = wiped["value"]["effect"].as_str().unwrap();
+    place.run(&workload("", "3s", faults), 0, &[]);
+    let wiped = place.end_of("f1");
+    let effect = wiped["effect"].as_str().unwrap();
     assert!(effect.contains("set aside") && effect.ends_with("for good"), "{effect}");
-    assert!(wiped["value"]["nodes"][0]["new_pid"].is_null(), "{wiped}");
+    assert!(wiped["nodes"][0]["new_pid"].is_null(), "{wiped}");
     // A voter that forgot its votes would have been called a violation.
     let trace =
         |incarnation| place.path().join(format!("runs/latest/trace/n3.{incarnation}.jsonl"));
@@ -83,10 +69,8 @@ fn what_is_lost_for_ever_does_not_come_back() {
 fn a_starved_node_is_stopped_over_and_over_and_let_go() {
     let place = Place::new();
     let faults = "[{ at: 500ms, for: 2s, all_of: [starve: { node: leader, cpu: 5% }] }]";
-    place.file("w.yaml", &workload("", "3s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    let node = &end(&place, "f1")["value"]["nodes"][0];
+    place.run(&workload("", "3s", faults), 0, &[]);
+    let node = &place.end_of("f1")["nodes"][0];
     let figure = |name: &str| node[name].as_u64().unwrap();
     assert!(figure("stops") >= 2 && figure("stops_seen") > 0, "{node}");
     assert!(figure("cpu_ns") < figure("wall_ns") / 2, "{node}");
@@ -96,10 +80,8 @@ fn a_starved_node_is_stopped_over_and_over_and_let_go() {
 fn a_node_that_may_open_no_files_stops_and_says_why_and_comes_back() {
     let place = Place::new();
     let faults = "[{ at: 500ms, for: 4s, all_of: [limit: { node: leader, open_files: 8 }] }]";
-    place.file("w.yaml", &workload(", snapshot_entries: 20", "6s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    let node = &end(&place, "f1")["value"]["nodes"][0];
+    place.run(&workload(", snapshot_entries: 20", "6s", faults), 0, &[]);
+    let node = &place.end_of("f1")["nodes"][0];
     assert_eq!(node["limit"], 8);
     assert!(
         node["before"].as_u64().unwrap() > 8 && node["complaints"].as_u64().unwrap() > 0,
@@ -116,7 +98,7 @@ fn a_limit_that_nobody_feels_proves_nothing_and_is_lifted() {
     let faults = "[{ at: 500ms, for: 500ms, all_of: [limit: { node: n1, open_files: 900 }] }]";
     place.file("w.yaml", &workload("", "2s", faults));
     check(&place, &["run", "w.yaml"], 3, &["limited to 900 open files, 0 complaints, then"]);
-    let node = &end(&place, "f1")["value"]["nodes"][0];
+    let node = &place.end_of("f1")["nodes"][0];
     assert_eq!(node["after"], node["before"]);
 }
 
@@ -168,7 +150,7 @@ fn nodes_are_upgraded_in_turn_and_one_is_downgraded() {
     let run = child.wait_with_output().unwrap();
     assert_eq!(run.status.code(), Some(3), "interrupted: {}", text(&run));
     for fault in ["f1", "f2"] {
-        let value = &end(&place, fault)["value"];
+        let value = &place.end_of(fault);
         assert!(value["effective"] == true && value["healed"] == true, "{value}");
         assert!(value["nodes"].as_array().unwrap().iter().all(|node| node["runs_next"] == true));
     }
@@ -186,7 +168,7 @@ fn an_upgrade_that_does_not_start_is_taken_back_and_proves_nothing() {
         3,
         &["the next version did not start"],
     );
-    let value = &end(&place, "f1")["value"];
+    let value = &place.end_of("f1");
     assert!(value["effective"] == false && value["healed"] == true, "{value}");
 }
 
@@ -194,11 +176,8 @@ fn an_upgrade_that_does_not_start_is_taken_back_and_proves_nothing() {
 fn voters_that_forget_everything_are_convicted() {
     let place = Place::new();
     let faults = "[{ at: 2s, for: 300ms, all_of: [wipe: { node: n2 }] }]";
-    place.file("w.yaml", &workload("", "4s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(1), "{}", text(&run));
-    assert!(text(&run).contains("n2 lost entry"), "{}", text(&run));
-    let node = &end(&place, "f1")["value"]["nodes"][0];
+    place.run(&workload("", "4s", faults), 1, &["n2 lost entry"]);
+    let node = &place.end_of("f1")["nodes"][0];
     assert_eq!((&node["aside"], &node["incarnation"]), (&"data/n2.wiped-1".into(), &2.into()));
     let aside = place.path().join("runs/latest/data/n2.wiped-1");
     assert!(std::fs::read_dir(aside).unwrap().count() > 0, "what it had is kept");
@@ -206,17 +185,18 @@ fn voters_that_forget_everything_are_convicted() {
 
 #[test]
 fn a_kill_that_kills_nothing_and_a_pause_that_pauses_nothing_are_found_out() {
-    for (sabotage, fault, words) in [
+    let cases = [
         ("kill-kills-nothing", "kill: { node: leader }", "killed (alive)"),
         ("kill-kills-nothing", "restart: { node: n1 }", "n1 killed and restarted once"),
         ("kill-kills-nothing", "wipe: { node: n1 }", "killed (alive)"),
         ("pause-pauses-nothing", "pause: { node: leader }", "does not show process"),
-    ] {
+    ];
+    concurrently(cases, |(sabotage, fault, words)| {
         let place = Place::new();
         let faults = format!("[{{ at: 300ms, for: 300ms, all_of: [{fault}] }}]");
         place.file("w.yaml", &workload("", "8s", &faults));
         check(&place, &["run", "w.yaml", "--seed", "1", "--sabotage", sabotage], 3, &[words]);
-    }
+    });
 }
 
 #[test]
@@ -230,7 +210,7 @@ fn clock_of_a_node_shows_what_the_fault_says() {
     };
     let (code, said) = run("clock: { node: n1, which: monotonic, jump: 1h }", &[]);
     assert_eq!(code, Some(0), "{said}");
-    let evidence = &end(&place, "f1")["value"]["nodes"][0];
+    let evidence = &place.end_of("f1")["nodes"][0];
     assert!(evidence["asked"].as_u64().unwrap() > 0, "{evidence}");
     let shown = |name: &str| evidence["monotonic"][name].as_i64().unwrap();
     let (error, hour) = (shown("error_ns"), 3_600_000_000_000);
@@ -239,7 +219,7 @@ fn clock_of_a_node_shows_what_the_fault_says() {
 
     // Our node asks for the time of day only when a connection begins, to check its certificates.
     let (code, said) = run("clock: { node: n1, jump: 1h }", &[]);
-    let asked = end(&place, "f1")["value"]["nodes"][0]["asked"].as_u64().unwrap();
+    let asked = place.end_of("f1")["nodes"][0]["asked"].as_u64().unwrap();
     assert_eq!(code, Some(if asked == 0 { 3 } else { 0 }), "{said}");
     assert!(said.contains(&format!("asked for the time {asked} time")), "{said}");
 

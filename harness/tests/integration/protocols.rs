@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::installed::installed;
+use crate::scheduler::concurrently;
 use crate::support::{Place, check};
 
 /// Runs three nodes of a ready-made system, and expects that the fault had its effect and broke no
@@ -16,9 +17,7 @@ fn struck(kind: &str, rule: &str) -> String {
     );
     place.file("messages.yaml", &text);
     check(&place, &["run", "messages.yaml", "--seed", "1"], 0, &["every check holds"]);
-    let run = std::fs::read_dir(place.path().join("runs")).unwrap().flatten();
-    let history = run.map(|run| run.path().join("history.jsonl")).find(|path| path.exists());
-    std::fs::read_to_string(history.unwrap()).unwrap()
+    place.history()
 }
 
 #[test]
@@ -89,15 +88,17 @@ fn each_rule_that_a_proxy_makes_etcd_break_is_found() {
     let words = ["UNKNOWN  election-quorum", "the result is unknown (observed on the wire)"];
     check(&place, &["check", "runs/latest"], 3, &words);
 
-    for (mistake, rule) in [
+    let cases = [
         ("second-leader", "election-quorum"),
         ("second-vote", "vote-once"),
         ("other-entry", "log-matching"),
         ("early-commit", "commit-quorum"),
         ("old-term", "term-monotone"),
-    ] {
+    ];
+    concurrently(cases, |(mistake, rule)| {
+        let place = etcd_behind_proxies();
         let mistake = format!("system.with.mistake={mistake}");
         check(&place, &[&run[..], &["--set", &mistake]].concat(), 1, &[]);
         assert_eq!(verdicts(&place, rule), ["invalid"], "{mistake}");
-    }
+    });
 }

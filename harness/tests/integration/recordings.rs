@@ -73,7 +73,7 @@ fn history_has_a_page_and_junit() {
     place.file("h.jsonl", &history(&[(0, "write", "1", "1"), (1, "read", "null", "2")]));
     check(&place, &["report", "h.jsonl", "--junit", "h.jsonl"], 2, &["would overwrite it"]);
     check(&place, &["report", "h.jsonl", "--junit", "j.xml"], 0, &["h.jsonl.html"]);
-    let junit = std::fs::read_to_string(place.path().join("j.xml")).unwrap();
+    let junit = place.read("j.xml");
     for words in ["<testsuite name=\"h.jsonl\"", "failures=\"1\"", "faultline check h.jsonl"] {
         assert!(junit.contains(words), "{junit}");
     }
@@ -96,7 +96,7 @@ fn a_certificate_proves_its_verdict_and_nothing_else() {
         let other = if code == 1 { "right.jsonl" } else { "stale.jsonl" };
         check(&place, &["verify", "c.json", other], 1, &["another history"]);
     }
-    let certificate = std::fs::read_to_string(place.path().join("c.json")).unwrap();
+    let certificate = place.read("c.json");
     place.file("c.json", &certificate.replace("[0,1,1]", "[1,-1,2]"));
     check(&place, &["verify", "c.json", "right.jsonl"], 1, &[]);
     place.file("c.json", "no certificate");

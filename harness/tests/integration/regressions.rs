@@ -1,9 +1,8 @@
 //! Situations that once got a wrong verdict: each workload of `workloads/regressions/` ends as its
 //! comment says.
 
-use std::path::Path;
-
-use crate::support::{Place, text};
+use crate::scheduler::concurrently;
+use crate::support::{Place, check, repository};
 
 /// The exit code that the comment of a workload promises.
 fn promised(workload: &str) -> i32 {
@@ -20,16 +19,11 @@ fn promised(workload: &str) -> i32 {
 
 #[test]
 fn every_regression_workload_ends_with_its_promised_verdict() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../workloads/regressions");
-    let mut files: Vec<_> =
-        std::fs::read_dir(folder).unwrap().map(|file| file.unwrap().path()).collect();
-    files.sort();
+    let files = std::fs::read_dir(repository("workloads/regressions")).unwrap();
+    let files: Vec<_> = files.map(|file| file.unwrap().path().display().to_string()).collect();
     assert!(files.len() >= 5, "{files:?}");
-    for file in files {
-        let workload = std::fs::read_to_string(&file).unwrap();
-        let place = Place::new();
-        let run = place.output(&["run", file.to_str().unwrap(), "--seed", "1"]);
-        let code = run.status.code();
-        assert_eq!(code, Some(promised(&workload)), "{}: {}", file.display(), text(&run));
-    }
+    concurrently(files, |file| {
+        let code = promised(&std::fs::read_to_string(&file).unwrap());
+        check(&Place::new(), &["run", &file, "--seed", "1"], code, &[]);
+    });
 }

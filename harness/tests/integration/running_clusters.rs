@@ -2,14 +2,14 @@
 //! are commands of stand-ins for docker, kubectl and ssh.
 
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command};
 use std::sync::atomic::{AtomicU8, Ordering};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_yaml::Value;
 
 use crate::installed::installed;
-use crate::support::{Place, signal, text};
+use crate::support::{Place, signal, text, unwrapped};
 
 const WORKLOAD: &str = "system: { file: system.yaml }\n\
      clients: { count: 6, rate: 100/s, timeout: 500ms, routing: pinned }\n\
@@ -46,8 +46,8 @@ impl Servers {
         for (name, address) in names.iter().zip(&servers.addresses) {
             let peers = servers.addresses.iter().filter(|peer| *peer != address);
             let peers: Vec<_> = peers.cloned().collect();
-            let mut start = Command::new(servers.place.path().join("bin/server"));
-            start.args([name, address.as_str(), &peers.join(",")]);
+            let mut start = Command::new("python3");
+            start.args(["bin/server", name, address.as_str(), &peers.join(",")]);
             assert!(start.current_dir(servers.place.path()).status().unwrap().success());
         }
         Some(servers)
@@ -77,19 +77,10 @@ impl Servers {
         serde_yaml::to_string(&system).unwrap()
     }
 
-    fn faultline(&self, arguments: &[&str]) -> Command {
-        let mut command = self.place.faultline(arguments);
-        let path = std::env::var("PATH").unwrap();
-        command.env("PATH", format!("{}:{path}", self.place.path().join("bin").display()));
-        command
-    }
-
     /// Runs it to its end, and expects this code and these words.
     fn check(&self, arguments: &[&str], code: i32, words: &[&str]) {
-        let output = self.faultline(arguments).output().unwrap();
-        let text = text(&output);
-        // Tables break long sentences.
-        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let output = self.place.output(arguments);
+        let text = unwrapped(&text(&output));
         assert_eq!(output.status.code(), Some(code), "{arguments:?}: {text}");
         for word in words {
             assert!(text.contains(word), "{arguments:?}: no `{word}` in: {text}");
@@ -110,8 +101,7 @@ impl Servers {
     /// Starts a run, and returns when it has paused the second server.
     fn start_pause(&self) -> Child {
         self.write("pause.yaml", PAUSE, "3s");
-        let mut run = self.faultline(&["run", "pause.yaml", "--trust"]);
-        let run = run.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let run = self.place.start(&["run", "pause.yaml", "--trust"]);
         self.place.wait_until("db-2 is paused", || self.state(1) == 'T');
         run
     }
@@ -200,7 +190,7 @@ fn command_without_effect_proves_nothing() {
     let hooks = "\nhooks:\n  restart: { begin: ['true'] }\n  pause: { begin: ['false'], end: ['true'] }\n  \
          slow: { begin: ['true'], end: ['true'], effect: { command: ['false'], when: exit == 0 } }\n  \
          kill: { begin: [docker, kill, '{{ node.name }}'], within: 5s }\n";
-    let system = std::fs::read_to_string(servers.place.path().join("system.yaml")).unwrap();
+    let system = servers.place.read("system.yaml");
     let mut system: Value = serde_yaml::from_str(&system).unwrap();
     system["hooks"] = serde_yaml::from_str::<Value>(hooks).unwrap()["hooks"].clone();
     servers.place.file("system.yaml", &serde_yaml::to_string(&system).unwrap());

@@ -24,9 +24,7 @@ fn a_run_ends_in_a_verdict_that_can_be_had_again_from_its_files() {
                   \n  - { at: 2s, for: 700ms, all_of: [pause: { node: any }] }\
                   \n  - { at: 3s, for: 700ms, all_of: [packets: { loss: 20%, delay: 10ms, jitter: 5ms }] }";
     place.file("w.yaml", &workload("4s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "7"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    assert!(text(&run).contains("faultline run w.yaml --seed 7"), "{}", text(&run));
+    check(&place, &["run", "w.yaml", "--seed", "7"], 0, &["faultline run w.yaml --seed 7"]);
     let verdict = place.json("verdict.json");
     assert_eq!(verdict["verdict"], "valid");
     let kinds: Vec<_> =
@@ -46,24 +44,21 @@ fn a_run_ends_in_a_verdict_that_can_be_had_again_from_its_files() {
     assert_eq!(traces, 4);
     place.assert_no_processes();
 
-    let check = place.output(&["check", "runs/latest", "--json"]);
-    assert_eq!(check.status.code(), Some(0), "{}", text(&check));
-    let again: serde_json::Value = serde_json::from_slice(&check.stdout).unwrap();
+    let again = place.output(&["check", "runs/latest", "--json"]);
+    assert_eq!(again.status.code(), Some(0), "{}", text(&again));
+    let again: serde_json::Value = serde_json::from_slice(&again.stdout).unwrap();
     // How many mutants `notices` tries depends on the speed of the host.
     let without_notices = |mut verdict: serde_json::Value| {
         verdict["checks"].as_array_mut().unwrap().retain(|check| check["name"] != "notices");
         verdict
     };
     assert_eq!(without_notices(again), without_notices(verdict), "the files alone give the same");
-    let bare = place.output(&["check", "runs/latest/history.jsonl"]);
-    assert_eq!(bare.status.code(), Some(0), "{}", text(&bare));
-    assert!(text(&bare).contains("cas-register (guessed"), "{}", text(&bare));
+    check(&place, &["check", "runs/latest/history.jsonl"], 0, &["cas-register (guessed"]);
     // The same without its last line: a run that was cut short acquits nobody.
     let whole = place.history();
     let cut = whole.trim_end().rsplit_once('\n').unwrap().0;
     place.file("cut.jsonl", &format!("{cut}\n"));
-    let cut = place.output(&["check", "cut.jsonl"]);
-    assert_eq!(cut.status.code(), Some(3), "{}", text(&cut));
+    check(&place, &["check", "cut.jsonl"], 3, &[]);
 }
 
 #[test]
@@ -72,8 +67,7 @@ fn objects_begin_with_the_values_of_the_workload() {
     let initial = "keys: 3, initial: { k0: 7, k2: 0 }";
     let faults = "\n  - { at: 500ms, for: 300ms, all_of: [pause: { node: any }] }";
     place.file("w.yaml", &workload("2s", faults).replace("keys: 3", initial));
-    let run = place.output(&["run", "w.yaml", "--seed", "3"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    check(&place, &["run", "w.yaml", "--seed", "3"], 0, &[]);
     let given = serde_json::json!({ "keys": { "k0": 7, "k2": 0 } });
     assert_eq!(place.json("run.json")["judge"]["options"]["initial"], given);
     check(&place, &["check", "runs/latest"], 0, &["PASS"]);
@@ -83,8 +77,7 @@ fn objects_begin_with_the_values_of_the_workload() {
 fn a_planted_bug_is_convicted_of_the_right_violation() {
     let place = Place::new();
     place.file("w.yaml", &workload("10s", ISOLATE_LEADER));
-    let run = place.output(&["run", "w.yaml", "--seed", "1", "--plant", "local-leader-read"]);
-    assert_eq!(run.status.code(), Some(1), "{}", text(&run));
+    check(&place, &["run", "w.yaml", "--seed", "1", "--plant", "local-leader-read"], 1, &[]);
     let checks = place.json("verdict.json")["checks"].clone();
     assert_eq!(
         (&checks[0]["name"], &checks[0]["verdict"]),
@@ -108,17 +101,14 @@ fn counters() -> String {
 #[test]
 fn what_is_tried_again_within_a_session_happens_once_unless_sessions_are_ignored() {
     let place = Place::new();
-    place.file("w.yaml", &counters());
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    place.run(&counters(), 0, &[]);
     let checks = place.json("verdict.json")["checks"].clone();
     let names: Vec<_> = checks.as_array().unwrap().iter().map(|check| &check["name"]).collect();
     assert_eq!(names[..2], ["linearizable", "counter-bounds"]);
     assert!(names.iter().any(|name| **name == "state-digests"), "{names:?}");
 
     let arguments = ["run", "w.yaml", "--seed", "1", "--plant", "retry-applied-twice"];
-    let run = place.output(&arguments);
-    assert_eq!(run.status.code(), Some(1), "{}", text(&run));
+    check(&place, &arguments, 1, &[]);
     let checks = place.json("verdict.json")["checks"].clone();
     assert_eq!(checks[0]["verdict"], "invalid");
     place.assert_no_processes();
@@ -130,12 +120,10 @@ fn transactions_are_judged_by_their_dependencies_and_read_back() {
     let workload = "system: { kind: raft, nodes: 3 }\nclients: { count: 6, rate: 150/s }\n\
                     workload: { kind: list-append, keys: 12 }\nduration: 3s\n\
                     faults: [{ at: 500ms, for: 700ms, all_of: [kill: { node: leader }] }]\n";
-    place.file("w.yaml", workload);
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    let said = place.run(workload, 0, &[]);
     let verdict = place.json("verdict.json");
     assert_eq!(verdict["checks"][0]["name"], "strict-serializable");
-    assert!(text(&run).contains("all 12 keys were read after the heal"), "{}", text(&run));
+    assert!(said.contains("all 12 keys were read after the heal"), "{said}");
 }
 
 #[test]
@@ -143,9 +131,7 @@ fn a_fault_without_effect_proves_nothing() {
     let place = Place::new();
     let nothing = "[{ at: 500ms, for: 10ms, all_of: [packets: { loss: 0.0001% }] }]";
     place.file("w.yaml", &workload("1s", nothing));
-    let run = place.output(&["run", "w.yaml"]);
-    assert_eq!(run.status.code(), Some(3), "{}", text(&run));
-    assert!(text(&run).contains("0 of "), "{}", text(&run));
+    check(&place, &["run", "w.yaml"], 3, &["0 of "]);
 }
 
 #[test]
@@ -156,7 +142,7 @@ fn two_runs_at_once_do_not_disturb_each_other_and_the_worst_code_wins() {
     place.file("vacuous.yaml", &workload("1s", nothing));
     let arguments = ["run", "good.yaml", "vacuous.yaml", "--seed", "3"];
     let other = place.faultline(&arguments).stdout(std::process::Stdio::null()).spawn().unwrap();
-    let run = place.output(&arguments);
+    let run = place.faultline(&arguments).output().unwrap();
     assert_eq!(run.status.code(), Some(3), "{}", text(&run));
     assert!(
         text(&run).contains("2 runs: 1 passed, 0 with a violation, 1 unknown"),
@@ -227,9 +213,7 @@ fn a_second_signal_and_sigkill_leave_no_process_behind_not_even_a_paused_one() {
             assert_eq!(run.status.code(), Some(3), "{}", text(&run));
         } else {
             // What was recorded up to that instant can be judged, and acquits nobody.
-            let check = place.output(&["check", "runs/latest"]);
-            assert_eq!(check.status.code(), Some(3), "{}", text(&check));
-            assert!(text(&check).contains("truncated"), "{}", text(&check));
+            check(&place, &["check", "runs/latest"], 3, &["truncated"]);
         }
     }
 }
@@ -245,10 +229,13 @@ fn a_node_that_dies_uninvited_is_a_violation() {
          {faultline} \"$@\" &\nsleep 2\necho 'out of luck' >&2\nkill -9 $!\nexit 7\n"
     );
     place.script("node.sh", &script);
-    let run = place.output(&["run", "w.yaml", "--node-bin", "node.sh"]);
-    assert_eq!(run.status.code(), Some(1), "{}", text(&run));
-    assert!(text(&run).contains("n2 terminated unexpectedly (exit status: 7)"), "{}", text(&run));
-    assert!(text(&run).contains("out of luck"), "the end of its log is shown: {}", text(&run));
+    let said = check(
+        &place,
+        &["run", "w.yaml", "--node-bin", "node.sh"],
+        1,
+        &["n2 terminated unexpectedly (exit status: 7)"],
+    );
+    assert!(said.contains("out of luck"), "the end of its log is shown: {said}");
     place.assert_no_processes();
 }
 
@@ -258,9 +245,7 @@ fn the_first_violation_ends_a_run_that_fails_fast_and_only_a_violation_does() {
     place.file("w.yaml", &workload("60s", ISOLATE_LEADER));
     // Sixty seconds would outlast the test: only a violation ends it sooner.
     let arguments = ["run", "w.yaml", "--seed", "1", "--plant", "local-leader-read", "--fail-fast"];
-    let run = place.output(&arguments);
-    assert_eq!(run.status.code(), Some(1), "{}", text(&run));
-    assert!(text(&run).contains("stopping at the first violation"), "{}", text(&run));
+    check(&place, &arguments, 1, &["stopping at the first violation"]);
     let history = place.history();
     assert!(
         history.contains(r#""stopped_by":"violation""#) && history.contains(r#""healed":true"#)
@@ -279,9 +264,8 @@ fn the_first_violation_ends_a_run_that_fails_fast_and_only_a_violation_does() {
         "w.yaml",
         &workload("3s", "[{ at: 500ms, for: 1s, all_of: [kill: { node: leader }] }]"),
     );
-    let run = place.output(&["run", "w.yaml", "--seed", "1", "--fail-fast"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    assert!(!text(&run).contains("not checked online"), "{}", text(&run));
+    let said = check(&place, &["run", "w.yaml", "--seed", "1", "--fail-fast"], 0, &[]);
+    assert!(!said.contains("not checked online"), "{said}");
 }
 
 #[test]
@@ -298,8 +282,7 @@ fn a_run_is_followed_from_outside_to_its_first_violation_or_its_end() {
     assert_eq!(child.wait_with_output().unwrap().status.code(), Some(1));
 
     place.file("good.yaml", &workload("2s", "none"));
-    let run = place.output(&["run", "good.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    check(&place, &["run", "good.yaml", "--seed", "1"], 0, &[]);
     let follow = place.output(&["check", "runs/latest", "--follow"]);
     assert_eq!(follow.status.code(), Some(0), "{}", text(&follow));
 }
@@ -310,13 +293,11 @@ fn a_relay_that_ignores_its_faults_is_found_out() {
         let place = Place::new();
         let faults = format!("[{{ at: 500ms, for: 1s, all_of: [{fault}] }}]");
         place.file("w.yaml", &workload("2s", &faults));
-        let run =
-            place.output(&["run", "w.yaml", "--seed", "1", "--sabotage", "relay-ignores-faults"]);
-        assert_eq!(run.status.code(), Some(3), "{}", text(&run));
-        assert!(
-            text(&run).contains("packets through that it should have stopped"),
-            "{}",
-            text(&run)
+        check(
+            &place,
+            &["run", "w.yaml", "--seed", "1", "--sabotage", "relay-ignores-faults"],
+            3,
+            &["packets through that it should have stopped"],
         );
     }
 }
@@ -326,10 +307,7 @@ fn what_never_comes_proves_nothing_even_where_nothing_but_waiting_hangs_on_it() 
     let place = Place::new();
     let sequence = "[{ on: { operations: 100000 }, sequence: [{ wait: 100ms }, \
                     { for: 100ms, all_of: [kill: { node: any }] }] }]";
-    place.file("w.yaml", &workload("1s", sequence));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(3), "{}", text(&run));
-    assert!(text(&run).contains("100000 operations, which never happened"), "{}", text(&run));
+    place.run(&workload("1s", sequence), 3, &["100000 operations, which never happened"]);
 }
 
 #[test]
@@ -358,9 +336,7 @@ fn a_full_output_ends_no_run_and_is_told_by_the_exit_code() {
 fn a_replay_of_what_the_workload_does_not_have_is_bad_input() {
     let place = Place::new();
     let faults = "[{ at: 200ms, for: 300ms, all_of: [kill: { node: n1 }] }]";
-    place.file("w.yaml", &workload("1s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    place.run(&workload("1s", faults), 0, &[]);
     for (file, from, to, words) in [
         (
             "schedule.jsonl",
@@ -379,16 +355,12 @@ fn a_replay_of_what_the_workload_does_not_have_is_bad_input() {
         let good = std::fs::read_to_string(&path).unwrap();
         assert!(good.contains(from), "{good}");
         std::fs::write(&path, good.replace(from, to)).unwrap();
-        let replay = place.output(&["replay", "runs/latest"]);
-        assert_eq!(replay.status.code(), Some(2), "{}", text(&replay));
-        assert!(text(&replay).contains(words), "{}", text(&replay));
+        check(&place, &["replay", "runs/latest"], 2, &[words]);
         std::fs::write(&path, good).unwrap();
     }
     // A run that was killed has no verdict yet.
     std::fs::remove_file(place.path().join("runs/latest/verdict.json")).unwrap();
-    let replay = place.output(&["replay", "runs/latest"]);
-    assert_eq!(replay.status.code(), Some(0), "{}", text(&replay));
-    assert!(text(&replay).contains("valid reproduced in 1 of 1 runs"), "{}", text(&replay));
+    check(&place, &["replay", "runs/latest"], 0, &["valid reproduced in 1 of 1 runs"]);
 }
 
 #[test]
@@ -401,11 +373,13 @@ fn a_recorder_that_loses_completions_or_time_is_found_out() {
         ("recorder-drops-final-acks", 3, 3, "without completion"),
         ("clock-runs-backwards", 4, 2, "time runs backwards"),
     ] {
-        let run = place.output(&["run", "w.yaml", "--seed", "1", "--sabotage", sabotage]);
-        assert_eq!(run.status.code(), Some(run_code), "{sabotage}: {}", text(&run));
-        assert!(text(&run).contains(words), "{}", text(&run));
-        let check = place.output(&["check", "runs/latest"]);
-        assert_eq!(check.status.code(), Some(check_code), "{sabotage}: {}", text(&check));
+        check(
+            &place,
+            &["run", "w.yaml", "--seed", "1", "--sabotage", sabotage],
+            run_code,
+            &[words],
+        );
+        check(&place, &["check", "runs/latest"], check_code, &[]);
     }
     place.assert_no_processes();
 }
@@ -423,8 +397,7 @@ fn links_fail_in_every_way_and_say_so() {
     let rule = |(place, cut)| format!("\n  - {{ at: {place}s, for: 700ms, all_of: [{cut}] }}");
     let faults: String = cuts.iter().enumerate().map(rule).collect();
     place.file("w.yaml", &workload("6s", &faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "3"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    check(&place, &["run", "w.yaml", "--seed", "3"], 0, &[]);
     let verdict = place.json("verdict.json");
     let faults = verdict["faults"].as_array().unwrap();
     for (fault, words) in faults.iter().zip([

@@ -1,6 +1,6 @@
 //! What a fault schedule comes to with real processes: how often rules strike, and when.
 
-use crate::support::{Place, text};
+use crate::support::Place;
 
 /// Five nodes, with these faults.
 fn workload(duration: &str, faults: &str) -> String {
@@ -25,10 +25,7 @@ fn rule_strikes_on_events_that_came_while_its_own_fault_was_in_force() {
     // The next leader is elected while the last one is still down: that is the event.
     let faults = "  - { at: 300ms, for: 200ms, all_of: [kill: { node: leader }] }\n  \
                   - { on: { leader: elected }, times: 3, for: 1500ms, all_of: [kill: { node: leader }] }";
-    place.file("w.yaml", &workload("8s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    assert!(text(&run).contains("fired 3 of 3 times"), "{}", text(&run));
+    place.run(&workload("8s", faults), 0, &["fired 3 of 3 times"]);
 }
 
 #[test]
@@ -37,10 +34,7 @@ fn missed_floor_of_a_rule_proves_nothing() {
     let rule = "  - { on: { leader: elected }, times: 3, for: 100ms, all_of: [kill: { node: n1 }] }\n  \
                 - { at: 300ms, for: 200ms, all_of: [kill: { node: leader }] }\n";
     let faults = format!("{rule}expect: {{ faults: [50, 1] }}");
-    place.file("w.yaml", &workload("3s", &faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(3), "{}", text(&run));
-    assert!(text(&run).contains("expected at least 50"), "{}", text(&run));
+    place.run(&workload("3s", &faults), 3, &["expected at least 50"]);
 }
 
 #[test]
@@ -51,12 +45,10 @@ fn kill_strikes_in_the_middle_of_a_membership_change() {
                   - { for: 2s, next: 100ms, all_of: [kill: { node: [n2, n3, n4] }] }\n      \
                   - { for: 100ms, next: 100ms, all_of: [members: { remove: n5 }] }\n      \
                   - { for: 300ms, all_of: [pause: { node: n1 }] }";
-    place.file("w.yaml", &workload("6s", faults));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
+    let said = place.run(&workload("6s", faults), 0, &[]);
     let time = |f: &str| lines(&place, f).last().unwrap()["time"].as_u64().unwrap();
     let changed = time("change-members");
-    assert!(time("pause") < changed && time("resume") < changed, "{}", text(&run));
+    assert!(time("pause") < changed && time("resume") < changed, "{said}");
 }
 
 #[test]
@@ -65,14 +57,9 @@ fn cut_between_followers_has_no_effect_and_cut_that_follows_the_leader_has() {
     let transfer = "  - at: 300ms\n    sequence:\n      \
                     - { for: 100ms, all_of: [transfer: { to: n1 }] }\n      - ";
     let vacuous = "{ for: 1s, all_of: [partition: { grudge: { n2: [n3] }, direction: both }] }";
-    place.file("w.yaml", &workload("3s", &format!("{transfer}{vacuous}")));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(3), "{}", text(&run));
-    assert!(text(&run).contains("keep-alives only"), "{}", text(&run));
+    place.run(&workload("3s", &format!("{transfer}{vacuous}")), 3, &["keep-alives only"]);
 
     let follows = "{ for: 2s, all_of: [partition: { isolate: leader, follow: true }] }";
-    place.file("w.yaml", &workload("4s", &format!("{transfer}{follows}")));
-    let run = place.output(&["run", "w.yaml", "--seed", "1"]);
-    assert_eq!(run.status.code(), Some(0), "{}", text(&run));
-    assert!(!lines(&place, "move-fault").is_empty(), "{}", text(&run));
+    let said = place.run(&workload("4s", &format!("{transfer}{follows}")), 0, &[]);
+    assert!(!lines(&place, "move-fault").is_empty(), "{said}");
 }

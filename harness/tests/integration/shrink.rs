@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::support::{Place, check, text};
+use crate::support::{Place, check, text};
 
 /// A workload that is much larger than the bug `ack-before-commit` needs.
 const LARGE: &str = "\
@@ -17,18 +17,10 @@ faults:
 expect: { recovers_within: 10s }
 ";
 
-/// Simulates a run with a violation.
-fn violation(place: &Place) {
-    place.file("large.yaml", LARGE);
-    let bug = ["--seed", "1", "--repeat", "20", "--plant", "ack-before-commit", "--quiet"];
-    let found = place.output(&[&["simulate", "large.yaml"], &bug[..]].concat());
-    assert_eq!(found.status.code(), Some(1), "{}", text(&found));
-}
-
 #[test]
 fn a_large_run_becomes_a_small_workload_that_shows_the_same_violation() {
     let place = Place::new();
-    violation(&place);
+    place.simulate_violation("large.yaml", LARGE);
     let output = place.output(&["shrink", "runs/latest", "--json"]);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
     let result: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -49,7 +41,7 @@ fn a_large_run_becomes_a_small_workload_that_shows_the_same_violation() {
 #[test]
 fn a_violation_that_does_not_come_back_is_undecided() {
     let place = Place::new();
-    violation(&place);
+    place.simulate_violation("large.yaml", LARGE);
     // The same run, but of a node without the bug.
     let info = std::fs::canonicalize(place.path().join("runs/latest/run.json")).unwrap();
     let recorded = std::fs::read_to_string(&info).unwrap();

@@ -1,21 +1,17 @@
 //! Simulated runs: they repeat themselves, convict planted bugs, and refuse what they cannot do.
 
-use std::collections::BTreeMap;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::support::{Place, check, text};
+use crate::support::{Place, check, repository, text, unwrapped};
 
-fn workload(name: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../workloads").join(name);
-    path.canonicalize().unwrap().display().to_string()
-}
+/// Skips the report of a run that passes, and its mutation testing: half of the time of a seed.
+const NO_REPORT: &str = "--report-failures-only";
 
 /// Simulates a seed in a process of its own. Returns every file of the recording that does not
 /// tell of the host.
 fn recording(workload: &str, seed: u64) -> BTreeMap<String, Vec<u8>> {
     let place = Place::new();
-    let output = place.output(&["simulate", workload, "--seed", &seed.to_string(), "-q"]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
+    check(&place, &["simulate", workload, "--seed", &seed.to_string(), "-q"], 0, &[]);
     let run = place.path().join("runs/latest");
     let mut files = BTreeMap::new();
     for name in ["history.jsonl", "schedule.jsonl", "verdict.json"] {
@@ -32,19 +28,19 @@ fn recording(workload: &str, seed: u64) -> BTreeMap<String, Vec<u8>> {
 
 #[test]
 fn same_seed_gives_the_same_bytes_in_every_process() {
-    let quickstart = workload("quickstart.yaml");
-    let first = recording(&quickstart, 1);
+    let quickstart = repository("workloads/quickstart.yaml");
+    let mut histories = BTreeSet::new();
     for seed in 1..=4 {
         let (one, other) = (recording(&quickstart, seed), recording(&quickstart, seed));
         let differ: Vec<_> = one.keys().filter(|name| one[*name] != other[*name]).collect();
         assert!(differ.is_empty() && one.len() == other.len(), "seed {seed}: {differ:?}");
-        assert_eq!(seed == 1, one["history.jsonl"] == first["history.jsonl"], "seed {seed}");
+        assert!(histories.insert(one["history.jsonl"].clone()), "seed {seed} repeats another");
     }
 }
 
 #[test]
 fn old_reads_of_a_follower_convict_it_unless_they_are_permitted() {
-    let (place, file) = (Place::new(), workload("bounded-staleness.yaml"));
+    let (place, file) = (Place::new(), repository("workloads/bounded-staleness.yaml"));
     let sound = ["simulate", &file, "--seed", "1"];
     check(&place, &sound, 0, &["reads, none of them stale"]);
     let faulty = [&sound[..], &["--plant", "follower-read-on-timeout"]].concat();
@@ -55,7 +51,7 @@ fn old_reads_of_a_follower_convict_it_unless_they_are_permitted() {
 
 #[test]
 fn planted_bug_is_convicted_and_its_first_run_is_kept() {
-    for (bug, check) in [
+    for (bug, violated) in [
         ("ack-before-commit", "linearizable"),
         ("retry-applied-twice", "counter-bounds"),
         ("apply-nondeterminism", "state-digests"),
@@ -67,15 +63,15 @@ fn planted_bug_is_convicted_and_its_first_run_is_kept() {
         ("partial-snapshot-loaded", "state-digests"),
     ] {
         let place = Place::new();
-        let file = workload(&format!("planted/{bug}.yaml"));
-        let sound = place.output(&["simulate", &file, "--seed", "1", "--repeat", "2"]);
-        assert_eq!(sound.status.code(), Some(0), "{bug}: {}", text(&sound));
+        let file = repository(&format!("workloads/planted/{bug}.yaml"));
+        check(&place, &["simulate", &file, "--seed", "1", "--repeat", "2", NO_REPORT], 0, &[]);
         assert_eq!(kept(&place), 0, "runs that passed are removed");
-        let planted =
-            place.output(&["simulate", &file, "--seed", "1", "--repeat", "3", "--plant", bug]);
-        assert_eq!(planted.status.code(), Some(1), "{bug}: {}", text(&planted));
-        assert!(
-            text(&planted).contains(&format!("{check}: violated in 3 runs, first with seed 1"))
+        let first = format!("{violated}: violated in 3 runs, first with seed 1");
+        check(
+            &place,
+            &["simulate", &file, "--seed", "1", "--repeat", "3", "--plant", bug],
+            1,
+            &[&first],
         );
         assert_eq!(kept(&place), 1);
     }
@@ -83,8 +79,8 @@ fn planted_bug_is_convicted_and_its_first_run_is_kept() {
 
 #[test]
 fn consumers_of_a_stream_notice_a_leader_that_answers_alone() {
-    let (place, file) = (Place::new(), workload("stream.yaml"));
-    let run = ["simulate", &file, "--seed", "1", "--repeat", "3"];
+    let (place, file) = (Place::new(), repository("workloads/stream.yaml"));
+    let run = ["simulate", &file, "--seed", "1", "--repeat", "3", NO_REPORT];
     check(&place, &run, 0, &["3 passed"]);
     let planted = [&run[..], &["--plant", "local-leader-read"]].concat();
     check(&place, &planted, 1, &["stream: violated in"]);
@@ -124,7 +120,12 @@ fn node_that_was_paused_gets_messages_of_several_terms_at_once() {
          \x20 - { every: 2500ms, for: 2s, all_of: [ pause: { node: n1 } ] }\n\
          \x20 - { every: 800ms, for: 100ms, all_of: [ transfer: { to: follower } ] }\n",
     );
-    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "5"], 0, &["5 passed"]);
+    check(
+        &place,
+        &["simulate", "w.yaml", "--seed", "1", "--repeat", "5", NO_REPORT],
+        0,
+        &["5 passed"],
+    );
 }
 
 #[test]
@@ -137,7 +138,12 @@ fn members_are_changed_back_however_long_there_was_no_leader() {
          \x20 - { at: 1s, for: 1200ms, all_of: [ members: { demote: follower } ] }\n\
          \x20 - { at: 2s, for: 7s, all_of: [ kill: { node: all } ] }\n",
     );
-    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "3"], 0, &["3 passed"]);
+    check(
+        &place,
+        &["simulate", "w.yaml", "--seed", "1", "--repeat", "3", NO_REPORT],
+        0,
+        &["3 passed"],
+    );
 }
 
 #[test]
@@ -178,7 +184,7 @@ fn node_that_gives_up_is_the_victim_of_the_disk_that_failed() {
          \x20 - { at: 1500ms, for: 1s, all_of: [ disk: { node: n1, on: fsync, error: EIO } ] }\n",
     );
     check(&place, &["simulate", "w.yaml", "--seed", "1"], 0, &["PASS"]);
-    let history = std::fs::read_to_string(place.path().join("runs/latest/history.jsonl")).unwrap();
+    let history = place.read("runs/latest/history.jsonl");
     let victims: Vec<_> = history.lines().filter(|line| line.contains("gave up")).collect();
     assert!(matches!(&victims[..], [line] if line.contains(r#""fault":"f2""#)), "{victims:?}");
 }
@@ -196,8 +202,8 @@ fn node_that_another_fault_restarted_is_back() {
          \x20 - { at: 1001ms, for: 500ms, all_of: [ power_loss: { node: n1 } ] }\n",
     );
     let output = |seed: u32| {
-        let output = place.output(&["simulate", "w.yaml", "--seed", &seed.to_string()]);
-        text(&output).split_whitespace().collect::<Vec<_>>().join(" ")
+        let output = place.output(&["simulate", "w.yaml", "--seed", &seed.to_string(), NO_REPORT]);
+        unwrapped(&text(&output))
     };
     let outputs: Vec<_> = (1..=20).map(output).collect();
     assert!(outputs.iter().all(|output| !output.contains("not back")), "{outputs:?}");
@@ -215,16 +221,20 @@ fn run_ends_when_every_kind_of_operation_has_succeeded() {
          workload: { kind: register, keys: 1, mix: { read: 9, write: 1 } }\nduration: 1s\n\
          faults: [{ at: 100ms, for: 500ms, all_of: [ kill: { node: n1 } ] }]\n",
     );
-    check(&place, &["simulate", "w.yaml", "--seed", "1", "--repeat", "5"], 0, &["5 passed"]);
+    check(
+        &place,
+        &["simulate", "w.yaml", "--seed", "1", "--repeat", "5", NO_REPORT],
+        0,
+        &["5 passed"],
+    );
 }
 
 #[test]
 fn campaign_can_simulate_its_trials() {
     let place = Place::new();
-    let quickstart = workload("quickstart.yaml");
-    let output = place.output(&["campaign", &quickstart, "--simulate", "--seeds", "1..2"]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output));
-    let log = std::fs::read_to_string(place.path().join("campaign/trials.jsonl")).unwrap();
+    let quickstart = repository("workloads/quickstart.yaml");
+    check(&place, &["campaign", &quickstart, "--simulate", "--seeds", "1..2"], 0, &[]);
+    let log = place.read("campaign/trials.jsonl");
     let trials: Vec<_> = log.lines().filter(|line| line.starts_with(r#"{"trial""#)).collect();
     assert_eq!(trials.len(), 2, "{log}");
     assert!(trials.iter().all(|trial| trial.contains(r#""simulated":true"#)), "{log}");

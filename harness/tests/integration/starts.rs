@@ -1,6 +1,7 @@
 //! Nodes that take long to start, or are never ready.
 
-use crate::support::{Place, check, text};
+use crate::scheduler::concurrently;
+use crate::support::{Place, check, text, unwrapped};
 use crate::systems::toy;
 
 /// Clients of two toy servers.
@@ -16,7 +17,7 @@ const NOTE: &str = "import os, time\n\
 /// The toy server with another text instead of one in its system file.
 fn changed(old: &str, new: &str) -> Option<Place> {
     let place = toy()?;
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     assert!(system.contains(old), "{system}");
     place.file("system.yaml", &system.replace(old, new));
     Some(place)
@@ -26,7 +27,7 @@ fn changed(old: &str, new: &str) -> Option<Place> {
 fn fault_waits_until_the_nodes_that_it_strikes_have_started() {
     let directory = "node:\n  working_directory: \"{{ node.data }}\"\n";
     let Some(place) = changed("node:\n", directory) else { return };
-    let server = std::fs::read_to_string(place.path().join("server.py")).unwrap();
+    let server = place.read("server.py");
     let listens = "ThreadingHTTPServer((";
     let server = server.replace(listens, &format!("note('ready')\n{listens}"));
     place.file("server.py", &format!("{NOTE}{server}"));
@@ -118,7 +119,7 @@ fn run_with_bug(bug: &str, ready: &str, faults: &str) -> Option<(i32, String)> {
     let output = place.output(&["run", "toy.yaml", "--seed", "1"]);
     let again = place.output(&["check", "runs/latest"]);
     assert_eq!(again.status.code(), output.status.code(), "{}", text(&output));
-    let report = text(&output).split_whitespace().collect::<Vec<_>>().join(" ");
+    let report = unwrapped(&text(&output));
     Some((output.status.code()?, report))
 }
 
@@ -137,15 +138,11 @@ fn node_that_does_not_serve_in_the_end_does_not_pass() {
         ("deaf", "log: started", fault("kill"), "n2 served no request"),
         ("gives-up", http, "none".into(), "status 503"),
     ];
-    std::thread::scope(|scope| {
-        for (bug, ready, faults, words) in &cases {
-            scope.spawn(move || {
-                let Some((code, report)) = run_with_bug(bug, ready, faults) else { return };
-                assert!(code == 3 && report.contains(words), "{bug}: {report}");
-                assert!(report.contains("UNKNOWN nodes-alive"), "{bug}: {report}");
-                assert!(!report.contains("all healed"), "{bug}: {report}");
-            });
-        }
+    concurrently(&cases, |(bug, ready, faults, words)| {
+        let Some((code, report)) = run_with_bug(bug, ready, faults) else { return };
+        assert!(code == 3 && report.contains(words), "{bug}: {report}");
+        assert!(report.contains("UNKNOWN nodes-alive"), "{bug}: {report}");
+        assert!(!report.contains("all healed"), "{bug}: {report}");
     });
 }
 
@@ -153,10 +150,10 @@ fn node_that_does_not_serve_in_the_end_does_not_pass() {
 fn node_that_starts_slowly_at_the_end_of_the_run_passes() {
     let faults = "[{ at: 2500ms, for: 400ms, all_of: [kill: { node: n2 }] }]";
     // The second one serves, and does not print its line again.
-    for (bug, ready) in [("slow", PORT), ("quiet", "log: started")] {
+    concurrently([("slow", PORT), ("quiet", "log: started")], |(bug, ready)| {
         let Some((code, report)) = run_with_bug(bug, ready, faults) else { return };
         assert!(code == 0 && report.contains("all healed"), "{bug}: {report}");
-    }
+    });
 }
 
 #[test]

@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
+use crate::scheduler::{self, CLUSTER, CPU};
+
 /// A folder of its own for each test, with everything that the test starts.
 pub(crate) struct Place {
     dir: tempfile::TempDir,
@@ -33,16 +35,54 @@ impl Place {
         path
     }
 
-    /// `faultline <arguments>` in this folder.
+    pub(crate) fn read(&self, name: &str) -> String {
+        std::fs::read_to_string(self.path().join(name)).unwrap()
+    }
+
+    /// `faultline <arguments>` in this folder, with the programs of its `bin` on the PATH.
     pub(crate) fn faultline(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_faultline"));
         command.args(arguments).current_dir(self.path()).stdin(Stdio::null());
+        let bin = self.path().join("bin");
+        if bin.exists() {
+            command.env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH").unwrap()));
+        }
         command
     }
 
-    /// Runs it to its end.
+    /// Runs it to its end, as soon as the CPUs have room for it.
     pub(crate) fn output(&self, arguments: &[&str]) -> Output {
-        self.faultline(arguments).output().unwrap()
+        self.output_expecting(arguments, |_| false)
+    }
+
+    fn output_expecting(
+        &self,
+        arguments: &[&str],
+        is_expected: impl Fn(&Output) -> bool,
+    ) -> Output {
+        let command = &mut self.faultline(arguments);
+        match arguments.first().copied() {
+            Some("run" | "replay" | "maelstrom") => scheduler::run_cluster(command, is_expected),
+            Some("bundle") => scheduler::run(command, 2 * CLUSTER),
+            Some("simulate" | "shrink" | "campaign") => scheduler::run(command, CPU),
+            _ => command.output().unwrap(),
+        }
+    }
+
+    /// Runs a workload as `w.yaml` with seed 1, and expects what [`check`] does.
+    #[track_caller]
+    pub(crate) fn run(&self, workload: &str, code: i32, words: &[&str]) -> String {
+        self.file("w.yaml", workload);
+        check(self, &["run", "w.yaml", "--seed", "1"], code, words)
+    }
+
+    /// Simulates a workload with the bug `ack-before-commit` until a seed shows a violation.
+    pub(crate) fn simulate_violation(&self, name: &str, workload: &str) {
+        self.file(name, workload);
+        let simulate = ["simulate", name, "--plant", "ack-before-commit", "--seed"];
+        let output = |seed: u32| self.output(&[&simulate[..], &[&seed.to_string()]].concat());
+        let fails = |seed| output(seed).status.code() == Some(1);
+        assert!((1..=20).any(fails), "no violation: {}", text(&output(1)));
     }
 
     /// Starts it, and lets nobody hear of it.
@@ -66,8 +106,15 @@ impl Place {
 
     /// A file of the latest run, as JSON.
     pub(crate) fn json(&self, name: &str) -> serde_json::Value {
-        let path = self.path().join("runs/latest").join(name);
-        serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
+        serde_json::from_str(&self.read(&format!("runs/latest/{name}"))).unwrap()
+    }
+
+    /// The value of the line of the history with which a fault ended.
+    pub(crate) fn end_of(&self, fault: &str) -> serde_json::Value {
+        let (history, mark) = (self.history(), format!(r#""fault":"{fault}","stage":"end""#));
+        let line = history.lines().find(|line| line.contains(&mark));
+        let line = line.unwrap_or_else(|| panic!("{fault} has no end: {history}"));
+        serde_json::from_str::<serde_json::Value>(line).unwrap()["value"].take()
     }
 
     /// The processes that were started in this folder and still are: every node names its folder on
@@ -115,9 +162,12 @@ impl Place {
 }
 
 /// Runs `faultline` and expects this code and these words, no stack trace, and no process left
-/// behind.
-pub(crate) fn check(place: &Place, arguments: &[&str], code: i32, words: &[&str]) {
-    let output = place.output(arguments);
+/// behind. Returns the output.
+#[track_caller]
+pub(crate) fn check(place: &Place, arguments: &[&str], code: i32, words: &[&str]) -> String {
+    let output = place.output_expecting(arguments, |output| {
+        output.status.code() == Some(code) && words.iter().all(|word| text(output).contains(word))
+    });
     let text = text(&output);
     assert_eq!(output.status.code(), Some(code), "{arguments:?}: {text}");
     for word in words {
@@ -125,6 +175,17 @@ pub(crate) fn check(place: &Place, arguments: &[&str], code: i32, words: &[&str]
     }
     assert!(!text.contains("panicked") && !text.contains("stack backtrace"), "{text}");
     place.assert_no_processes();
+    text
+}
+
+/// The absolute path of a file of the repository.
+pub(crate) fn repository(path: &str) -> String {
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(path).display().to_string()
+}
+
+/// Joins all lines, because tables wrap long sentences.
+pub(crate) fn unwrapped(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
 /// Both outputs as text.

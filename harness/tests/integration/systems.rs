@@ -1,18 +1,12 @@
 //! Systems that a system file describes: verdicts, refusals, and what is left behind.
 
-use std::path::{Path, PathBuf};
-
 use crate::installed::installed;
-use crate::support::{Place, check, text};
+use crate::support::{Place, check, repository, text, unwrapped};
 
 /// Clients of a toy server, without faults.
 const WORKLOAD: &str = "system: { file: system.yaml, nodes: 3 }\n\
      clients: { count: 4, rate: 100/s, timeout: 500ms }\nworkload: { kind: counter, keys: 1 }\n\
      duration: 2s\nfaults: none\n";
-
-fn repository() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_path_buf()
-}
 
 /// A folder with the toy server and its system file, or None without Python.
 pub(crate) fn toy() -> Option<Place> {
@@ -21,7 +15,7 @@ pub(crate) fn toy() -> Option<Place> {
     }
     let place = Place::new();
     for name in ["server.py", "mended.py", "system.yaml"] {
-        let from = repository().join("workloads/systems/toy").join(name);
+        let from = repository(&format!("workloads/systems/toy/{name}"));
         std::fs::copy(from, place.path().join(name)).unwrap();
     }
     place.file("toy.yaml", WORKLOAD);
@@ -66,7 +60,7 @@ fn fault_on_a_leader_that_nobody_knows_is_refused_with_its_place() {
 #[test]
 fn clients_that_never_reach_the_server_prove_nothing() {
     let Some(place) = toy() else { return };
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     // Nodes are ready on their port, and clients ask another one.
     let misspelt = system.replace("{{ node.address }}\"", "{{ node.adress }}\"");
     assert_ne!(system, misspelt);
@@ -82,7 +76,7 @@ fn clients_that_never_reach_the_server_prove_nothing() {
 #[test]
 fn request_that_cannot_be_filled_in_is_an_error_of_the_file() {
     let Some(place) = toy() else { return };
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     let (first, clients) = system.split_at(system.find("clients:").unwrap());
     place.file(
         "system.yaml",
@@ -99,7 +93,7 @@ fn request_that_cannot_be_filled_in_is_an_error_of_the_file() {
 #[test]
 fn run_without_a_known_leader_shows_what_nodes_answered() {
     let Some(place) = toy() else { return };
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     let source =
         "leader: { http: { url: \"http://{{ node.address }}:8000/x\" }, leads: body.leads }";
     let asked = system.replace("leader: none", source);
@@ -112,9 +106,8 @@ fn run_without_a_known_leader_shows_what_nodes_answered() {
 #[test]
 fn our_own_node_has_the_same_verdicts_over_the_switch() {
     let place = Place::new();
-    let workload = repository().join("workloads/planted/local-leader-read.yaml");
-    let workload = workload.to_str().unwrap();
-    let run = ["run", workload, "--set", "system.links=switch", "--seed", "1"];
+    let workload = repository("workloads/planted/local-leader-read.yaml");
+    let run = ["run", &workload, "--set", "system.links=switch", "--seed", "1"];
     check(&place, &run, 0, &["PASS  every check holds"]);
     let planted = [&run[..], &["--plant", "local-leader-read"]].concat();
     check(&place, &planted, 1, &["FAIL  linearizable"]);
@@ -131,7 +124,7 @@ fn node_that_is_never_ready_is_shown_with_the_end_of_its_log() {
 #[test]
 fn sidecar_that_ends_early_fails_the_run() {
     let Some(place) = toy() else { return };
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     let sidecar = |name: &str| {
         let sidecars = format!("node:\n  sidecars: {{ {name}: {{ program: \"false\" }} }}");
         place.file("system.yaml", &system.replacen("node:", &sidecars, 1));
@@ -152,16 +145,14 @@ const QUORUM: &str = "name: quorum\nnode:\n  program: python3\n  arguments: [\"{
 #[test]
 fn nodes_that_are_only_ready_together_come_back_together() {
     let Some(place) = toy() else { return };
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     let clients = &system[system.find("clients:").unwrap()..];
     place.file("system.yaml", &format!("{QUORUM}{clients}"));
     let fault = "faults: [{ at: 500ms, for: 500ms, all_of: [kill: { node: all }] }]";
     let workload = WORKLOAD.replace("faults: none", fault).replace("duration: 2s", "duration: 9s");
     place.file("toy.yaml", &workload);
     // The counters are in memory, so the kill loses additions. That is not the point here.
-    let output = place.output(&["run", "toy.yaml", "--seed", "1"]);
-    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
-    assert!(text(&output).contains("1 fault with effect, all healed"), "{}", text(&output));
+    check(&place, &["run", "toy.yaml", "--seed", "1"], 1, &["1 fault with effect, all healed"]);
 }
 
 #[test]
@@ -202,7 +193,7 @@ fn partition_works_without_network_namespaces() {
     mended(&place, ", links: proxy", "partition: { isolate: n1 }");
     let words = ["toy.yaml:1:", "`links: proxy` needs `ports`"];
     check(&place, &["run", "toy.yaml"], 2, &words);
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     place.file("system.yaml", &system.replace("node:\n", "node:\n  ports: [8000]\n"));
     let run = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
     check(&place, &run, 0, &["data kept waiting"]);
@@ -216,14 +207,14 @@ fn replaced_node_is_removed_and_joins_with_an_empty_disk() {
     mended(&place, "", "replace: { node: n2 }");
     let run = ["run", "toy.yaml", "--seed", "1"];
     check(&place, &run, 2, &["toy.yaml:5:", "under `members` in the system file of toy"]);
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     let members = |remove: &str| {
         let members = "node:\n  files: { joins: \"{{ node.joins }}\" }\n  program:";
         let request = |program| format!("{{ command: [\"{program}\"], when: exit == 0 }}");
         let rules =
             format!("members: {{ add: {}, remove: {} }}\n", request("true"), request(remove));
         place.file("system.yaml", &(system.replace("node:\n  program:", members) + &rules));
-        text(&place.output(&run)).split_whitespace().collect::<Vec<_>>().join(" ")
+        unwrapped(&text(&place.output(&run)))
     };
     // The counters are in memory, so verdicts tell nothing here.
     let replaced = members("true");
@@ -244,7 +235,7 @@ fn node_has_the_time_of_the_workload_to_reach_the_state_of_the_others() {
     let lags = "#!/bin/sh\necho >> \"$0.$1\"\n\
                 if [ $1 = n1 ] && [ $(wc -l < \"$0.$1\") -le 60 ]; then echo old; else echo new; fi\n";
     place.script("lags", lags);
-    let system = std::fs::read_to_string(place.path().join("system.yaml")).unwrap();
+    let system = place.read("system.yaml");
     let digest = "digest: { command: ['{{ here }}/lags', '{{ node.name }}'], value: output }\n";
     place.file("system.yaml", &(system + digest));
     let run = ["run", "toy.yaml", "--set", "checks=[state-digests]"];

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use crate::installed::installed;
+use crate::scheduler::concurrently;
 use crate::support::{Place, check, text};
 
-const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/maelstrom");
+const SAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/samples/maelstrom/.");
 const PASS: &str = "PASS  every check holds";
 
 const ECHO: &str = "-w echo --node-count 1 --time-limit 2 --rate 100";
@@ -21,38 +22,21 @@ const KAFKA: &str =
 /// Options, a program with its arguments, the exit code, and words of the output.
 type Case<'a> = (&'a str, &'a str, i32, &'a str);
 
-/// Runs the cases side by side, because they mostly wait.
 fn run(cases: &[Case<'_>]) {
     if installed("python3") {
-        std::thread::scope(|scope| {
-            for case in cases {
-                scope.spawn(|| run_one(*case));
-            }
+        concurrently(cases, |(options, program, code, words)| {
+            let command = format!("maelstrom {options} --seed 1 --bin {program}");
+            check(&with_samples(), &command.split(' ').collect::<Vec<_>>(), *code, &[words]);
         });
     }
-}
-
-fn run_one((options, program, code, words): Case<'_>) {
-    let place = with_samples();
-    let command = format!("maelstrom {options} --seed 1 --bin {program}");
-    let output = place.output(&command.split(' ').collect::<Vec<_>>());
-    let text = text(&output);
-    // A slow host excuses what is late or missing, so such a violation is only unknown.
-    let is_excused = code == 1 && output.status.code() == Some(3) && text.contains("host was");
-    let is_expected = output.status.code() == Some(code) && text.contains(words);
-    assert!(is_expected || is_excused, "{command}: expected {code} and `{words}`: {text}");
 }
 
 /// Copies the programs, so that Python leaves nothing among the sources.
 fn with_samples() -> Place {
     let place = Place::new();
-    for entry in std::fs::read_dir(SAMPLES).unwrap().flatten() {
-        if entry.path().is_file() {
-            let mut copy = std::process::Command::new("cp");
-            // Another process writes them: a file that this one holds open cannot be executed.
-            assert!(copy.arg(entry.path()).arg(place.path()).status().unwrap().success());
-        }
-    }
+    // Another process writes them: a file that this one holds open cannot be executed.
+    let mut copy = std::process::Command::new("cp");
+    assert!(copy.args(["-r", SAMPLES]).arg(place.path()).status().unwrap().success());
     place
 }
 

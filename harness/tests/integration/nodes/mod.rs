@@ -19,6 +19,7 @@ use node::kv::{Command as Change, Outcome, Proposal};
 use node::raft::NodeId;
 use rustix::process::{Pid, Resource, Rlimit, Signal};
 
+use crate::scheduler::{CLUSTER, Permit};
 use crate::support::{Place, signal};
 
 /// A node, killed when the test is over.
@@ -46,11 +47,14 @@ pub(crate) struct Cluster {
     running: BTreeMap<u32, Node>,
     runtime: tokio::runtime::Runtime,
     client: Client,
+    _permit: Permit,
 }
 
 impl Cluster {
     /// Makes what so many nodes need.
     fn new(count: u32) -> Self {
+        // Nothing repeats these tests if a slow host deposes a leader.
+        let _permit = Permit::acquire(2 * CLUSTER);
         let place = Place::new();
         let names: Vec<_> = (1..=count).map(|number| format!("n{number}")).collect();
         let names: Vec<_> = names.iter().map(String::as_str).chain(["client"]).collect();
@@ -61,7 +65,7 @@ impl Cluster {
         let within = runtime.enter();
         let client = Client::open(&place.path().join("certs"), "client").unwrap();
         drop(within);
-        Self { place, addresses, running: BTreeMap::new(), runtime, client }
+        Self { place, addresses, running: BTreeMap::new(), runtime, client, _permit }
     }
 
     /// So many nodes that run.

@@ -1,9 +1,13 @@
 //! Every command of the tutorials does what they say.
+//!
+//! These are the longest tests. Tests start in the order of their names, so the name of this module
+//! makes them start early.
 
 use std::path::Path;
 
 use crate::installed::installed;
-use crate::support::{Place, text};
+use crate::scheduler::run_cluster;
+use crate::support::{Place, repository, text};
 
 #[test]
 fn tutorial_finds_three_bugs() {
@@ -39,18 +43,17 @@ fn own_system_is_put_on_trial() {
 /// Runs the commands of a page in `docs/`, all blocks marked `sh`, and returns what they print. Any
 /// command that fails unexpectedly fails the test.
 fn follow(page: &str) -> String {
-    let repository = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let page = std::fs::read_to_string(repository.join("docs").join(page)).unwrap();
+    let page = std::fs::read_to_string(repository(&format!("docs/{page}"))).unwrap();
     let blocks = page.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap());
     let script = blocks.collect::<Vec<_>>().join("\n");
+    // A repetition begins in an empty directory.
+    let script = format!("cd \"$(mktemp -dp .)\"\nln -s \"$WORKLOADS\" workloads\n{script}");
     let place = Place::new();
-    let workloads = place.path().join("workloads");
-    std::os::unix::fs::symlink(repository.join("workloads"), workloads).unwrap();
     let binary = Path::new(env!("CARGO_BIN_EXE_faultline")).parent().unwrap();
     let path = format!("{}:{}", binary.display(), std::env::var("PATH").unwrap());
     let mut command = std::process::Command::new("bash");
     command.args(["-euc", &script]).env("PATH", path).current_dir(place.path());
-    let output = command.output().unwrap();
+    let output = run_cluster(command.env("WORKLOADS", repository("workloads")), |_| false);
     let text = text(&output);
     assert!(output.status.success(), "{text}");
     text

@@ -75,7 +75,7 @@ impl Group {
             Self::Objects => variants::<ObjectKind>(|kind| {
                 Some(format!("workload: {{ kind: {kind}, keys: 8 }}"))
             }),
-            Self::Operations => OPERATIONS.map(operation).into(),
+            Self::Operations => OPERATIONS.iter().copied().map(operation).collect(),
             Self::Bugs => PlantedBug::ALL.map(bug).into(),
             Self::Systems => systems(),
             Self::Mutants => Mutation::all().map(mutant).collect(),
@@ -144,7 +144,7 @@ fn normalized(name: &str) -> String {
 }
 
 /// The checks that every run has, as far as they apply, and that no workload names.
-const STANDING_CHECKS: [(&str, &str); 18] = [
+const STANDING_CHECKS: &[(&str, &str)] = &[
     (
         operations::NAME,
         "Each operation in the mix succeeded often enough for the checks to be meaningful.",
@@ -187,7 +187,7 @@ const STANDING_CHECKS: [(&str, &str); 18] = [
 ];
 
 /// The operations of clients, by their names in histories.
-const OPERATIONS: [(&str, &str); 30] = [
+const OPERATIONS: &[(&str, &str)] = &[
     ("read", "Returns the value of an object; `null` if there is none."),
     ("write", "Replaces the value of a register."),
     ("cas", "Compare-and-set: replaces the value only if it is the expected one. [old, new]"),
@@ -254,7 +254,7 @@ fn expectation_of(kind: Mutation) -> String {
 
 fn checks() -> Vec<Entry> {
     let mut checks = variants::<Check>(|name| Some(format!("checks: {{ add: [{name}] }}")));
-    checks.extend(STANDING_CHECKS.map(|(name, text)| {
+    checks.extend(STANDING_CHECKS.iter().map(|&(name, text)| {
         match name {
             power::NAME => Entry {
                 keys: Mutation::all()

@@ -3,12 +3,13 @@
 
 use anyhow::Context;
 use async_trait::async_trait;
+use faultline_base::console::counted;
 use faultline_net::{Break, Links, Tally};
 use faultline_spec::plan::links_between;
 use faultline_spec::workload::Connections;
 use serde_json::{Value, json};
 
-use super::effect::{Effect, counted, link_name};
+use super::effect::{Effect, link_name};
 use super::injection::{Inject, Injected, Injection, InjectionContext};
 use super::system::TestedSystem;
 

@@ -11,11 +11,6 @@ pub(super) struct Effect {
     pub(super) evidence: Value,
 }
 
-/// Formats a count with its noun.
-pub(super) fn counted(count: u64, noun: &str) -> String {
-    if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
-}
-
 /// Formats a link as in the history: `n1->n2`.
 pub(super) fn link_name((from, to): &LinkName) -> String {
     format!("{from}->{to}")

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use faultline_base::console::counted;
 use faultline_net::{
     Bursts, CutMode, Delay, Flapping, Impairment, LinkName, Links, Loss, Rate, Reorder, Rule, Tally,
 };
@@ -12,7 +13,7 @@ use faultline_spec::plan::{self, CLIENTS, ClusterView, PlannedFault};
 use faultline_spec::workload::{Mode, Packets, Partition};
 use serde_json::{Value, json};
 
-use super::effect::{Effect, counted, link_name, merged};
+use super::effect::{Effect, link_name, merged};
 use super::injection::{Inject, Injected, Injection, InjectionContext};
 use super::protocol::{ProtocolSnapshot, Touched};
 use super::roles::Roles;

@@ -4,6 +4,7 @@
 //! asked for the time meanwhile.
 
 use async_trait::async_trait;
+use faultline_base::console::counted;
 use faultline_spec::plan::clock_change;
 use faultline_spec::workload::{ClockChange, Strobe, duration_words};
 use serde_json::{Value, json};
@@ -11,7 +12,7 @@ use vdso::{Clock, Measured};
 
 use super::report::Report;
 use crate::cluster::{ClockReport, Measurements};
-use crate::faults::effect::{Effect, counted};
+use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 

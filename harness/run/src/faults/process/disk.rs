@@ -5,13 +5,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use faultline_base::console::counted;
 use faultline_os::disk::FileCalls;
 use faultline_spec::workload::{Disk, DiskError};
 use serde_json::{Value, json};
 
 use super::report::Report;
 use crate::cluster::{COULD_NOT_GO_ON, Exit};
-use crate::faults::effect::{Effect, counted};
+use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use crate::faults::system::TestedSystem;
 

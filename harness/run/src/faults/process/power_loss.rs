@@ -3,6 +3,7 @@
 //! Evidence: their wait status, how many writes and syncs their disks have seen, and what was lost.
 
 use async_trait::async_trait;
+use faultline_base::console::counted;
 use faultline_base::random::stream;
 use faultline_spec::workload::{self, EndedBy, PowerLoss};
 use lossyfs::{Loss, TornWrite};
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::report::{Report, exit_line, is_wanted};
 use crate::cluster::PowerLost;
-use crate::faults::effect::{Effect, counted};
+use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
 

@@ -2,6 +2,8 @@
 //! that a seed derives from them.
 
 pub mod capability;
+mod check;
+mod kind;
 pub mod objects;
 pub mod plan;
 pub mod shipped;

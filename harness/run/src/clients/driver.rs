@@ -9,7 +9,7 @@ use faultline_spec::plan::{
     Action, FinalStep, InitialState, Operation, OperationStream, final_steps, initial_states,
     preparations,
 };
-use faultline_spec::workload::{ObjectKind, Routing, Workload};
+use faultline_spec::workload::{Routing, Workload};
 use faultline_systems::{Ending, Outcome};
 use serde_json::{Value, json};
 use tokio::time::Instant;
@@ -108,7 +108,7 @@ impl ClientPool {
         runner.routing = Routing::Leader;
         runner.turn_to(leader);
         let deadline = Instant::now() + limit;
-        if workload.workload.kind == ObjectKind::Stream {
+        if workload.workload.kind.profile().is_log {
             let polls = reads.into_iter().map(|step| step.operation);
             runner.poll_to_ends(polls, &self.acknowledged, deadline, stop).await;
             return Vec::new();

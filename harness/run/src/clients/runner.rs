@@ -9,7 +9,7 @@ use checker::history::{EventType, Process};
 use faultline_base::random::{Random, stream};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::plan::{Action, Operation};
-use faultline_spec::workload::{ObjectKind, Routing, Workload};
+use faultline_spec::workload::{Routing, Workload};
 use faultline_systems::{Client, Ending, Outcome};
 use tokio::time::Instant;
 
@@ -62,7 +62,7 @@ pub struct ClientProcess {
 impl ClientProcess {
     pub(super) fn new(pool: &ClientPool, index: usize, workload: &Workload, seed: u64) -> Self {
         let (nodes, work) = (pool.names.clone(), &workload.workload);
-        let may_lag = work.is_eventual() || work.kind == ObjectKind::Stream;
+        let may_lag = work.is_eventual() || work.kind.profile().is_log;
         Self {
             recorder: pool.recorder.clone(),
             client: (pool.connect)(index),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Mutex;
 
 use faultline_spec::plan::Operation;
-use faultline_spec::workload::{ObjectKind, Workload};
+use faultline_spec::workload::Workload;
 
 /// Where 0 was written.
 pub(super) struct Zeros {
@@ -17,10 +17,9 @@ pub(super) struct Zeros {
 
 impl Zeros {
     pub(super) fn new(workload: &Workload) -> Self {
-        let kind = workload.workload.kind;
         Self {
             is_allowed: workload.writes_zero(),
-            is_by_key: matches!(kind, ObjectKind::Register | ObjectKind::RwRegister),
+            is_by_key: workload.workload.kind.profile().overwrites,
             keys: Mutex::default(),
         }
     }

@@ -11,7 +11,7 @@ use checker::properties::skipped_checks::Skipped;
 use faultline_base::run_directory::RunInfo;
 use faultline_os::processes::{Programs, fingerprint};
 use faultline_spec::workload::{
-    Check, FaultRule, ObjectKind, Progress, StableLatency, SystemSection, Workload,
+    Check, FaultRule, Progress, StableLatency, SystemSection, Workload,
 };
 use faultline_systems::described::file::SystemFile;
 use faultline_systems::described::program_of;
@@ -107,10 +107,8 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
     let gap_max = &workload.expect.gap_max;
     let gap_max_by_operation =
         gap_max.by_operation.iter().map(|(f, limit)| (f.clone(), nanoseconds(*limit)));
-    let is_reference = workload.system.is_reference();
     let staleness = workload.expect.staleness;
     let stable_latency = workload.expect.stable_latency.iter().flat_map(StableLatency::limits);
-    let total = i64::from(work.accounts()) * i64::from(work.balance());
     JudgePlan {
         nodes: workload.system.node_names(),
         model: work.model().to_string(),
@@ -138,26 +136,17 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
             notices: least_noticed(workload),
         },
         options: properties::Options {
-            initial: work.initial_values(),
-            // Most systems let consumers lag behind. Our own node does not.
-            linearizable: work.kind == ObjectKind::SetFull && !work.is_eventual()
-                || work.kind == ObjectKind::Stream && is_reference,
-            eventual: work.kind == ObjectKind::SetFull && work.is_eventual(),
             stable_latency_max: stable_latency
                 .map(|(name, limit)| (name.into(), nanoseconds(limit)))
                 .collect(),
-            total: (work.kind == ObjectKind::Bank).then_some(total),
-            delivery: work.delivery(),
             redelivers_within: workload.expect.redelivers_within.map(nanoseconds),
             slow_host: Some((election_timeout(workload) / 2).as_nanos() as u64),
             success_share_min: workload.expect.availability.map(|share| share.0),
             gap_max: gap_max.all.map(nanoseconds),
             gap_max_by_operation: gap_max_by_operation.collect(),
-            ttl: (work.kind == ObjectKind::Lease).then(|| nanoseconds(work.ttl())),
-            drift: work.drift.map(nanoseconds),
             staleness_max: staleness.and_then(|limit| limit.time).map(nanoseconds),
             versions_behind_max: staleness.and_then(|limit| limit.versions),
-            ..Default::default()
+            ..work.checker_options(workload.system.is_reference())
         },
     }
 }

@@ -2,9 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::operation::{Action, Micro, Operation};
-use super::operations::read;
-use crate::workload::{ObjectKind, Workload};
+use crate::kind::{Action, Initial, Operation};
+use crate::workload::Workload;
 
 /// The state in which an object begins. A system may have it already.
 #[derive(Clone, Debug, PartialEq)]
@@ -22,17 +21,17 @@ pub struct InitialState {
 /// Returns the state of every object that does not begin empty.
 pub fn initial_states(workload: &Workload) -> Vec<InitialState> {
     let work = &workload.workload;
-    let keys = work.key_names().into_iter();
-    keys.filter_map(|key| {
+    let (Initial::Number(read, write) | Initial::List(read, write)) = work.kind.profile().initial
+    else {
+        return Vec::new();
+    };
+    let state = |key: String| {
         let value = work.initial_state(&key)?.clone();
-        Some(InitialState {
-            look: look(work.kind, &key),
-            fill: fill(work.kind, &key, &value),
-            key,
-            value,
-        })
-    })
-    .collect()
+        let elements = value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice);
+        let fill = elements.iter().filter_map(|number| Some(write(&key, number.as_i64()?)));
+        Some(InitialState { look: read(&key), fill: fill.collect(), key, value })
+    };
+    work.key_names().into_iter().filter_map(state).collect()
 }
 
 impl InitialState {
@@ -55,38 +54,6 @@ fn sorted(value: &Value) -> Vec<String> {
     };
     elements.sort_unstable();
     elements
-}
-
-fn look(kind: ObjectKind, key: &str) -> Operation {
-    match kind {
-        ObjectKind::ListAppend | ObjectKind::RwRegister => {
-            transaction(Micro::Read { key: key.to_string() })
-        }
-        _ => Operation::on(key, read(kind)),
-    }
-}
-
-fn fill(kind: ObjectKind, key: &str, value: &Value) -> Vec<Operation> {
-    let numbers = match value.as_array() {
-        Some(elements) => elements.iter().filter_map(Value::as_i64).collect(),
-        None => Vec::from_iter(value.as_i64()),
-    };
-    let operation = |number: i64| match kind {
-        ObjectKind::Counter => Operation::on(key, Action::Add(number)),
-        ObjectKind::Set | ObjectKind::SetFull => {
-            Operation::on(key, Action::Insert { element: number, tells: false })
-        }
-        ObjectKind::ListAppend => {
-            transaction(Micro::Append { key: key.to_string(), element: number })
-        }
-        ObjectKind::RwRegister => transaction(Micro::Write { key: key.to_string(), value: number }),
-        _ => Operation::on(key, Action::Write(number)),
-    };
-    numbers.into_iter().map(operation).collect()
-}
-
-fn transaction(step: Micro) -> Operation {
-    Operation { key: None, action: Action::Transaction(vec![step]) }
 }
 
 #[cfg(test)]

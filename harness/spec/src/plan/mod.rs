@@ -10,7 +10,6 @@ mod budget;
 mod clock;
 mod frame;
 mod initial;
-mod operation;
 mod operations;
 mod pace;
 mod partition;
@@ -21,12 +20,13 @@ mod swarm;
 
 pub use budget::Damage;
 pub use clock::clock_change;
-pub use frame::{FinalStep, final_steps, last_changes, preparations};
+pub use frame::{final_steps, last_changes, preparations};
 pub use initial::{InitialState, initial_states};
-pub use operation::{Action, Consumer, Lease, LeaseStep, Micro, Operation};
-pub use operations::{OperationStream, WrongCas};
+pub use operations::OperationStream;
 pub use partition::partition;
 pub use replay::{FaultBegan, ScheduleLine};
 pub use resolve::{CLIENTS, ClusterView, links_between, packet_links, targets};
 pub use schedule::{Condition, Occurrence, PlannedFault, RuleOccurrence, Schedule, Step};
 pub use swarm::drawn;
+
+pub use crate::kind::{Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation, WrongCas};

@@ -1,11 +1,10 @@
 //! The workload file: the only configuration of a run.
 //!
-//! `shape.rs` defines the top level; `system.rs`, `maelstrom.rs`, `limits.rs`, `work.rs`,
-//! `clients.rs`, `check.rs` and `expect.rs` define its sections. `rule.rs` and `trigger.rs` define
-//! when faults happen, `target.rs` to which nodes, and `fault/` has a file for each kind of fault.
+//! `shape.rs` defines the top level; `system.rs`, `maelstrom.rs`, `limits.rs`, `clients.rs`,
+//! `expect.rs` and `kind/work.rs` define its sections. `rule.rs` and `trigger.rs` define when
+//! faults happen, `target.rs` to which nodes, and `fault/` has a file for each kind of fault.
 //! `faultline_systems::load` reads a workload with its system file, and validates them together.
 
-mod check;
 mod clients;
 #[doc(hidden)]
 pub mod examples;
@@ -22,20 +21,11 @@ mod shape;
 mod system;
 mod target;
 mod trigger;
-pub mod units;
 mod weakness;
-mod work;
 
-pub use self::check::Check;
 pub use self::clients::{Routing, latest_generator};
 pub use self::expect::{GapMax, Progress, StableLatency, Staleness};
-pub use self::fault::{Amount, Shape, fault_schema};
-pub use self::fault::{
-    ClockChange, Connections, Cut, Direction, DirectoryEntries, Disk, DiskError, Distribution,
-    Disturbance, EcnMark, EndedBy, Fault, FileChange, FileDamage, FileOperation, Hook, Limit,
-    Members, Messages, Mode, Packets, Partition, PowerLoss, Restart, Starve, Strobe, TornWrite,
-    Transfer, Upgrade, Version, WhichClocks,
-};
+pub use self::fault::*;
 pub use self::file_pattern::FilePattern;
 pub use self::limits::NodeLimits;
 pub use self::maelstrom::{LatencyDistribution, MaelstromProgram, SetWorkload, Topology};
@@ -49,4 +39,6 @@ pub use self::system::{LinkKind, ReadPath, SystemFacts, SystemKind, SystemSectio
 pub use self::target::{NODES_MAX, Target, is_node_name};
 pub use self::trigger::{Behind, CaughtUp, MessageEvent, RunProgress, Trigger};
 pub use self::units::{duration_words, share_words};
-pub use self::work::{ObjectKind, Work};
+pub use crate::check::Check;
+pub use crate::kind::{ObjectKind, Profile, Work};
+pub use crate::yaml::units;

@@ -11,7 +11,6 @@ use schemars::{JsonSchema, json_schema};
 use serde::de::{self, SeqAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer};
 
-use super::check::Check;
 use super::clients::{Clients, Routing};
 use super::expect::{Copies, GapMax, Progress, StableLatency, Staleness};
 use super::fault::Fault;
@@ -20,14 +19,13 @@ use super::selection::Selection;
 use super::system::{LinkKind, SystemSection};
 use super::trigger::Trigger;
 use super::units;
-use super::work::{ObjectKind, Work};
+use crate::check::Check;
+use crate::kind::Work;
 use crate::yaml::{Drawn, Setting, schema};
 
 /// How long emptying queues may take, unless the workload says, without the time in which they stay
 /// empty.
 const DRAINS_WITHIN: Duration = Duration::from_secs(60);
-/// For how long queues of a broker must stay empty, unless the workload says.
-const REDELIVERS_WITHIN: Duration = Duration::from_secs(5);
 
 /// A workload file.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -158,7 +156,7 @@ impl Workload {
     /// Returns the checks that count only if they find something to judge.
     pub fn optional_checks(&self) -> Vec<Check> {
         let named = self.checks();
-        let optional = self.default_optional_checks().iter().copied();
+        let optional = self.default_optional_checks().into_iter();
         optional.filter(|check| !named.contains(check) && !self.leaves_out(*check)).collect()
     }
 
@@ -169,7 +167,7 @@ impl Workload {
         // These run wherever the messages between nodes can be read.
         let reads_wire = self.system.protocol().is_some();
         checks.extend(by_name.filter(|it| reads_wire && raft::OF_MESSAGES.contains(&it.name())));
-        [checks, self.default_optional_checks().to_vec()]
+        [checks, self.default_optional_checks()]
             .map(|checks| checks.into_iter().filter(|check| self.leaves_out(*check)).collect())
     }
 
@@ -191,7 +189,7 @@ impl Workload {
     /// checks wants no others.
     pub fn blind_checks(&self) -> Vec<Check> {
         let judged = self.checks();
-        let nodes = Check::DEFAULT.iter().chain(Check::OPTIONAL).copied();
+        let nodes = Check::of_nodes().into_iter().chain(Check::optional());
         let is_blind = |check: &Check| !judged.contains(check) && !self.leaves_out(*check);
         nodes.filter(|check| self.system.described.is_some() && is_blind(check)).collect()
     }
@@ -200,19 +198,19 @@ impl Workload {
     pub fn default_checks(&self) -> Vec<Check> {
         let of_objects = match self.expect.staleness {
             Some(_) => &[Check::BoundedStaleness],
-            None => Check::of_objects(self.workload.kind),
+            None => self.workload.kind.profile().checks,
         };
         let of_nodes = match &self.system.described {
-            None if self.system.is_reference() => Check::DEFAULT.to_vec(),
-            None => Check::of_described(false, false),
+            None if self.system.is_reference() => Check::of_nodes(),
+            None => Vec::new(),
             Some(file) => file.node_checks(),
         };
         let checks = of_objects.iter().copied().chain(of_nodes);
         checks.filter(|check| self.system.nodes > 1 || !check.compares_nodes()).collect()
     }
 
-    pub fn default_optional_checks(&self) -> &'static [Check] {
-        if self.system.is_reference() { Check::OPTIONAL } else { &[] }
+    pub fn default_optional_checks(&self) -> Vec<Check> {
+        if self.system.is_reference() { Check::optional() } else { Vec::new() }
     }
 
     fn leaves_out(&self, check: Check) -> bool {
@@ -236,11 +234,10 @@ impl Workload {
 
     /// Returns for how long a queue must stay empty before it counts as drained.
     pub fn quiet_time(&self) -> Duration {
-        let default = match self.workload.kind {
-            ObjectKind::Broker => REDELIVERS_WITHIN,
-            _ => Duration::ZERO,
-        };
-        self.expect.redelivers_within.unwrap_or(default)
+        self.expect
+            .redelivers_within
+            .or(self.workload.kind.profile().quiet_time)
+            .unwrap_or_default()
     }
 
     /// Whether the nodes have network namespaces of their own.

@@ -11,12 +11,12 @@ use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Deserializer, de};
 use serde_json::Value;
 
-use super::check::Check;
 use super::fault::DirectoryEntries;
 use super::limits::NodeLimits;
 use super::maelstrom::{LatencyDistribution, MaelstromProgram, SetWorkload, Topology};
 use super::protocol::Protocol;
 use super::units;
+use crate::check::Check;
 use crate::shipped::{READY_MADE, ReadyMade};
 use crate::yaml::schema;
 

@@ -2,12 +2,8 @@
 
 use checker::power::{Lie, Mutation};
 
-use super::{ObjectKind, Workload};
+use super::Workload;
 use crate::yaml::words;
-
-/// If a smaller share of the operations on registers read, most changes are replaced before anybody
-/// reads them.
-const READS_MIN: f64 = 0.25;
 
 impl Workload {
     /// Lists the mistakes that its operations can show, or the traces of our node.
@@ -43,26 +39,7 @@ impl Workload {
                  applicable mutations: {known}"
             ));
         }
-        if self.workload.kind != ObjectKind::Register {
-            return None;
-        }
-        let weights = self.workload.weights();
-        let sum = |counts: fn(&str) -> bool| -> u32 {
-            weights.iter().filter(|(name, _)| counts(name)).map(|(_, weight)| weight).sum()
-        };
-        let reads = f64::from(sum(|name| name == "read")) / f64::from(sum(|_| true).max(1));
-        if reads == 1.0 {
-            return Some(
-                "no operation changes state, so no response can be wrong; add writes".into(),
-            );
-        }
-        (reads < READS_MIN).then(|| {
-            let share = (100.0 * reads).round();
-            format!(
-                "{share} % of the operations are reads, so most writes are overwritten before \
-                 they are read; a `mix` with more reads would detect more bugs"
-            )
-        })
+        self.workload.kind.definition().weakness(&self.workload)
     }
 }
 

@@ -6,6 +6,7 @@ mod draw;
 mod kind;
 mod setting;
 mod spans;
+pub mod units;
 
 use std::path::Path;
 

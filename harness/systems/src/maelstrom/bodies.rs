@@ -13,6 +13,45 @@ use super::schema::{self, Type};
 use crate::Outcome;
 use crate::described::clients::bodies;
 
+/// The workload of Maelstrom whose messages a kind uses.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Api {
+    LinKv,
+    TxnListAppend,
+    TxnRwRegister,
+    Kafka,
+    /// `broadcast` or `g-set`.
+    Set,
+    PnCounter,
+    UniqueIds,
+    Echo,
+    /// Maelstrom has none, so programs get the messages of client adapters.
+    Adapter,
+}
+
+impl Api {
+    pub(crate) fn of(kind: ObjectKind) -> Self {
+        match kind {
+            ObjectKind::Register => Self::LinKv,
+            ObjectKind::ListAppend => Self::TxnListAppend,
+            ObjectKind::RwRegister => Self::TxnRwRegister,
+            ObjectKind::Stream => Self::Kafka,
+            ObjectKind::SetFull => Self::Set,
+            ObjectKind::PnCounter => Self::PnCounter,
+            ObjectKind::UniqueIds => Self::UniqueIds,
+            ObjectKind::Echo => Self::Echo,
+            ObjectKind::Counter
+            | ObjectKind::Set
+            | ObjectKind::Queue
+            | ObjectKind::Broker
+            | ObjectKind::Lock
+            | ObjectKind::Bank
+            | ObjectKind::Lease
+            | ObjectKind::Described(_) => Self::Adapter,
+        }
+    }
+}
+
 /// The messages of one workload.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Bodies {
@@ -24,14 +63,14 @@ impl Bodies {
     /// Returns the body of the request for an operation.
     pub(super) fn request(self, operation: &Operation) -> Value {
         let mut body = bodies::request(operation);
-        match self.kind {
-            ObjectKind::Register => body["key"] = numbered(&body["key"]),
-            ObjectKind::ListAppend | ObjectKind::RwRegister => {
+        match self.api() {
+            Api::LinKv => body["key"] = numbered(&body["key"]),
+            Api::TxnListAppend | Api::TxnRwRegister => {
                 for step in steps(&mut body) {
                     step[1] = numbered(&step[1]);
                 }
             }
-            ObjectKind::Stream => {
+            Api::Kafka => {
                 let text = |key: &str| numbered(&key.into()).to_string();
                 if let Some(key) = body["key"].as_str() {
                     body["key"] = text(key).into();
@@ -42,7 +81,7 @@ impl Bodies {
                 }
                 rename(&mut body, "offsets", text);
             }
-            ObjectKind::SetFull | ObjectKind::PnCounter => {
+            Api::Set | Api::PnCounter => {
                 let fields = body.as_object_mut().expect("a body is an object");
                 fields.remove("key");
                 if self.broadcasts()
@@ -51,7 +90,7 @@ impl Bodies {
                     return json!({ "type": "broadcast", "message": message });
                 }
             }
-            _ => {}
+            Api::UniqueIds | Api::Echo | Api::Adapter => {}
         }
         body
     }
@@ -78,19 +117,19 @@ impl Bodies {
         if let Err(why) = self.check(operation, &answer) {
             return malformed(operation, &why);
         }
-        match self.kind {
-            ObjectKind::ListAppend | ObjectKind::RwRegister => {
+        match self.api() {
+            Api::TxnListAppend | Api::TxnRwRegister => {
                 for step in steps(&mut answer) {
                     if let Some(number) = step.get(1).and_then(Value::as_u64) {
                         step[1] = format!("k{number}").into();
                     }
                     // No transaction writes 0. Many languages have it for a number that is missing.
-                    if self.kind == ObjectKind::RwRegister && step.get(2) == Some(&json!(0)) {
+                    if self.api() == Api::TxnRwRegister && step.get(2) == Some(&json!(0)) {
                         step[2] = Value::Null;
                     }
                 }
             }
-            ObjectKind::Stream => {
+            Api::Kafka => {
                 // Go writes null for an empty map.
                 if let Some(logs @ Value::Null) = answer.get_mut("msgs") {
                     *logs = json!({});
@@ -99,11 +138,11 @@ impl Bodies {
                     rename(&mut answer, field, |key| format!("k{key}"));
                 }
             }
-            ObjectKind::Register | ObjectKind::SetFull => {
+            Api::LinKv | Api::Set => {
                 return Outcome::ok(self.completion(operation, &answer));
             }
-            ObjectKind::UniqueIds => return Outcome::ok(scalar(&answer["id"])),
-            _ => {}
+            Api::UniqueIds => return Outcome::ok(scalar(&answer["id"])),
+            Api::PnCounter | Api::Echo | Api::Adapter => {}
         }
         bodies::classify(operation, &answer)
     }
@@ -112,10 +151,8 @@ impl Bodies {
     /// any type, so that the checker reports them.
     fn completion(self, operation: &Operation, answer: &Value) -> Value {
         let Some((field, _)) = self.result(operation) else { return operation.value() };
-        match (self.kind, &answer[field]) {
-            (ObjectKind::SetFull, elements) => {
-                elements.as_array().into_iter().flatten().map(scalar).collect()
-            }
+        match (self.api(), &answer[field]) {
+            (Api::Set, elements) => elements.as_array().into_iter().flatten().map(scalar).collect(),
             (_, Value::Null) => Value::Null,
             (_, value) => scalar(value),
         }
@@ -123,7 +160,7 @@ impl Bodies {
 
     /// Classifies an error. Only of a register does code 20, "key does not exist", tell the state.
     fn error(self, operation: &Operation, answer: &Value) -> Outcome {
-        if answer["code"] == 20 && self.is_of_maelstrom() && self.kind != ObjectKind::Register {
+        if answer["code"] == 20 && !matches!(self.api(), Api::LinKv | Api::Adapter) {
             let text = shortened(answer["text"].as_str().unwrap_or_default(), 200);
             return Outcome::unanswered(EventType::Fail, operation, format!("error 20: {text}"));
         }
@@ -133,7 +170,7 @@ impl Bodies {
     /// Checks the form of a response that is no error.
     fn check(self, operation: &Operation, answer: &Value) -> Result<(), String> {
         let result = self.result(operation);
-        if self.is_of_maelstrom() {
+        if self.api() != Api::Adapter {
             let request = self.request(operation);
             return schema::check(request["type"].as_str().unwrap_or_default(), result, answer);
         }
@@ -143,10 +180,10 @@ impl Bodies {
 
     /// Returns the field of an answer with what the operation returns.
     fn result(self, operation: &Operation) -> Option<(&'static str, Type)> {
-        Some(match (&operation.action, self.kind) {
+        Some(match (&operation.action, self.api()) {
             (Action::Read { .. }, _) if self.broadcasts() => ("messages", Type::List),
-            (Action::Read { .. }, ObjectKind::SetFull) => ("value", Type::List),
-            (Action::Read { .. }, ObjectKind::PnCounter) => ("value", Type::Integer),
+            (Action::Read { .. }, Api::Set) => ("value", Type::List),
+            (Action::Read { .. }, Api::PnCounter) => ("value", Type::Integer),
             (Action::Read { .. }, _) => ("value", Type::Any),
             (Action::Generate, _) => ("id", Type::Any),
             (Action::Echo(_), _) => ("echo", Type::Any),
@@ -158,18 +195,13 @@ impl Bodies {
         })
     }
 
-    /// Whether Maelstrom has a workload on such objects. Others have the messages of bridges.
-    fn is_of_maelstrom(self) -> bool {
-        use ObjectKind::{
-            Echo, ListAppend, PnCounter, Register, RwRegister, SetFull, Stream, UniqueIds,
-        };
-        [Echo, ListAppend, PnCounter, Register, RwRegister, SetFull, Stream, UniqueIds]
-            .contains(&self.kind)
+    fn api(self) -> Api {
+        Api::of(self.kind)
     }
 
     /// Whether nodes are told their neighbours.
     pub(super) fn broadcasts(self) -> bool {
-        self.kind == ObjectKind::SetFull && self.set_workload == SetWorkload::Broadcast
+        self.api() == Api::Set && self.set_workload == SetWorkload::Broadcast
     }
 }
 

@@ -29,6 +29,7 @@ use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
+pub(crate) use self::bodies::Api;
 use self::bodies::Bodies;
 use self::client::MaelstromClient;
 pub use self::links::MaelstromLinks;

@@ -31,6 +31,7 @@ use self::listening::Listening;
 pub use self::messages::MessageRelay;
 pub use self::operator::RaftOperator;
 pub use self::requests::json_of;
+pub(crate) use self::requests::unsupported;
 use super::{
     Client, KnownLeader, Launch, LogEnds, Members, Monitor, NodeStart, Operator, Program,
     ReadCounts, Setup, Status, Stop, System,

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use checker::history::EventType;
 use faultline_spec::plan::{Action, Micro, Operation};
+use faultline_spec::workload::ObjectKind;
 use node::client::{Request, Response};
 use node::kv::{Answer, Command, Object, Proposal, Query, Refusal, Step};
 use serde_json::{Value, json};
@@ -94,6 +95,22 @@ pub(super) fn request(operation: &Operation) -> StoreRequest {
         Action::Echo(_) | Action::Lease(_) | Action::Call { .. } => {
             unreachable!("our own node has neither echoes nor leases nor described objects")
         }
+    })
+}
+
+/// Returns why the reference node cannot serve a built-in kind, if it cannot.
+pub(crate) fn unsupported(kind: ObjectKind) -> Option<&'static str> {
+    kind.examples().iter().find_map(|example| match example.action {
+        Action::Publish(_) | Action::Receive(_) | Action::Ack(_) => {
+            Some("the reference node is not a message broker; try the built-in `kind: nats`")
+        }
+        Action::Lease(_) => Some(
+            "the reference node has no leases, only locks that do not expire: use `kind: lock`",
+        ),
+        Action::Echo(_) => {
+            Some("the reference node has no echo; use `kind: register` to test whether it responds")
+        }
+        _ => None,
     })
 }
 

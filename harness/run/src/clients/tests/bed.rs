@@ -9,7 +9,7 @@ use checker::properties::Options;
 use checker::verdict::Judgement;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::objects::ObjectFile;
-use faultline_spec::workload::{ObjectKind, Workload};
+use faultline_spec::workload::Workload;
 use faultline_systems::load::check_text;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -72,11 +72,8 @@ impl<'a> ToyRun<'a> {
     pub(super) fn check(&self) -> Judgement {
         let work = &self.workload.workload;
         let options = Options {
-            linearizable: work.kind == ObjectKind::SetFull && !work.is_eventual(),
-            eventual: work.kind == ObjectKind::SetFull && work.is_eventual(),
-            ttl: (work.kind == ObjectKind::Lease).then(|| work.ttl().as_nanos() as u64),
             redelivers_within: Some(self.workload.quiet_time().as_nanos() as u64),
-            ..Options::default()
+            ..work.checker_options(false)
         };
         let (model, object) = (work.model(), work.described.as_ref().map(ObjectFile::described));
         let options = JudgeOptions { model: Some(model), object, options, ..Default::default() };

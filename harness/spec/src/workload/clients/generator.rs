@@ -1,7 +1,6 @@
 //! What the generator of operations may do in a workload, beyond its mix.
 
 use crate::workload::shape::Workload;
-use crate::workload::work::ObjectKind;
 
 impl Workload {
     /// Whether clients do what they did in the first version of the generator.
@@ -11,13 +10,10 @@ impl Workload {
 
     /// Whether clients write the value 0, which programs tend to take for "nothing".
     pub fn writes_zero(&self) -> bool {
-        use ObjectKind::{ListAppend, Queue, Register, RwRegister, Stream};
-        let by_default = match self.workload.kind {
-            // Maelstrom begins these with 1, and its programs rely on that.
-            ListAppend | RwRegister | Stream if self.system.maelstrom.is_some() => false,
-            // These return one value or none, and a user's adapter may have 0 for none.
-            Register | RwRegister | Queue => self.system.file.is_none(),
-            _ => true,
+        let (kind, system) = (self.workload.kind.profile(), &self.system);
+        let by_default = match system.maelstrom.is_some() && kind.maelstrom_omits_zero {
+            true => false,
+            false => system.file.is_none() || !kind.has_optional_value,
         };
         self.may_write_zero() && self.workload.zero.unwrap_or(by_default)
     }
@@ -27,7 +23,7 @@ impl Workload {
         let work = &self.workload;
         let writes = work.weights().iter().any(|(name, weight)| *name == "write" && *weight > 0);
         let is_open = self.may_write_zero() && work.zero.is_none() && !self.writes_zero();
-        work.kind == ObjectKind::Register && writes && is_open
+        work.kind.profile().overwrites && writes && is_open
     }
 
     /// An initial value may be 0, and the files of nodes do not show which 0 is a write.

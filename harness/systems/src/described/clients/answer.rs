@@ -1,69 +1,14 @@
 //! Operations as system files see them, and what they returned as histories record it.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use checker::history::EventType;
-use faultline_spec::plan::{Action, Consumer, Lease, LeaseStep, Micro, Operation};
+use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
 use faultline_spec::template::Scope;
 use faultline_spec::workload::ObjectKind;
 use serde_json::{Value, json};
 
 use crate::Outcome;
-
-/// Returns an example of each operation on a kind of object. Those that a system file must be able
-/// to tell apart have several.
-pub(super) fn examples(kind: ObjectKind) -> Vec<Operation> {
-    let read = || Action::Read { missing: Value::Null };
-    let key = || "k0".to_string();
-    let insert = |tells| Action::Insert { element: 1, tells };
-    let transaction = |own| Action::Transaction(vec![Micro::Read { key: key() }, own]);
-    let actions = match kind {
-        ObjectKind::Register => vec![
-            read(),
-            Action::Write(1),
-            Action::Cas { old: None, new: 2 },
-            Action::Cas { old: Some(1), new: 2 },
-        ],
-        ObjectKind::Counter | ObjectKind::PnCounter => vec![read(), Action::Add(1)],
-        ObjectKind::SetFull => vec![read(), insert(false)],
-        ObjectKind::Set => vec![read(), insert(true), Action::Remove(1), Action::Contains(1)],
-        ObjectKind::Queue => vec![Action::Enqueue(1), Action::Dequeue],
-        ObjectKind::Broker => vec![
-            Action::Publish(1),
-            Action::Receive(Consumer::Acknowledges),
-            Action::Ack(json!("1")),
-        ],
-        ObjectKind::Lock => vec![Action::Acquire("c0".into()), Action::Release("c0".into())],
-        ObjectKind::ListAppend => vec![transaction(Micro::Append { key: key(), element: 1 })],
-        ObjectKind::RwRegister => vec![transaction(Micro::Write { key: key(), value: 1 })],
-        ObjectKind::Bank => vec![
-            Action::ReadAccounts(2),
-            Action::Transfer { from: 0, to: 1, amount: 1 },
-            Action::FillAccounts { accounts: 2, balance: 1 },
-        ],
-        ObjectKind::UniqueIds => vec![Action::Generate],
-        ObjectKind::Echo => vec![Action::Echo("message 1".into())],
-        ObjectKind::Stream => vec![
-            Action::Send(1),
-            Action::Poll { from: json!(0) },
-            Action::Commit(json!(0)),
-            Action::Committed,
-        ],
-        ObjectKind::Lease => [LeaseStep::Acquire, LeaseStep::Renew, LeaseStep::Release]
-            .map(|step| {
-                let (owner, ttl) = ("c0-1".into(), Duration::from_secs(2));
-                Action::Lease(Lease { step, owner, ttl })
-            })
-            .into(),
-        // Only the file of the object knows its operations.
-        ObjectKind::Described(_) => vec![],
-    };
-    let has_key =
-        !matches!(kind, ObjectKind::ListAppend | ObjectKind::RwRegister | ObjectKind::UniqueIds);
-    let operation = |action| Operation { key: has_key.then(key), action };
-    actions.into_iter().map(operation).collect()
-}
 
 /// Whether the history records what an operation returned. A lease may have no token.
 pub(super) fn returns_value(kind: ObjectKind, operation: &str) -> bool {
@@ -80,7 +25,7 @@ pub(super) fn returns_value(kind: ObjectKind, operation: &str) -> bool {
         "generate",
         "echo",
     ];
-    kind != ObjectKind::Lease && operations.contains(&operation)
+    operations.contains(&operation) && !kind.has_action(|action| matches!(action, Action::Lease(_)))
 }
 
 /// Adds the names of an operation to those that templates can use.
@@ -259,6 +204,7 @@ fn transaction(steps: &[Micro], returned: &Value) -> Option<Value> {
 
 #[cfg(test)]
 mod tests {
+    use faultline_spec::plan::Consumer;
     use faultline_spec::template::Template;
 
     use super::*;
@@ -314,13 +260,8 @@ mod tests {
 
     #[test]
     fn system_files_can_use_what_each_operation_has() {
-        use ObjectKind::{
-            Bank, Broker, Counter, Echo, Lease, ListAppend, Lock, Queue, Register, RwRegister, Set,
-            SetFull, Stream, UniqueIds,
-        };
-        let objects = [Register, Counter, Set, SetFull, Queue, Broker, Lock, Stream, Lease, Bank];
-        for kind in objects.into_iter().chain([ListAppend, RwRegister, UniqueIds, Echo]) {
-            for operation in examples(kind) {
+        for kind in ObjectKind::BUILT_IN {
+            for operation in kind.examples() {
                 let scope = with_operation(&Scope::default(), &operation);
                 let names = serde_json::to_value(&scope).unwrap();
                 for name in names.as_object().unwrap().keys() {

@@ -25,8 +25,7 @@ use faultline_spec::template::{Scope, Template};
 use faultline_spec::workload::ObjectKind;
 use faultline_spec::yaml::{nearest, schema};
 use schemars::json_schema;
-use serde::de::value::{Error as ValueError, StrDeserializer};
-use serde::de::{DeserializeSeed, Error, IntoDeserializer, MapAccess, Visitor};
+use serde::de::{DeserializeSeed, Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, json};
 
@@ -108,7 +107,7 @@ fn asked<'a>(requests: &'a Operations, f: &str) -> Option<&'a Asked<Rules>> {
 impl ClientSpec {
     /// Checks whether objects of this kind can be had at all.
     pub(crate) fn offers(&self, kind: ObjectKind) -> Result<(), String> {
-        let is_described = matches!(kind, ObjectKind::Described(_));
+        let is_described = kind.is_custom();
         let operations = match self {
             Self::Requests(_) | Self::Bridge(_) if is_described => return Ok(()),
             Self::Redis(_) | Self::Postgres(_) if is_described => {
@@ -117,15 +116,15 @@ impl ClientSpec {
                     "`{name}` needs a request for each operation, or a client adapter"
                 ));
             }
-            Self::Postgres(_) if matches!(kind, ObjectKind::Lease | ObjectKind::Echo) => {
+            Self::Postgres(_) if kind.has_action(postgres::lacks) => {
                 return Err(format!("PostgreSQL has no `{}`", kind.name()));
             }
             Self::Requests(operations) => operations,
             Self::Bridge(_) | Self::Redis(_) | Self::Postgres(_) => return Ok(()),
         };
-        let mut of_kind: Vec<_> = answer::examples(kind).iter().map(Operation::f).collect();
+        let mut of_kind: Vec<_> = kind.examples().iter().map(Operation::f).collect();
         of_kind.dedup();
-        let of_broker = answer::examples(ObjectKind::Broker);
+        let of_broker = ObjectKind::Broker.examples();
         match operations.keys().find(|name| !of_kind.contains(name)) {
             Some(name) => Err(format!(
                 "`{}` has no operation `{name}`; it has {}{}",
@@ -178,7 +177,7 @@ impl ClientSpec {
     ) -> Vec<(&'static str, Result<(), String>)> {
         match self {
             Self::Requests(operations) => {
-                let examples = answer::examples(kind).into_iter();
+                let examples = kind.examples().into_iter();
                 let tried = examples.filter_map(|example| {
                     Some((example.f(), try_example(operations, scope, &example)?))
                 });
@@ -216,7 +215,7 @@ impl ClientSpec {
             Self::Redis(_) => Some(redis::shown(example)),
             Self::Bridge(_) | Self::Postgres(_) => None,
         };
-        let examples = answer::examples(kind);
+        let examples = kind.examples();
         let performed = examples.iter().filter(|example| self.performs(example.f()));
         performed.filter_map(|example| Some((example.f(), shown(example)?))).collect()
     }
@@ -274,9 +273,8 @@ impl<'de> Visitor<'de> for KindsVisitor {
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
         let mut kinds = BTreeMap::new();
         while let Some(name) = map.next_key::<String>()? {
-            let known: Result<ObjectKind, A::Error> =
-                ObjectKind::deserialize(name.as_str().into_deserializer());
-            let kind = known.unwrap_or_else(|_| ObjectKind::Described(lasting(&name)));
+            let known = ObjectKind::named(&name);
+            let kind = known.unwrap_or_else(|| ObjectKind::Described(lasting(&name)));
             let spec = map.next_value_seed(SpecOf(kind))?;
             if let Some(meant) = misspelt_kind(&name, &spec) {
                 let message = format!("unknown field `{name}`, expected `{meant}`");
@@ -291,16 +289,11 @@ impl<'de> Visitor<'de> for KindsVisitor {
 /// Returns the built-in kind that a name almost is, if all requests are of its operations. Any
 /// other name is that of an object that a file describes.
 fn misspelt_kind(name: &str, spec: &ClientSpec) -> Option<String> {
-    let kind = |name: &str| {
-        let name: StrDeserializer<'_, ValueError> = name.into_deserializer();
-        ObjectKind::deserialize(name)
-    };
-    // The error lists all kinds.
-    let error = kind(name).err()?.to_string();
-    let meant = nearest(name, error.split('`').skip(3).step_by(2))?;
+    // A built-in name is nearest to itself, and so contains what is meant.
+    let meant = nearest(name, ObjectKind::BUILT_IN.iter().map(|kind| kind.name()))?;
     let is_meant = !name.contains(meant)
         && matches!(spec, ClientSpec::Requests(_))
-        && spec.offers(kind(meant).ok()?).is_ok();
+        && spec.offers(ObjectKind::named(meant)?).is_ok();
     is_meant.then(|| meant.to_string())
 }
 
@@ -333,7 +326,7 @@ impl<'de> Visitor<'de> for SpecOf {
         let mut adapter = None;
         let mut operations = BTreeMap::new();
         while let Some(key) = map.next_key::<String>()? {
-            let is_described = matches!(self.0, ObjectKind::Described(_));
+            let is_described = self.0.is_custom();
             let known = KEYS.into_iter().find(|known| *known == key);
             let known = known.or_else(|| is_described.then(|| lasting(&key)));
             match known.ok_or_else(|| A::Error::unknown_field(&key, &KEYS))? {

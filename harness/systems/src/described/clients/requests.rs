@@ -46,14 +46,14 @@ impl Rules {
     }
 
     pub(super) fn check(&self, kind: ObjectKind, operation: &str) -> Result<(), String> {
-        if self.revision.is_some() && (kind, operation) != (ObjectKind::Register, "read") {
+        let has_cas = kind.has_action(|action| matches!(action, Action::Cas { .. }));
+        if self.revision.is_some() && !(operation == "read" && has_cas) {
             return Err(format!(
                 "`{operation}` cannot return a `revision`: only the `read` of a `register` can"
             ));
         }
         // The file of a described object says which of its operations have results.
-        let is_built_in = !matches!(kind, ObjectKind::Described(_));
-        match is_built_in && returns_value(kind, operation) && !self.tells_value() {
+        match !kind.is_custom() && returns_value(kind, operation) && !self.tells_value() {
             true => Err(format!("`{operation}` needs `value`, its result")),
             false => Ok(()),
         }

@@ -47,7 +47,10 @@ fn missing_duplicate_and_conflicting_keys_are_reported() {
     check(
         "kill: { node: any }",
         "kill: { node: any }\n        pause: { node: any }",
-        "17:9: expected exactly one of `partition`, `packets`, `connections`, `messages`, `kill`, `power_loss`, `terminate`, `restart`, `pause`, `starve`, `limit`, `clock`, `upgrade`, `wipe`, `replace`, `members`, `transfer`, `hook`, `damage`, `disk`",
+        &format!(
+            "17:9: expected exactly one of `{}`",
+            faultline_spec::workload::Fault::KINDS.join("`, `")
+        ),
     );
     check(
         "isolate: leader",

@@ -32,7 +32,7 @@ impl Validation<'_> {
     fn named_check(&mut self, path: &[Segment], check: Check) {
         let kind = self.workload.workload.kind;
         let message = format!("`{}` does not apply to `kind: {}`", check.name(), kind.name());
-        self.require(check.fits(kind), path, message);
+        self.require(check.fits(self.workload.workload.model()), path, message);
         self.traced(path, check);
         let message = format!("`{}` compares nodes, and there is only one", check.name());
         let is_comparable = check != Check::StateDigests || self.workload.system.nodes > 1;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use checker::power::Mutation;
-use faultline_spec::workload::{Check, Floors, GapMax, ObjectKind, Progress, Routing, Staleness};
+use faultline_spec::workload::{Check, Floors, GapMax, Progress, Routing, Staleness};
 use faultline_spec::yaml::{Diagnostic, Segment, suggest};
 
 use super::Validation;
@@ -86,7 +86,7 @@ impl Validation<'_> {
         self.require(sees_disks, &path, "cannot observe the disks of an existing cluster");
         let kind = self.workload.workload.kind;
         let message = format!("cannot identify the writes of a {} in files", kind.name());
-        self.require(kind.writes_numbers(), &path, message);
+        self.require(kind.profile().writes_numbers, &path, message);
     }
 
     /// Refuses limits for queues where there are none, unless the seed draws the objects.
@@ -122,7 +122,7 @@ impl Validation<'_> {
         let path = path!["expect", "staleness"];
         let is_limited = time.is_some() || versions.is_some();
         self.require(is_limited, &path, "no limit is set: write `staleness: { time: 2s }`");
-        let is_register = self.workload.workload.kind == ObjectKind::Register;
+        let is_register = Check::BoundedStaleness.fits(self.workload.workload.model());
         self.require(is_register, &path, "stale reads can be allowed only for `kind: register`");
         let is_judged = self.workload.checks().contains(&Check::BoundedStaleness);
         self.require(is_judged, &path, "this limit needs `bounded-staleness` in `checks`");
@@ -133,7 +133,7 @@ impl Validation<'_> {
         let path = path!["expect", "stable_latency"];
         let is_limited = limits.limits().next().is_some();
         self.require(is_limited, &path, "no limit is set: write `stable_latency: { max: 600ms }`");
-        let is_set = self.workload.workload.kind == ObjectKind::SetFull;
+        let is_set = Check::SetFull.fits(self.workload.workload.model());
         self.require(is_set, &path, "`stable_latency` applies only to `kind: set-full`");
         let is_judged = self.workload.checks().contains(&Check::SetFull);
         self.require(is_judged, &path, "this limit needs `set-full` in `checks`");

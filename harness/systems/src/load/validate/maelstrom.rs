@@ -1,9 +1,10 @@
 //! Validates what a workload says of a program for Maelstrom.
 
-use faultline_spec::workload::{ObjectKind, Target};
+use faultline_spec::workload::Target;
 use faultline_spec::yaml::Segment;
 
 use super::Validation;
+use crate::maelstrom::Api;
 use crate::maelstrom::names::{is_client, is_service};
 
 /// The longest name of a node, in bytes. It names files, too.
@@ -23,8 +24,8 @@ impl Validation<'_> {
         let message = "`links` does not apply to Maelstrom programs";
         self.require(system.links.is_none(), &path!["system", "links"], message);
         let work = &self.workload.workload;
-        let is_set = work.kind == ObjectKind::SetFull;
-        let exists_once = is_set || work.kind == ObjectKind::PnCounter;
+        let is_set = Api::of(work.kind) == Api::Set;
+        let exists_once = is_set || Api::of(work.kind) == Api::PnCounter;
         let message = "this Maelstrom workload has a single object: set `keys: 1`";
         self.require(!exists_once || work.keys == 1, &path!["workload", "keys"], message);
         let message =

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use faultline_spec::workload::{Fault, NODES_MAX, ObjectKind, Workload, latest_generator};
+use faultline_spec::workload::{Fault, NODES_MAX, Workload, latest_generator};
 use faultline_spec::yaml::{Diagnostic, Node, Segment, suggest};
 
 /// The most nodes of a program for Maelstrom, which are small.
@@ -11,10 +11,6 @@ const SMALL_NODES_MAX: u32 = 100;
 const CLIENTS_MAX: u32 = 1_000;
 /// The maximum number of runs that a workload can ask for.
 const RUNS_MAX: u32 = 10_000;
-const KEYS_MAX: u32 = 100_000;
-/// The range of the time to live of a lease. The final reads wait until the last one has expired.
-const TTL_MIN: Duration = Duration::from_millis(100);
-const TTL_MAX: Duration = Duration::from_secs(5);
 /// The longest run with faults.
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 /// The maximum of `retry_for`, because an unanswered operation can delay the end of a run this
@@ -74,7 +70,6 @@ macro_rules! path {
 mod checks;
 mod expectations;
 mod faults;
-mod initial;
 mod maelstrom;
 mod support;
 mod system;
@@ -167,73 +162,15 @@ impl Validation<'_> {
 
     fn work(&mut self) {
         let work = &self.workload.workload;
-        let is_given = work.kind != ObjectKind::Described("");
-        let message =
-            "no object is specified: set `kind: register` or another kind, or `object: FILE`";
-        self.require(is_given, &path!["workload"], message);
-        let keys = path!["workload", "keys"];
-        self.require(work.keys > 0, &keys, "at least one key is needed");
-        self.require(work.keys <= KEYS_MAX, &keys, format!("at most {KEYS_MAX} keys"));
         self.mix();
-        self.initial();
-        self.generator();
-        let name = work.kind.name();
-        for (key, value, range) in [
-            ("elements", work.elements, 1..=10_000),
-            ("txn_length", work.txn_length, 1..=64),
-            ("writes_per_key", work.writes_per_key, 1..=u32::MAX),
-            ("active_keys", work.active_keys, 1..=KEYS_MAX),
-            ("accounts", work.accounts, 2..=1_000),
-            ("balance", work.balance, 1..=1_000_000),
-        ] {
-            let Some(value) = value else { continue };
-            let path = path!["workload", key];
-            let belongs = work.kind.options().contains(&key);
-            self.require(belongs, &path, format!("`{key}` does not apply to `kind: {name}`"));
-            let (least, most) = (range.start(), range.end());
-            self.require(range.contains(&value), &path, format!("must be from {least} to {most}"));
+        for (keys, message) in work.objections() {
+            self.require(false, &[&path!["workload"], &keys[..]].concat(), message);
         }
-        let belongs = work.consistency.is_none() || work.kind.options().contains(&"consistency");
-        let message = format!("`consistency` does not apply to `kind: {name}`");
-        self.require(belongs, &path!["workload", "consistency"], message);
-        let belongs = work.delivery.is_none() || work.kind == ObjectKind::Broker;
-        let message = format!("`delivery` does not apply to `kind: {name}`");
-        self.require(belongs, &path!["workload", "delivery"], message);
-        for (key, is_given) in
-            [("eventual", work.eventual), ("grow_only", work.grow_only), ("commits", work.commits)]
-        {
-            let belongs = !is_given || work.kind.options().contains(&key);
-            let message = format!("`{key}` does not apply to `kind: {name}`");
-            self.require(belongs, &path!["workload", key], message);
+        if let Some(setup) = work.setup() {
+            let early = self.workload.system.first_election_timeout.is_some();
+            let message = format!("{setup} before the first fault, which needs a leader");
+            self.require(!early, &path!["system", "first_election_timeout"], message);
         }
-        for (key, value) in [("ttl", work.ttl), ("drift", work.drift)] {
-            let path = path!["workload", key];
-            let belongs = value.is_none() || work.kind.options().contains(&key);
-            self.require(belongs, &path, format!("`{key}` does not apply to `kind: {name}`"));
-        }
-        let is_possible = (TTL_MIN..=TTL_MAX).contains(&work.ttl());
-        self.require(is_possible, &path!["workload", "ttl"], "must be from 100ms to 5s");
-        let is_short = work.drift.is_none_or(|drift| drift < work.ttl());
-        self.require(
-            is_short,
-            &path!["workload", "drift"],
-            "must be shorter than the time to live",
-        );
-        let early = self.workload.system.first_election_timeout.is_some();
-        let message = "accounts are funded before the first fault, which needs a leader";
-        let path = path!["system", "first_election_timeout"];
-        self.require(work.kind != ObjectKind::Bank || !early, &path, message);
-    }
-
-    /// Refuses options of the generator that would have no effect.
-    fn generator(&mut self) {
-        let work = &self.workload.workload;
-        let is_used = work.active_keys.is_none() || work.writes_per_key.is_some();
-        let message = "`active_keys` needs `writes_per_key`";
-        self.require(is_used, &path!["workload", "active_keys"], message);
-        let has_values = work.kind.writes_numbers() || work.kind == ObjectKind::PnCounter;
-        let message = format!("`zero` does not apply to `kind: {}`", work.kind.name());
-        self.require(work.zero.is_none() || has_values, &path!["workload", "zero"], message);
         let is_possible = work.zero != Some(true) || self.workload.writes_zero();
         let message = "clients never write 0 with `initial`, `copies` or `generator: 1`";
         self.require(is_possible, &path!["workload", "zero"], message);

@@ -6,9 +6,6 @@ use checker::properties::raft;
 use faultline_spec::plan::{final_steps, preparations};
 use faultline_spec::workload::{Check, LinkKind, ObjectKind, SystemSection, Work};
 use faultline_spec::yaml::{Diagnostic, Segment, suggest};
-use serde::Deserialize;
-use serde::de::IntoDeserializer;
-use serde::de::value::{Error, StrDeserializer};
 
 use super::Validation;
 use super::support::unreadable;
@@ -59,20 +56,12 @@ impl Validation<'_> {
         let message = "the reference node supports only built-in objects (`kind`): an `object` \
              needs a system file";
         self.require(!is_described, &path!["workload", "object"], message);
-        let is_broker = self.workload.workload.kind == ObjectKind::Broker;
-        let message = "the reference node is not a message broker; try the built-in `kind: nats`";
-        self.require(!is_broker, &path!["workload", "kind"], message);
-        let has_leases = self.workload.workload.kind == ObjectKind::Lease;
-        let message =
-            "the reference node has no leases, only locks that do not expire: use `kind: lock`";
-        self.require(!has_leases, &path!["workload", "kind"], message);
+        if let Some(message) = crate::raft::unsupported(self.workload.workload.kind) {
+            self.require(false, &path!["workload", "kind"], message);
+        }
         let message =
             "the reference node does not store consumer offsets: `commits` needs another system";
         self.require(!self.workload.workload.commits, &path!["workload", "commits"], message);
-        let is_echo = self.workload.workload.kind == ObjectKind::Echo;
-        let message =
-            "the reference node has no echo; use `kind: register` to test whether it responds";
-        self.require(!is_echo, &path!["workload", "kind"], message);
     }
 
     /// Refuses what needs nodes that the harness starts.
@@ -177,9 +166,7 @@ impl Validation<'_> {
             None => (*kind, path!["workload", "kind"]),
             Some(_) => (*kind, path!["workload", "object"]),
         };
-        let name: StrDeserializer<'_, Error> = kind.name().into_deserializer();
-        let is_taken = ObjectKind::deserialize(name);
-        if described.is_some() && is_taken.is_ok_and(|taken: ObjectKind| taken != kind) {
+        if kind.is_custom() && ObjectKind::named(kind.name()).is_some() {
             let message = format!(
                 "`{kind}` is a built-in kind: give the object another `name`",
                 kind = kind.name()

@@ -85,7 +85,8 @@ pub(super) struct PostgresSession {
     connection: Connection,
     /// The isolation level of every transaction, in SQL.
     isolation: &'static str,
-    kind: ObjectKind,
+    /// Whether transactions read lists, and not registers.
+    has_lists: bool,
     /// Whether a COMMIT was sent and not answered. Everything before it is rolled back.
     is_committing: bool,
 }
@@ -99,6 +100,16 @@ enum Done {
 }
 
 use Done::{Forbidden, Returned};
+
+/// Whether an action rules out its kind for PostgreSQL.
+pub(super) fn lacks(action: &Action) -> bool {
+    matches!(action, Action::Lease(_) | Action::Echo(_))
+}
+
+fn appends(action: &Action) -> bool {
+    let is_append = |step: &Micro| matches!(step, Micro::Append { .. });
+    matches!(action, Action::Transaction(steps) if steps.iter().any(is_append))
+}
 
 #[async_trait]
 impl Session for PostgresSession {
@@ -115,7 +126,12 @@ impl Session for PostgresSession {
             if text(&last).is_none() {
                 connection.query(TABLES).await?;
             }
-            Ok(Self { connection, isolation, kind: *kind, is_committing: false })
+            Ok(Self {
+                connection,
+                isolation,
+                has_lists: kind.has_action(appends),
+                is_committing: false,
+            })
         };
         opened.await.map_err(|failure| describe(&failure))
     }
@@ -293,7 +309,7 @@ impl PostgresSession {
         for step in steps {
             let mut result = step.value();
             match step {
-                Micro::Read { key } if self.kind == ObjectKind::ListAppend => {
+                Micro::Read { key } if self.has_lists => {
                     result[2] = self.list(key).await?;
                 }
                 Micro::Read { key } => result[2] = json!(self.register(key).await?),

@@ -205,8 +205,8 @@ async fn configure(operator: &mut Connection, setting: &str) {
 async fn commit_that_answers_rollback_is_a_failure() {
     let Some(server) = RealServer::postgres() else { return };
     let connection = operator(&server).await;
-    let (isolation, kind) = ("serializable", ObjectKind::Register);
-    let mut session = PostgresSession { connection, isolation, kind, is_committing: false };
+    let (isolation, has_lists) = ("serializable", false);
+    let mut session = PostgresSession { connection, isolation, has_lists, is_committing: false };
     let failed = session.connection.query("begin; select 1 / 0").await.unwrap_err();
     assert!(describe(&failed).starts_with("22012"), "{failed:?}");
     let operation = Operation::on("k", Action::Write(1));

@@ -209,6 +209,27 @@ impl Operation {
     }
 }
 
+/// An operation after all faults have been healed.
+#[derive(Clone, Debug, PartialEq)]
+pub struct FinalStep {
+    /// The operation, retried until it is answered.
+    pub operation: Operation,
+    /// How often to repeat it, until it returns nothing.
+    pub times: usize,
+}
+
+impl FinalStep {
+    /// Creates a step that empties a queue.
+    pub(super) fn drain(key: &str, take: Action) -> Self {
+        Self { operation: Operation::on(key, take), times: usize::MAX }
+    }
+
+    /// Whether it empties a queue, however long that is.
+    pub fn drains(&self) -> bool {
+        self.times == usize::MAX
+    }
+}
+
 impl Micro {
     /// Returns the step as the invocation records it.
     pub fn value(&self) -> Value {

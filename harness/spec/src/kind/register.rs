@@ -1,0 +1,93 @@
+//! `kind: register`
+
+use checker::models::Model;
+use serde_json::Value;
+
+use super::generator::key_name;
+use super::{Action, FinalStep, Generator, Initial, Kind, Operation, Profile, Work, on, once};
+use crate::check::Check;
+
+/// The share of successful `cas` after which the client sends one that must be refused.
+const WRONG_CAS: f64 = 0.5;
+/// If a smaller share of the operations read, most changes are replaced before anybody reads them.
+const READS_MIN: f64 = 0.25;
+const READ: Action = Action::Read { missing: Value::Null };
+
+pub(super) struct Register;
+
+impl Kind for Register {
+    fn profile(&self) -> Profile {
+        Profile {
+            keys: &["zero"],
+            initial: Initial::Number(read, |key, value| Operation::on(key, Action::Write(value))),
+            writes_numbers: true,
+            overwrites: true,
+            has_optional_value: true,
+            ..Profile::new(Model::CasRegister, &["read", "write", "cas"], &[Check::Linearizable])
+        }
+    }
+
+    fn generate(&self, generator: &mut Generator) -> Operation {
+        // The first keys are used often and the last rarely. Clients contend for the first, and a
+        // wrong value of the last stays until somebody reads it.
+        let keys = 1 + generator.random.below(generator.planned_keys());
+        let key = key_name(generator.random.below(keys));
+        let action = match generator.f() {
+            "read" => READ,
+            "write" => Action::Write(generator.value()),
+            _ => Action::Cas { old: None, new: generator.value() },
+        };
+        Operation::on(key, action)
+    }
+
+    fn final_steps(&self, _: &Work, key: &str, _: usize) -> Vec<FinalStep> {
+        once([read(key)])
+    }
+
+    fn examples(&self, key: &str) -> Vec<Operation> {
+        let cas = |old| Action::Cas { old, new: 2 };
+        on(key, [READ, Action::Write(1), cas(None), cas(Some(1))])
+    }
+
+    fn model(&self, work: &Work) -> Model {
+        if work.weight("cas") == 0 { Model::Register } else { Model::CasRegister }
+    }
+
+    fn weakness(&self, work: &Work) -> Option<String> {
+        let all: u32 = work.weights().iter().map(|(_, weight)| weight).sum();
+        let reads = f64::from(work.weight("read")) / f64::from(all.max(1));
+        if reads == 1.0 {
+            return Some(
+                "no operation changes state, so no response can be wrong; add writes".into(),
+            );
+        }
+        (reads < READS_MIN).then(|| {
+            let share = (100.0 * reads).round();
+            format!(
+                "{share} % of the operations are reads, so most writes are overwritten before \
+                 they are read; a `mix` with more reads would detect more bugs"
+            )
+        })
+    }
+}
+
+/// A `cas` that must be refused. It follows one that succeeded.
+#[derive(Clone, Copy, Debug)]
+pub struct WrongCas {
+    /// The value that it expects. Without one, it expects the value that was just replaced.
+    pub never_written: Option<i64>,
+    pub new: i64,
+}
+
+impl Generator {
+    pub(crate) fn wrong_cas(&mut self) -> Option<WrongCas> {
+        (self.extras.provokes_refusals && self.extras.random.chance(WRONG_CAS)).then(|| WrongCas {
+            never_written: (self.extras.random.below(3) == 0).then(|| self.value()),
+            new: self.value(),
+        })
+    }
+}
+
+fn read(key: &str) -> Operation {
+    Operation::on(key, READ)
+}

@@ -1,0 +1,78 @@
+//! What the kinds with transactions share.
+
+use checker::models::Model;
+
+use super::generator::key_name;
+use super::{
+    Action, FinalStep, Generator, Kind, Micro, Objections, Operation, Profile, Work, once,
+};
+use crate::check::Check;
+
+/// A kind whose operations are transactions of reads and one type of write.
+pub(super) trait Transactional {
+    fn profile() -> Profile;
+
+    fn write(key: String, value: i64) -> Micro;
+
+    /// Returns a transaction that only writes.
+    fn write_alone(key: &str, value: i64) -> Operation {
+        transaction(vec![Self::write(key.into(), value)])
+    }
+}
+
+impl<T: Transactional> Kind for T {
+    fn profile(&self) -> Profile {
+        <T as Transactional>::profile()
+    }
+
+    fn generate(&self, generator: &mut Generator) -> Operation {
+        let length = 1 + generator.random.below(generator.work.txn_length.unwrap_or(4).into());
+        let step = |_| match (active_key(generator), generator.f()) {
+            (key, "r") => Micro::Read { key },
+            (key, _) => T::write(key, generator.value()),
+        };
+        transaction((0..length).map(step).collect())
+    }
+
+    fn final_steps(&self, _: &Work, key: &str, _: usize) -> Vec<FinalStep> {
+        once([read(key)])
+    }
+
+    fn examples(&self, key: &str) -> Vec<Operation> {
+        vec![transaction(vec![Micro::Read { key: key.into() }, T::write(key.into(), 1)])]
+    }
+
+    fn functions(&self, _: &Work) -> Vec<(&'static str, u32)> {
+        vec![("txn", 1)]
+    }
+
+    fn validate(&self, work: &Work, objections: &mut Objections) {
+        objections.within("txn_length", work.txn_length, 1..=64);
+        objections.key_rotation(work);
+    }
+}
+
+pub(super) fn profile(model: Model, mix: &'static [&'static str]) -> Profile {
+    Profile {
+        keys: &["zero", "txn_length", "consistency", "writes_per_key", "active_keys"],
+        writes_numbers: true,
+        maelstrom_omits_zero: true,
+        ..Profile::new(model, mix, &[Check::StrictSerializable])
+    }
+}
+
+pub(super) fn read(key: &str) -> Operation {
+    transaction(vec![Micro::Read { key: key.into() }])
+}
+
+fn transaction(steps: Vec<Micro>) -> Operation {
+    Operation { key: None, action: Action::Transaction(steps) }
+}
+
+/// Draws one of the active keys. All clients move over the keys at the same pace, so that every key
+/// meets contention and no list grows without bound.
+fn active_key(generator: &mut Generator) -> String {
+    let (keys, active) = (generator.planned_keys(), u64::from(generator.work.active_keys()));
+    let first = (keys - active) * generator.drawn.min(generator.expected) / generator.expected;
+    key_name(first + generator.random.below(active))
+}

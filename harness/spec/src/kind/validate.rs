@@ -1,0 +1,119 @@
+//! Validates the keys of the section `workload`.
+
+use std::ops::RangeInclusive;
+
+use serde_json::Value;
+
+use super::work::undecided;
+use super::{Initial, Work};
+use crate::yaml::Segment;
+
+const KEYS_MAX: u32 = 100_000;
+
+/// Errors, each with its path in the section.
+#[derive(Default)]
+pub(crate) struct Objections(Vec<(Vec<Segment>, String)>);
+
+impl Objections {
+    pub(super) fn require(&mut self, holds: bool, path: &[&str], message: impl Into<String>) {
+        if !holds {
+            self.0.push((path.iter().map(|key| Segment::from(*key)).collect(), message.into()));
+        }
+    }
+
+    pub(super) fn within(&mut self, key: &str, value: Option<u32>, range: RangeInclusive<u32>) {
+        let message = format!("must be from {} to {}", range.start(), range.end());
+        self.require(value.is_none_or(|value| range.contains(&value)), &[key], message);
+    }
+
+    /// Validates the keys that retire full objects.
+    pub(super) fn key_rotation(&mut self, work: &Work) {
+        let is_used = work.active_keys.is_none() || work.writes_per_key.is_some();
+        self.require(is_used, &["active_keys"], "`active_keys` needs `writes_per_key`");
+        self.within("writes_per_key", work.writes_per_key, 1..=u32::MAX);
+        self.within("active_keys", work.active_keys, 1..=KEYS_MAX);
+    }
+}
+
+impl Work {
+    /// Returns the errors of the section, except those of `mix`, each with its path in the section.
+    pub fn objections(&self) -> Vec<(Vec<Segment>, String)> {
+        let mut objections = Objections::default();
+        let message =
+            "no object is specified: set `kind: register` or another kind, or `object: FILE`";
+        objections.require(self.kind != undecided(), &[], message);
+        objections.require(self.keys > 0, &["keys"], "at least one key is needed");
+        objections.require(self.keys <= KEYS_MAX, &["keys"], format!("at most {KEYS_MAX} keys"));
+        self.validate_initial(&mut objections);
+        for key in self.specific_keys() {
+            let applies = self.kind.profile().keys.contains(&key);
+            objections.require(applies, &[key], self.does_not_apply(key));
+        }
+        self.kind.definition().validate(self, &mut objections);
+        objections.0
+    }
+
+    /// Says what happens before clients begin, for messages. None if nothing does.
+    pub fn setup(&self) -> Option<&'static str> {
+        let profile = self.kind.profile();
+        match profile.initial {
+            Initial::Number(..) | Initial::List(..) if self.initial.is_some() => {
+                Some("initial values are written")
+            }
+            _ => profile.setup,
+        }
+    }
+
+    /// Returns the given keys that only some kinds have.
+    fn specific_keys(&self) -> impl Iterator<Item = &'static str> {
+        // The pattern has no `..`, so that a new key does not compile until it is listed.
+        macro_rules! given {
+            ($($option:ident),*; $($flag:ident),*) => {{
+                let Self {
+                    kind: _, object: _, described: _, keys: _, mix: _, initial: _,
+                    $($option,)* $($flag,)*
+                } = self;
+                [$((stringify!($option), $option.is_some()),)* $((stringify!($flag), *$flag),)*]
+            }};
+        }
+        let keys = given! {
+            zero, elements, txn_length, writes_per_key, active_keys, accounts, balance, consistency,
+            delivery, ttl, drift; eventual, grow_only, commits
+        };
+        keys.into_iter().filter_map(|(key, is_given)| is_given.then_some(key))
+    }
+
+    fn does_not_apply(&self, key: &str) -> String {
+        format!("`{key}` does not apply to `kind: {}`", self.kind.name())
+    }
+
+    fn validate_initial(&self, objections: &mut Objections) {
+        let Some(initial) = &self.initial else { return };
+        let path = ["initial"];
+        let (fits, needed): (fn(&Value) -> bool, _) = match self.kind.profile().initial {
+            Initial::Number(..) => (Value::is_i64, "a whole number"),
+            Initial::List(..) => (is_list, "a list of distinct whole numbers"),
+            Initial::Elsewhere(advice) => return objections.require(false, &path, advice),
+            Initial::Empty => {
+                return objections.require(false, &path, self.does_not_apply(path[0]));
+            }
+        };
+        let message = format!("the initial value of a {} must be {needed}", self.kind.name());
+        let Some(keys) = initial.as_object() else {
+            return objections.require(fits(initial), &path, message);
+        };
+        let (known, last) = (self.key_names(), self.keys.saturating_sub(1));
+        for (key, value) in keys {
+            let unknown = format!("there is no object `{key}`: they are k0 to k{last}");
+            objections.require(known.contains(key), &["initial", key], unknown);
+            objections.require(fits(value), &["initial", key], &message);
+        }
+    }
+}
+
+fn is_list(value: &Value) -> bool {
+    let Some(elements) = value.as_array() else { return false };
+    let mut numbers: Vec<_> = elements.iter().filter_map(Value::as_i64).collect();
+    numbers.sort_unstable();
+    numbers.len() == elements.len() && numbers.windows(2).all(|two| two[0] != two[1])
+}

@@ -1,0 +1,194 @@
+//! The section `workload` of a workload file.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use checker::models::{InitialValues, Model};
+use checker::properties::Options;
+use checker::properties::delivery::Guarantee;
+use checker::transactions::Consistency;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+
+use super::ObjectKind;
+use super::generator::key_name;
+use crate::objects::ObjectFile;
+use crate::yaml::units;
+
+/// The `workload` section: the objects and the operations on them.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Work {
+    /// The kind of object; needed unless `object` is given.
+    #[serde(default = "undecided")]
+    pub kind: ObjectKind,
+    /// The object file that defines a custom object, relative to the workload.
+    #[serde(default)]
+    pub object: Option<PathBuf>,
+    /// What that file says.
+    #[serde(skip)]
+    pub described: Option<Arc<ObjectFile>>,
+    /// The number of independent objects, named k0, k1, …
+    pub keys: u32,
+    /// The relative weight of each operation, or of each step type in transactions. If `mix` is
+    /// given, an operation that it leaves out has weight 0. Without `mix`, all weights are equal.
+    pub mix: Option<BTreeMap<String, u32>>,
+    /// `set`: the number of elements that clients contend for; default 16.
+    pub elements: Option<u32>,
+    /// `set-full`: whether reads may be stale until the end, when every node must return all
+    /// elements.
+    #[serde(default)]
+    pub eventual: bool,
+    /// `pn-counter`: whether clients only add, and never subtract.
+    #[serde(default)]
+    pub grow_only: bool,
+    /// `stream`: whether consumers commit their offsets, and read them back at the end of a stream.
+    #[serde(default)]
+    pub commits: bool,
+    /// `list-append`, `rw-register`: the maximum number of steps in a transaction; default 4.
+    pub txn_length: Option<u32>,
+    /// `list-append`, `rw-register`, `stream`: the maximum number of writes per key, after which
+    /// the next of `keys` takes its place. If the run runs out of keys, its verdict is unknown.
+    /// Default: no limit.
+    pub writes_per_key: Option<u32>,
+    /// With `writes_per_key`: the number of keys that are in use at a time; default 4.
+    pub active_keys: Option<u32>,
+    /// Whether clients write the value 0. By default they do, unless the system may have 0 for a
+    /// missing value (docs/workloads.md).
+    pub zero: Option<bool>,
+    /// `list-append`, `rw-register`: the consistency model that transactions must satisfy, such as
+    /// `snapshot-isolation` (docs/consistency.md); default `strict-serializable`.
+    #[serde(default, deserialize_with = "consistency_model")]
+    #[schemars(schema_with = "consistency_models")]
+    pub consistency: Option<Consistency>,
+    /// `bank`: the number of accounts; default 8.
+    pub accounts: Option<u32>,
+    /// `bank`: the initial balance of each account; default 100.
+    pub balance: Option<u32>,
+    /// `broker`: how often a message is delivered: `at-least-once` (default), `at-most-once`, or
+    /// `exactly-once`.
+    #[schemars(schema_with = "guarantees")]
+    pub delivery: Option<Guarantee>,
+    /// `lease`: the time to live; default 2s.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub ttl: Option<Duration>,
+    /// `lease`: how much sooner a lease may expire, to allow for clock drift; default 1% of `ttl`.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub drift: Option<Duration>,
+    /// The initial value of every object, or a map of initial values by key; default empty. For a
+    /// set or a list, give a list of elements. The run initializes empty objects; if one holds
+    /// another value, the verdict is unknown.
+    pub initial: Option<Value>,
+}
+
+fn guarantees(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({ "enum": ["at-least-once", "at-most-once", "exactly-once", null] })
+}
+
+fn consistency_model<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Consistency>, D::Error> {
+    let name = String::deserialize(deserializer)?;
+    name.parse().map(Some).map_err(D::Error::custom)
+}
+
+fn consistency_models(_: &mut SchemaGenerator) -> Schema {
+    json_schema!({ "enum": Consistency::all().map(Consistency::name).collect::<Vec<_>>() })
+}
+
+/// The kind of objects that are not known yet.
+pub(super) fn undecided() -> ObjectKind {
+    ObjectKind::Described("")
+}
+
+impl Work {
+    /// Returns the names of the objects.
+    pub fn key_names(&self) -> Vec<String> {
+        (0..self.keys.into()).map(key_name).collect()
+    }
+
+    /// Returns all operations that a mix of this kind can weigh, with their weights.
+    pub fn weights(&self) -> Vec<(&'static str, u32)> {
+        self.mixed().into_iter().map(|name| (name, self.weight(name))).collect()
+    }
+
+    /// Returns the weight of an operation that `mix` can weigh.
+    pub(super) fn weight(&self, name: &str) -> u32 {
+        self.mix.as_ref().map_or(1, |mix| mix.get(name).copied().unwrap_or(0))
+    }
+
+    /// Returns the operations that `mix` can weigh.
+    pub fn mixed(&self) -> Vec<&'static str> {
+        match &self.described {
+            Some(object) => object.operations().collect(),
+            None => self.kind.profile().mix.to_vec(),
+        }
+    }
+
+    /// Returns the client operations by their names in the history. Those that `mix` covers have
+    /// its weights.
+    pub fn functions(&self) -> Vec<(&'static str, u32)> {
+        self.kind.definition().functions(self)
+    }
+
+    /// Returns the checker's model for the objects.
+    pub fn model(&self) -> Model {
+        self.kind.definition().model(self)
+    }
+
+    /// Returns the value with which an object begins, unless it is empty.
+    pub(crate) fn initial_state(&self, key: &str) -> Option<&Value> {
+        match self.initial.as_ref()? {
+            Value::Object(keys) => keys.get(key),
+            all => Some(all),
+        }
+    }
+
+    /// Returns the greatest number with which an object begins, or 0. Clients write greater ones,
+    /// so that every value has one source.
+    pub(crate) fn greatest_initial(&self) -> i64 {
+        let (mut pending, mut greatest) = (Vec::from_iter(&self.initial), 0);
+        while let Some(value) = pending.pop() {
+            greatest = value.as_i64().unwrap_or(0).max(greatest);
+            pending.extend(value.as_array().into_iter().flatten());
+            pending.extend(value.as_object().into_iter().flat_map(|keys| keys.values()));
+        }
+        greatest
+    }
+
+    /// Whether reads may be old until the end, when every node must have everything.
+    pub fn is_eventual(&self) -> bool {
+        self.eventual || self.kind.profile().is_eventual
+    }
+
+    /// Whether the objects are emptied after the heal.
+    pub fn has_queues(&self) -> bool {
+        self.kind.profile().quiet_time.is_some()
+    }
+
+    /// Returns the options of the checks that follow from this section.
+    pub fn checker_options(&self, is_reference_node: bool) -> Options {
+        let initial = match self.initial.clone() {
+            Some(Value::Object(keys)) => {
+                InitialValues { all: None, keys: keys.into_iter().collect() }
+            }
+            all => InitialValues { all, keys: BTreeMap::new() },
+        };
+        Options { initial, ..self.kind.definition().options(self, is_reference_node) }
+    }
+
+    /// Returns the number of keys that transactions, or streams with `writes_per_key`, use at a
+    /// time.
+    pub fn active_keys(&self) -> u32 {
+        self.active_keys.unwrap_or(4).min(self.keys)
+    }
+
+    /// Returns the consistency model that transactions promise.
+    pub fn consistency(&self) -> Consistency {
+        self.consistency.unwrap_or_default()
+    }
+}

@@ -52,7 +52,8 @@ mod tests {
     fn streams_and_brokers_have_mutants_of_their_own() {
         let (stream, broker) = (of_kind("stream", "keys: 2"), of_kind("broker", "keys: 2"));
         assert!(stream.mistakes().contains(&"lost_entry"));
-        assert_eq!(broker.mistakes(), ["lost_message", "duplicated_message", "invented_message"]);
+        let own = ["lost_message", "duplicated_message", "invented_message"];
+        assert_eq!(broker.mistakes(), [&own[..], &["double_vote", "changed_entry"]].concat());
     }
 
     #[test]

@@ -126,8 +126,8 @@ mod tests {
         let broker = Draft { system: "nats".into(), kind: "broker".into(), ..draft(&[], 5) };
         assert!(parse(&broker.text()).unwrap().expect.redelivers_within.is_some());
         let described = Draft {
-            system: "../workloads/systems/toy-objects/system.yaml".into(),
-            kind: "../workloads/objects/account.yaml".into(),
+            system: "../../workloads/systems/toy-objects/system.yaml".into(),
+            kind: "../../workloads/objects/account.yaml".into(),
             ..draft(&[], 5)
         };
         let workload = parse(&described.text()).unwrap_or_else(|error| panic!("{error}"));

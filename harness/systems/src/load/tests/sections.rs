@@ -173,8 +173,8 @@ fn options_of_another_kind_of_object_are_rejected() {
     let kind = |spoilt: &str, expected: &str| {
         check("kind: register\n  keys: 8\n  mix: { read: 5, write: 4, cas: 1 }", spoilt, expected);
     };
-    kind("kind: bank\n  keys: 1\n  accounts: 1", "10:13: from 2 to 1000");
-    kind("kind: rw-register\n  keys: 1\n  txn_length: 0", "10:15: from 1 to 64");
+    kind("kind: bank\n  keys: 1\n  accounts: 1", "10:13: must be from 2 to 1000");
+    kind("kind: rw-register\n  keys: 1\n  txn_length: 0", "10:15: must be from 1 to 64");
     kind(
         "kind: set\n  keys: 1\n  elements: x",
         "10:13: invalid type: string \"x\", expected a whole number",

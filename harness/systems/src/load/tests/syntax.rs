@@ -104,5 +104,5 @@ fn unreadable_file_is_reported_by_name() {
     std::fs::write(&binary, [b'a', 0xff]).unwrap();
     assert!(load(&binary).unwrap_err().to_string().contains("not UTF-8"));
     std::fs::write(&binary, vec![b' '; (16 << 20) + 1]).unwrap();
-    assert!(load(&binary).unwrap_err().to_string().contains("larger than 16 MiB"));
+    assert!(load(&binary).unwrap_err().to_string().contains("larger than the limit of 16 MiB"));
 }

@@ -178,7 +178,8 @@ const WRONG_LINES: [(&str, &str); 13] = [
     ),
     (
         "{:process x, :type :ok}",
-        "line 2: not a history event: `process` is a number or the nemesis, not \"x\" (column 2)",
+        "line 2: not a history event: `process` must be a number or the nemesis, not \"x\" \
+         (column 2)",
     ),
     (
         "{:type :invoke, :f :read}",

@@ -46,18 +46,17 @@ impl Times {
 
     /// Returns the time of an event.
     pub(super) fn get(&self, event: usize) -> u64 {
-        let Mark { time, place } = self.marks[event / STRIDE];
-        let mut bytes = self.distances[place..].iter();
-        (0..event % STRIDE).fold(time, |time, _| time + distance(&mut bytes))
+        let Mark { time, mut place } = self.marks[event / STRIDE];
+        (0..event % STRIDE).fold(time, |time, _| time + distance(&self.distances, &mut place))
     }
 
     /// Returns the times of all events.
     pub(super) fn all(&self) -> Vec<u64> {
-        let (mut bytes, mut time) = (self.distances.iter(), 0);
+        let (mut place, mut time) = (0, 0);
         let next = |event: usize| {
             time = match event % STRIDE {
                 0 => self.marks[event / STRIDE].time,
-                _ => time + distance(&mut bytes),
+                _ => time + distance(&self.distances, &mut place),
             };
             time
         };
@@ -65,16 +64,19 @@ impl Times {
     }
 }
 
-/// Decodes the next difference.
-fn distance<'a>(bytes: &mut impl Iterator<Item = &'a u8>) -> u64 {
-    let mut distance = 0;
-    for (number, byte) in bytes.enumerate() {
-        distance |= u64::from(byte & 0x7f) << (7 * number);
-        if byte & 0x80 == 0 {
-            break;
+/// Decodes the difference at `place`, and moves past it. Iterators would make this a third of an
+/// unoptimised run.
+fn distance(bytes: &[u8], place: &mut usize) -> u64 {
+    let (mut distance, mut shift) = (0, 0);
+    loop {
+        let byte = bytes[*place];
+        *place += 1;
+        distance |= ((byte & 0x7f) as u64) << shift;
+        if byte < 0x80 {
+            return distance;
         }
+        shift += 7;
     }
-    distance
 }
 
 #[cfg(test)]

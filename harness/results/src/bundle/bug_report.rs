@@ -128,7 +128,7 @@ fn happened(
         return text + &format!("{}\n\n", markdown(&in_their_words(detail)));
     };
     text += &operations(about, violation);
-    text += "Why this is a violation:\n\n";
+    text += "Why this is wrong:\n\n";
     if violation.explanation.is_empty() {
         let _ = writeln!(text, "1. {}", markdown(&in_their_words(&violation.summary)));
     }

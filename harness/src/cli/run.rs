@@ -45,7 +45,8 @@ pub(super) struct RunArguments {
     #[command(flatten)]
     options: RunOptions,
     // One of the planted bugs, which help names.
-    #[arg(long, value_name = "BUG", help = plant_help())]
+    /// Plant this bug in every node; `faultline list bugs` lists them
+    #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,
     /// Enable this harness mutant, for the harness's own tests
     #[arg(long, value_name = "MUTANT", hide = true)]
@@ -186,12 +187,6 @@ fn folder_of(file: &Path) -> PathBuf {
     let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty());
     let folder = folder.unwrap_or_else(|| Path::new("."));
     std::fs::canonicalize(folder).unwrap_or_else(|_| folder.to_path_buf())
-}
-
-/// Lists the planted bugs for the help.
-pub(super) fn plant_help() -> String {
-    let names = PlantedBug::ALL.map(PlantedBug::name).join(", ");
-    format!("Plant this bug in every node (docs/planted-bugs.md): {names}")
 }
 
 /// Loads all workloads, or prints everything that is wrong with them. If they run with one seed

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted};
 use super::output::OutputArguments;
-use super::run::{check_out, fresh_seed, load, plant_help};
+use super::run::{check_out, fresh_seed, load};
 
 /// Arguments of a simulation.
 #[derive(Debug, Args)]
@@ -48,7 +48,8 @@ pub(super) struct SimulateArguments {
     #[arg(long)]
     report_failures_only: bool,
     // One of the planted bugs, which help names.
-    #[arg(long, value_name = "BUG", help = plant_help())]
+    /// Plant this bug in every node; `faultline list bugs` lists them
+    #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,
     #[command(flatten)]
     limits: super::check::LimitArguments,

@@ -44,7 +44,6 @@ pub(super) struct RunArguments {
     duration: Option<Setting>,
     #[command(flatten)]
     options: RunOptions,
-    // One of the planted bugs, which help names.
     /// Plant this bug in every node; `faultline list bugs` lists them
     #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,

@@ -47,7 +47,6 @@ pub(super) struct SimulateArguments {
     /// Write no report.html for runs that pass
     #[arg(long)]
     report_failures_only: bool,
-    // One of the planted bugs, which help names.
     /// Plant this bug in every node; `faultline list bugs` lists them
     #[arg(long, value_name = "BUG")]
     plant: Option<PlantedBug>,

@@ -6,7 +6,7 @@ mod tests;
 mod resp;
 
 use async_trait::async_trait;
-use bytes::{Buf, BytesMut};
+use bytes::BytesMut;
 use checker::history::EventType;
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
 use faultline_spec::template::{Scope, Template};
@@ -157,12 +157,10 @@ impl RedisSession {
         self.wire.send(command.encode().as_bytes()).await?;
         let mut parser = Parser::default();
         let parse = |received: &mut BytesMut| {
-            let parsed = parser.parse(received);
-            let parsed = parsed.map_err(|error| format!("not an answer of Redis: {error}"))?;
-            Ok(parsed.map(|(reply, length)| {
-                received.advance(length);
-                reply
-            }))
+            let reply = parser.parse(received);
+            let reply = reply.map_err(|error| format!("not an answer of Redis: {error}"))?;
+            // Surplus bytes must not be taken for the reply to the next command.
+            Ok(reply.inspect(|_| received.clear()))
         };
         self.wire.receive(parse).await
     }

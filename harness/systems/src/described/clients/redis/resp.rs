@@ -54,8 +54,8 @@ pub(super) struct Parser {
 }
 
 impl Parser {
-    /// Takes all bytes received so far. Returns the reply and its length once it is complete.
-    pub(super) fn parse(&mut self, received: &[u8]) -> Result<Option<(Reply, usize)>, String> {
+    /// Takes all bytes received so far. Returns the reply once it is complete.
+    pub(super) fn parse(&mut self, received: &[u8]) -> Result<Option<Reply>, String> {
         while let Some((token, length)) = token(&received[self.at..])? {
             self.at += length;
             match token {
@@ -65,7 +65,7 @@ impl Parser {
                 Token::Array(length) => self.open.push((Vec::new(), length)),
                 Token::Value(value) => {
                     if let Some(reply) = self.complete(value) {
-                        return Ok(Some((reply, self.at)));
+                        return Ok(Some(reply));
                     }
                 }
             }
@@ -102,8 +102,9 @@ fn token(bytes: &[u8]) -> Result<Option<(Token, usize)>, String> {
         (b'+', "OK") => Reply::Okay,
         (b'+', _) => Reply::SimpleString(text.into()),
         (b'-', _) => Reply::Error(text.into()),
-        (b':', _) => Reply::Int(text.parse().map_err(|_| malformed())?),
-        (b'$' | b'*', "-1") => Reply::Nil,
+        (b':', _) => Reply::Int(text.trim().parse().map_err(|_| malformed())?),
+        // Some proxies send the null of RESP3.
+        (b'$' | b'*', "-1") | (b'_', "") => Reply::Nil,
         (b'$' | b'*', _) => match (bytes[0], text.parse::<u32>().map_err(|_| malformed())?) {
             (b'*', 0) => Reply::Array(Vec::new()),
             (b'*', count) => return Ok(Some((Token::Array(count as usize), length))),
@@ -132,8 +133,10 @@ mod tests {
     #[test]
     fn reply_is_complete_with_its_last_byte_and_not_before() {
         use Reply::{Array, BulkString, Error, Int, Nil, Okay};
-        let bytes = b"*4\r\n*2\r\n$4\r\na\r\nb\r\n:-7\r\n*0\r\n$-1\r\n*2\r\n+OK\r\n-OOM no\r\n";
+        let bytes =
+            b"*5\r\n_\r\n*2\r\n$4\r\na\r\nb\r\n:-7\r\n*0\r\n$-1\r\n*2\r\n+OK\r\n-OOM no\r\n";
         let expected = Array(vec![
+            Nil,
             Array(vec![BulkString("a\r\nb".into()), Int(-7)]),
             Array(Vec::new()),
             Nil,
@@ -143,7 +146,7 @@ mod tests {
         for length in 0..bytes.len() {
             assert_eq!(parser.parse(&bytes[..length]), Ok(None), "{length}");
         }
-        assert_eq!(parser.parse(bytes), Ok(Some((expected, bytes.len()))));
+        assert_eq!(parser.parse(bytes), Ok(Some(expected)));
     }
 
     #[test]

@@ -15,7 +15,7 @@ use faultline_search::runner::Runner;
 use faultline_spec::yaml::{self, Setting};
 
 use super::run::interrupt_in_background;
-use super::{diagnosed, run_failed, usage};
+use super::{Exit, diagnosed, run_failed, usage};
 
 /// The number of clean runs whose worth is shown.
 const WORTH_RUNS: u64 = 100;
@@ -55,16 +55,16 @@ pub(super) struct AuditArguments {
     out: PathBuf,
 }
 
-pub(super) fn audit(arguments: &AuditArguments) -> ExitCode {
+pub(super) fn audit(arguments: &AuditArguments) -> Exit {
     let Some(path) = &arguments.list else {
         show(&Detection::shipped(), true);
-        return ExitCode::Valid;
+        return Ok(ExitCode::Valid);
     };
-    arguments.audit(path).unwrap_or_else(|code| code)
+    arguments.audit(path)
 }
 
 impl AuditArguments {
-    fn audit(&self, path: &Path) -> Result<ExitCode, ExitCode> {
+    fn audit(&self, path: &Path) -> Exit {
         let mut list = AuditList::read(path, &Group::Checks.names()).map_err(diagnosed)?;
         let generic = self.generic(&list)?;
         let inputs = inputs(&list, &generic)?;

@@ -10,6 +10,8 @@ use faultline_bench::{
 };
 use faultline_os::processes::namespace::own_user_namespace;
 
+use super::{Exit, run_failed};
+
 /// Arguments of the benchmark.
 #[derive(Debug, Args)]
 #[command(after_help = EXIT_CODES)]
@@ -24,13 +26,11 @@ pub(super) struct BenchLinksArguments {
 
 const EXIT_CODES: &str = "Exit codes: 0 measured, 2 bad usage, 4 the benchmark failed";
 
-pub(super) fn bench_links(arguments: &BenchLinksArguments) -> ExitCode {
+pub(super) fn bench_links(arguments: &BenchLinksArguments) -> Exit {
     // The switch needs network namespaces, and this works only before any thread starts.
     own_user_namespace();
-    match bench(arguments) {
-        Ok(()) => ExitCode::Valid,
-        Err(error) => super::fail(ExitCode::RunFailed, &error),
-    }
+    bench(arguments).map_err(run_failed)?;
+    Ok(ExitCode::Valid)
 }
 
 /// Runs all measurements. Clients come first, because the others pin their threads to one core.

@@ -7,6 +7,8 @@ use clap::{Args, ValueEnum};
 use faultline_base::console::out;
 use faultline_bench::{Plan, bench};
 
+use super::{Exit, run_failed};
+
 /// Arguments of the benchmark.
 #[derive(Debug, Args)]
 #[command(after_help = EXIT_CODES)]
@@ -38,7 +40,7 @@ enum Other {
     Etcd,
 }
 
-pub(super) fn bench_node(arguments: &BenchNodeArguments) -> ExitCode {
+pub(super) fn bench_node(arguments: &BenchNodeArguments) -> Exit {
     let plan = Plan {
         clients: arguments.clients.clone(),
         duration: arguments.duration,
@@ -46,14 +48,8 @@ pub(super) fn bench_node(arguments: &BenchNodeArguments) -> ExitCode {
         restart_entries: arguments.restart_entries,
     };
     let against_etcd = arguments.against == Some(Other::Etcd);
-    let measured = tokio::runtime::Runtime::new()
-        .map_err(anyhow::Error::from)
-        .and_then(|runtime| runtime.block_on(bench(&plan, against_etcd)));
-    match measured {
-        Ok(table) => {
-            out!("{}", table.to_string().trim_end());
-            ExitCode::Valid
-        }
-        Err(error) => super::fail(ExitCode::RunFailed, &error),
-    }
+    let runtime = tokio::runtime::Runtime::new().map_err(run_failed)?;
+    let table = runtime.block_on(bench(&plan, against_etcd)).map_err(run_failed)?;
+    out!("{}", table.to_string().trim_end());
+    Ok(ExitCode::Valid)
 }

@@ -21,7 +21,7 @@ use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
 use super::run::interrupt_in_background;
 use super::shrink::folder_for_runs;
-use super::{failure, run_failed, usage};
+use super::{Exit, failure, run_failed, usage};
 
 /// Arguments of a bundle.
 #[derive(Debug, Args)]
@@ -60,9 +60,8 @@ pub(super) struct BundleArguments {
     limits: LimitArguments,
 }
 
-pub(super) fn bundle(arguments: &BundleArguments) -> ExitCode {
-    Request::read(arguments)
-        .map_or_else(usage, |request| request.execute().unwrap_or_else(run_failed))
+pub(super) fn bundle(arguments: &BundleArguments) -> Exit {
+    Request::read(arguments).map_err(usage)?.execute().map_err(run_failed)
 }
 
 /// A bundle that is wanted.

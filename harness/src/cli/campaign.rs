@@ -21,7 +21,7 @@ use faultline_systems::raft::PlantedBug;
 
 use super::output::OutputArguments;
 use super::run::interrupt_in_background;
-use super::{diagnosed, run_failed, usage};
+use super::{Exit, diagnosed, run_failed, usage};
 
 /// The last seed if neither seeds nor time are given.
 const SEEDS: u64 = 10;
@@ -113,20 +113,18 @@ pub(super) fn warn_of_unmatched(known: &Known, results: &Results) {
     }
 }
 
-pub(super) fn campaign(arguments: &CampaignArguments) -> ExitCode {
-    let code = arguments.plan().and_then(|(plan, jobs)| {
-        let campaign = Campaign {
-            plan,
-            shard: arguments.shard,
-            known: arguments.known.read().map_err(usage)?,
-            time: arguments.time,
-            failures_max: if arguments.until_failure { Some(1) } else { arguments.stop_after },
-            shows_progress: arguments.output.is_verbose(),
-        };
-        let archive = Archive::open(arguments.folder(), arguments.resume.is_some());
-        arguments.run(&campaign, archive.map_err(usage)?, jobs).map_err(run_failed)
-    });
-    code.unwrap_or_else(|code| code)
+pub(super) fn campaign(arguments: &CampaignArguments) -> Exit {
+    let (plan, jobs) = arguments.plan()?;
+    let campaign = Campaign {
+        plan,
+        shard: arguments.shard,
+        known: arguments.known.read().map_err(usage)?,
+        time: arguments.time,
+        failures_max: if arguments.until_failure { Some(1) } else { arguments.stop_after },
+        shows_progress: arguments.output.is_verbose(),
+    };
+    let archive = Archive::open(arguments.folder(), arguments.resume.is_some());
+    arguments.run(&campaign, archive.map_err(usage)?, jobs).map_err(run_failed)
 }
 
 impl CampaignArguments {

@@ -10,6 +10,8 @@ use clap::Args;
 use faultline_base::console::out;
 use node::transport::Authority;
 
+use super::{Exit, usage};
+
 const SECONDS_A_DAY: u64 = 24 * 60 * 60;
 
 /// Arguments of the command.
@@ -29,19 +31,15 @@ pub(super) struct CertsArguments {
 const EXIT_CODES: &str = "Exit codes: 0 every name has a certificate, 2 bad usage, or files that \
     cannot be read or written";
 
-pub(super) fn certs(arguments: &CertsArguments) -> ExitCode {
-    match sign(arguments) {
-        Ok(made) if made.is_empty() => {
-            out!("every name already has a certificate in {}", arguments.dir.display());
-            ExitCode::Valid
-        }
-        Ok(made) => {
-            let (dir, names) = (arguments.dir.display(), made.join(", "));
-            out!("{dir}: {names}, valid for {} days; keep ca.key secret", arguments.days);
-            ExitCode::Valid
-        }
-        Err(error) => super::fail(ExitCode::Usage, &error),
+pub(super) fn certs(arguments: &CertsArguments) -> Exit {
+    let made = sign(arguments).map_err(usage)?;
+    if made.is_empty() {
+        out!("every name already has a certificate in {}", arguments.dir.display());
+    } else {
+        let (dir, names) = (arguments.dir.display(), made.join(", "));
+        out!("{dir}: {names}, valid for {} days; keep ca.key secret", arguments.days);
     }
+    Ok(ExitCode::Valid)
 }
 
 /// Creates the missing certificates and returns their names.

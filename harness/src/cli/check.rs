@@ -8,7 +8,7 @@ use checker::input::located;
 use checker::judge::{JudgeOptions, Judged, Limits, Settings};
 use checker::models::Family;
 use checker::transactions::Drawing;
-use checker::verdict::{ExitCode, Judgement};
+use checker::verdict::Judgement;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::output_file;
@@ -19,6 +19,7 @@ use super::follow::{FollowOutcome, follow};
 use super::input_limits::{InputLimitArguments, bytes};
 use super::judge_arguments::JudgeArguments;
 use super::output::OutputArguments;
+use super::{Exit, run_failed, usage, usage_in_lines};
 
 /// Arguments of a check.
 #[derive(Debug, Args)]
@@ -95,14 +96,11 @@ fn contradiction(arguments: &CheckArguments) -> Option<String> {
     Some(format!("{} is the history: the {name} would overwrite it", output.display()))
 }
 
-pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
+pub(super) fn check(arguments: &CheckArguments) -> Exit {
     if let Some(reason) = contradiction(arguments) {
-        return super::fail(ExitCode::Usage, &reason);
+        return Err(usage(reason));
     }
-    let mut settings = match arguments.judging.settings() {
-        Ok(settings) => settings,
-        Err(reason) => return super::fail_in_lines(ExitCode::Usage, &reason),
-    };
+    let mut settings = arguments.judging.settings().map_err(usage_in_lines)?;
     settings.base = JudgeOptions {
         limits: arguments.limits.limits(),
         input_limits: arguments.input_limits.limits(),
@@ -111,24 +109,18 @@ pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
             && (arguments.output.has_details() || arguments.report.is_some()),
         ..settings.base
     };
-    if arguments.follow {
-        match follow(&arguments.path, &settings) {
-            Ok(FollowOutcome::JudgeAll) => {}
-            Ok(FollowOutcome::Violation(judgement)) => {
-                show(arguments, &judgement);
-                if arguments.report.is_some() {
-                    err!("faultline: the history is still growing: --report was not written");
-                }
-                return judgement.verdict.into();
-            }
-            Err(error) => return super::fail(ExitCode::Usage, &error),
+    if arguments.follow
+        && let FollowOutcome::Violation(judgement) =
+            follow(&arguments.path, &settings).map_err(usage)?
+    {
+        show(arguments, &judgement);
+        if arguments.report.is_some() {
+            err!("faultline: the history is still growing: --report was not written");
         }
+        return Ok(judgement.verdict.into());
     }
-    let analysis = match objects::analyze(&arguments.path, &settings) {
-        Ok(analysis) => analysis,
-        // Input that cannot be read is malformed.
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+    // Input that cannot be read is malformed.
+    let analysis = objects::analyze(&arguments.path, &settings).map_err(usage)?;
     let judged = &analysis.judged;
     if judged.judgement.operations.is_empty() {
         let path = arguments.path.display();
@@ -145,38 +137,30 @@ pub(super) fn check(arguments: &CheckArguments) -> ExitCode {
         let model = judged.model;
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
-    write_beside(arguments, &settings, judged).unwrap_or_else(|code| code)
+    write_beside(arguments, &settings, judged)
 }
 
-/// Writes the report, the drawings and the certificate if they were requested. Returns the exit
-/// code.
-fn write_beside(
-    arguments: &CheckArguments,
-    settings: &Settings,
-    judged: &Judged,
-) -> Result<ExitCode, ExitCode> {
+/// Writes the report, the drawings and the certificate if they were requested.
+fn write_beside(arguments: &CheckArguments, settings: &Settings, judged: &Judged) -> Exit {
     if let Some(file) = &arguments.report {
         report::write_page(&arguments.path, &judged.judgement, &settings.read_options(), file)
-            .map_err(|error| super::fail(ExitCode::RunFailed, &format!("{error:#}")))?;
+            .map_err(run_failed)?;
     }
     if let Some(directory) = &arguments.drawings {
         draw(directory, &judged.drawings).map_err(|error| {
-            let reason = format!("cannot write drawings to {}: {error}", directory.display());
-            super::fail(ExitCode::RunFailed, &reason)
+            run_failed(format!("cannot write drawings to {}: {error}", directory.display()))
         })?;
     }
     if let Some(path) = &arguments.certificate {
         let Some(certificate) = &judged.certificate else {
             let reason = format!("no certificate: the {} checker produces no proofs", judged.model);
-            return Err(super::fail(ExitCode::Usage, &reason));
+            return Err(usage(reason));
         };
         if !certificate.is_complete() {
             err!("faultline: the certificate has no proof for some objects");
         }
-        output_file::write(path, |out| certificate.write_to(out)).map_err(|error| {
-            let reason = format!("cannot write {}: {error}", path.display());
-            super::fail(ExitCode::RunFailed, &reason)
-        })?;
+        output_file::write(path, |out| certificate.write_to(out))
+            .map_err(|error| run_failed(format!("cannot write {}: {error}", path.display())))?;
     }
     Ok(judged.judgement.verdict.into())
 }

@@ -9,6 +9,7 @@ use faultline_base::sanitize;
 use faultline_os::ledger::{CleanupReport, cleanup as undo};
 
 use super::trust;
+use super::{Exit, usage};
 
 /// Arguments of a cleanup.
 #[derive(Debug, Args)]
@@ -26,11 +27,8 @@ pub(super) struct CleanupArguments {
 const EXIT_CODES: &str = "Exit codes: 0 nothing is left to undo, 2 there is no such directory, 4 \
     something could not be undone";
 
-pub(super) fn cleanup(arguments: &CleanupArguments) -> ExitCode {
-    let report = match undo(&arguments.out) {
-        Ok(report) => report,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+pub(super) fn cleanup(arguments: &CleanupArguments) -> Exit {
+    let report = undo(&arguments.out).map_err(usage)?;
     let is_repaired = trust::carry_out(&report.repairs, arguments.trust);
     let failed = !report.failed.is_empty() || !is_repaired;
     if report.undone.is_empty() && report.repairs.is_empty() && !failed {
@@ -40,7 +38,7 @@ pub(super) fn cleanup(arguments: &CleanupArguments) -> ExitCode {
     for run in &report.running {
         out!("faultline: {}: still running; skipped", sanitize::line(&run.display()));
     }
-    if failed { ExitCode::RunFailed } else { ExitCode::Valid }
+    Ok(if failed { ExitCode::RunFailed } else { ExitCode::Valid })
 }
 
 /// Cleans up before a run. Prints only what was done, and never keeps the run from starting.

@@ -2,6 +2,9 @@
 
 use std::path::Path;
 
+use faultline_spec::yaml::Setting;
+use faultline_systems::raft::PlantedBug;
+
 /// A path as a shell reads it back.
 pub(super) fn quoted(path: &Path) -> String {
     let text = path.display().to_string();
@@ -11,4 +14,11 @@ pub(super) fn quoted(path: &Path) -> String {
 /// `--out DIR`, unless that is the default.
 pub(super) fn out_flag(out: &Path) -> String {
     if out == Path::new("runs") { String::new() } else { format!(" --out {}", quoted(out)) }
+}
+
+/// `--set`, `--duration` and `--plant`, as far as they are given.
+pub(super) fn workload_flags(settings: &[Setting], plant: Option<PlantedBug>) -> String {
+    let settings = settings.iter().map(Setting::flag);
+    let settings = settings.map(|(flag, text)| format!(" {flag} {}", quoted(Path::new(text))));
+    settings.chain(plant.map(|bug| format!(" --plant {bug}"))).collect()
 }

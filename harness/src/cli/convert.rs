@@ -14,6 +14,7 @@ use faultline_results::export;
 
 use super::field_arguments::FieldArguments;
 use super::input_limits::InputLimitArguments;
+use super::{Exit, usage};
 
 /// Arguments of a conversion.
 #[derive(Debug, Args)]
@@ -75,28 +76,20 @@ enum Pairs {
     Values,
 }
 
-pub(super) fn convert(arguments: &ConvertArguments) -> ExitCode {
-    let (target, compression) = match form_and_compression(arguments) {
-        Ok(output) => output,
-        Err(reason) => return super::fail(ExitCode::Usage, &reason),
-    };
+pub(super) fn convert(arguments: &ConvertArguments) -> Exit {
+    let (target, compression) = form_and_compression(arguments).map_err(usage)?;
     let input = match arguments.input.is_dir() {
         true => arguments.input.join("history.jsonl"),
         false => arguments.input.clone(),
     };
-    let mut options = match arguments.fields.read_options(arguments.input_limits.limits()) {
-        Ok(options) => options,
-        Err(reason) => return super::fail(ExitCode::Usage, &reason),
-    };
+    let mut options =
+        arguments.fields.read_options(arguments.input_limits.limits()).map_err(usage)?;
     options.tuples = match arguments.pairs {
         None => Tuples::Detect,
         Some(Pairs::Keys) => Tuples::Keys,
         Some(Pairs::Values) => Tuples::Values,
     };
-    let history = match History::read_as(&input, &options) {
-        Ok(history) => history,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+    let history = History::read_as(&input, &options).map_err(usage)?;
     if let Some(line) = history.cut_off() {
         err!("{}: line {line} is truncated and was skipped", input.display());
     }
@@ -113,12 +106,9 @@ pub(super) fn convert(arguments: &ConvertArguments) -> ExitCode {
         Some(path) => to_file(&history, target, compression, path),
         None => to_output(&history, target, compression),
     };
-    match written {
-        // What was written does not tell that its end is missing.
-        Ok(()) if history.cut_off().is_some() => ExitCode::Undecided,
-        Ok(()) => ExitCode::Valid,
-        Err(error) => super::fail(exit_code(&error), &error),
-    }
+    written.map_err(|error| super::fail(exit_code(&error), &error))?;
+    // What was written does not tell that its end is missing.
+    Ok(if history.cut_off().is_some() { ExitCode::Undecided } else { ExitCode::Valid })
 }
 
 /// Returns the form and the compression, from the options or from the name of the output.
@@ -248,15 +238,13 @@ mod tests {
         let (input, output) = (file("in.edn"), file("out.log"));
         std::fs::write(&input, "{:type :invoke :process 0 :f :read :key 1}\n").unwrap();
         std::fs::write(&output, "as it was").unwrap();
-        assert_eq!(convert(&arguments(&[&input, "-o", &output])), ExitCode::Usage);
+        let convert = |words: &[&str]| convert(&arguments(words));
+        assert_eq!(convert(&[&input, "-o", &output]), Err(ExitCode::Usage));
         assert_eq!(std::fs::read_to_string(&output).unwrap(), "as it was");
-        assert_eq!(convert(&arguments(&[&input, "-o", &output, "--to", "json"])), ExitCode::Valid);
+        assert_eq!(convert(&[&input, "-o", &output, "--to", "json"]), Ok(ExitCode::Valid));
         assert!(std::fs::read_to_string(&output).unwrap().starts_with("{\"index\":0,"));
         assert_eq!(std::fs::read_dir(place.path()).unwrap().count(), 2);
-        assert_eq!(convert(&arguments(&[&file("absent"), "--to", "json"])), ExitCode::Usage);
-        assert_eq!(
-            convert(&arguments(&[&input, "-o", &file("no/such/out.edn")])),
-            ExitCode::RunFailed
-        );
+        assert_eq!(convert(&[&file("absent"), "--to", "json"]), Err(ExitCode::Usage));
+        assert_eq!(convert(&[&input, "-o", &file("no/such/out.edn")]), Err(ExitCode::RunFailed));
     }
 }

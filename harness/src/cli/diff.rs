@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, out};
 use faultline_results::report::difference;
 use faultline_search::campaign::{Difference, Results};
 
 use super::output::OutputArguments;
+use super::{Exit, usage};
 
 /// Arguments of a comparison.
 #[derive(Debug, Args)]
@@ -28,16 +28,12 @@ pub(super) struct DiffArguments {
 const EXIT_CODES: &str = "Exit codes: 0 no regression, 1 a new violation or a regression beyond \
     the tolerance, 2 bad usage, 3 too few runs to tell";
 
-pub(super) fn diff(arguments: &DiffArguments) -> ExitCode {
-    let read =
-        Results::read(&arguments.base).and_then(|base| Ok((base, Results::read(&arguments.new)?)));
-    let (base, new) = match read {
-        Ok(results) => results,
-        Err(error) => return super::usage(error),
-    };
+pub(super) fn diff(arguments: &DiffArguments) -> Exit {
+    let base = Results::read(&arguments.base).map_err(usage)?;
+    let new = Results::read(&arguments.new).map_err(usage)?;
     let found = Difference::between(&base, &new, f64::from(arguments.tolerance) / 100.0);
     if !arguments.output.json(&found) {
         out!("{}", difference(&found, &Screen::of(&std::io::stdout())));
     }
-    found.exit_code()
+    Ok(found.exit_code())
 }

@@ -7,6 +7,8 @@ use faultline_results::reference::{Entry, Group, lookup};
 use faultline_results::report::table;
 use faultline_spec::yaml::suggest;
 
+use super::{Exit, usage};
+
 /// Arguments of an explanation.
 #[derive(Debug, Args)]
 pub(super) struct ExplainArguments {
@@ -15,14 +17,14 @@ pub(super) struct ExplainArguments {
     name: Vec<String>,
 }
 
-pub(super) fn explain(arguments: &ExplainArguments) -> ExitCode {
+pub(super) fn explain(arguments: &ExplainArguments) -> Exit {
     let (name, screen) = (&arguments.name.join(" "), Screen::of(&std::io::stdout()));
     let found = lookup(name);
     for (title, entry) in &found {
         out!("{}", text(title, entry, &screen));
     }
     if !found.is_empty() {
-        return ExitCode::Valid;
+        return Ok(ExitCode::Valid);
     }
     let known: Vec<_> = Group::ALL.into_iter().flat_map(Group::names).collect();
     let known: Vec<_> = known.iter().map(String::as_str).collect();
@@ -30,7 +32,7 @@ pub(super) fn explain(arguments: &ExplainArguments) -> ExitCode {
     if !hint.contains("did you mean") {
         hint = "; `faultline list` has all names".into();
     }
-    super::fail(ExitCode::Usage, &format!("there is no `{name}`{hint}"))
+    Err(usage(format!("there is no `{name}`{hint}")))
 }
 
 fn text(title: &str, entry: &Entry, screen: &Screen) -> String {

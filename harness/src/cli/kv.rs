@@ -24,6 +24,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use self::members::MembersArguments;
+use super::{Exit, run_failed, usage};
 
 /// Pause before the next node is asked.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -150,32 +151,25 @@ fn steps(text: &str) -> Result<Steps, String> {
     steps.into_iter().map(step).collect::<Result<_, _>>().map(Steps)
 }
 
-pub(super) fn kv(arguments: &KvArguments) -> ExitCode {
+pub(super) fn kv(arguments: &KvArguments) -> Exit {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = match runtime {
-        Ok(runtime) => runtime,
-        Err(error) => return super::fail(ExitCode::RunFailed, &error),
-    };
+    let runtime = runtime.map_err(run_failed)?;
     runtime.block_on(async {
-        let client = match Client::open(&arguments.certs, &arguments.name) {
-            Ok(client) => client,
-            Err(error) => return super::fail(ExitCode::Usage, &error),
-        };
+        let client = Client::open(&arguments.certs, &arguments.name).map_err(usage)?;
         let mut cluster = Cluster { client, nodes: arguments.nodes.iter().copied().collect() };
         if let Operation::Get { at: Some(node), .. } = arguments.operation {
             cluster.nodes.retain(|id, _| *id == node);
             if cluster.nodes.is_empty() {
-                let why = format!("--nodes has no address for {node}");
-                return super::fail(ExitCode::Usage, &why);
+                return Err(usage(format!("--nodes has no address for {node}")));
             }
         }
-        match request(&arguments.operation) {
+        Ok(match request(&arguments.operation) {
             Some(request) => print_reply(cluster.ask(&request, arguments.timeout).await),
             None if matches!(arguments.operation, Operation::Members(_)) => {
                 cluster.show_members(arguments.timeout).await
             }
             None => cluster.show_status(arguments.timeout).await,
-        }
+        })
     })
 }
 

@@ -12,6 +12,8 @@ use faultline_spec::shipped;
 use faultline_spec::yaml::{self, FileKind};
 use faultline_systems::load;
 
+use super::{Exit, usage};
+
 /// Where workloads are looked for.
 const FOLDER: &str = "workloads";
 
@@ -44,7 +46,7 @@ fn listed(text: &str) -> Result<Listed, String> {
     }
 }
 
-pub(super) fn list(arguments: &ListArguments) -> ExitCode {
+pub(super) fn list(arguments: &ListArguments) -> Exit {
     match arguments.what {
         Some(Listed::Workloads) => return workloads(arguments),
         Some(Listed::Names(group)) => print(&rows(group)),
@@ -60,25 +62,22 @@ pub(super) fn list(arguments: &ListArguments) -> ExitCode {
             );
         }
     }
-    ExitCode::Valid
+    Ok(ExitCode::Valid)
 }
 
-fn workloads(arguments: &ListArguments) -> ExitCode {
+fn workloads(arguments: &ListArguments) -> Exit {
     let all = |folder: &Path| load::find(&[folder.join("**/*")], &[FileKind::Workload]);
     let found = match &arguments.dir {
         None if !Path::new(FOLDER).exists() => Ok(shipped::workloads()),
         dir => all(dir.as_deref().unwrap_or_else(|| Path::new(FOLDER))),
     };
-    let found = match found {
-        Ok(found) => found,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+    let found = found.map_err(usage)?;
     let comment = |path: &PathBuf| {
         let text = yaml::read(path, "workload").unwrap_or_default();
         (path.display().to_string(), yaml::leading_comment(&text))
     };
     print(&found.iter().map(comment).collect::<Vec<_>>());
-    ExitCode::Valid
+    Ok(ExitCode::Valid)
 }
 
 fn rows(group: Group) -> Vec<(String, String)> {

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use checker::judge::Limits;
-use checker::verdict::ExitCode;
 use clap::{Args, ValueEnum};
 use faultline_base::bounded_file;
 use faultline_base::console::{err, out};
@@ -14,6 +13,7 @@ use faultline_spec::workload::{LatencyDistribution, Topology};
 use faultline_systems::load::{self, MaelstromDraft, MaelstromWorkload, Nemesis};
 
 use super::run::{Request, RunOptions};
+use super::{Exit, diagnosed, run_failed, usage};
 
 /// The number of nodes, unless the command line says.
 const NODES: u32 = 5;
@@ -135,26 +135,15 @@ fn share(text: &str) -> Result<f64, String> {
     share.ok_or_else(|| "write `total`, or a number from 0 to 1".into())
 }
 
-pub(super) fn maelstrom(arguments: &MaelstromArguments) -> ExitCode {
+pub(super) fn maelstrom(arguments: &MaelstromArguments) -> Exit {
     let name = arguments.workload.to_possible_value().expect("every workload has a name");
     let default = PathBuf::from(format!("{}.yaml", name.get_name()));
     let file = arguments.save.clone().unwrap_or(default);
-    let text = match arguments.draft() {
-        Ok(draft) => draft.text(),
-        Err(error) => return super::fail(ExitCode::Usage, &format!("{error:#}")),
-    };
-    let workload = match load::check_text(&file, &text) {
-        Ok(workload) => workload,
-        Err(diagnostics) => {
-            err!("{diagnostics}");
-            return ExitCode::Usage;
-        }
-    };
+    let text = arguments.draft().map_err(usage)?.text();
+    let workload = load::check_text(&file, &text).map_err(diagnosed)?;
     if arguments.save.is_some() {
-        if let Err(error) = std::fs::write(&file, &text) {
-            let why = format!("cannot write {}: {error}", file.display());
-            return super::fail(ExitCode::RunFailed, &why);
-        }
+        std::fs::write(&file, &text)
+            .map_err(|error| run_failed(format!("cannot write {}: {error}", file.display())))?;
         out!("faultline: the workload is in {}", file.display());
     }
     arguments.options.run(&Request {

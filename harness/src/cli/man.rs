@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use checker::verdict::ExitCode;
 use clap::{Args, CommandFactory};
 
+use super::{Exit, run_failed};
+
 /// Arguments of man pages.
 #[derive(Debug, Args)]
 pub(super) struct ManArguments {
@@ -13,15 +15,10 @@ pub(super) struct ManArguments {
     folder: PathBuf,
 }
 
-pub(super) fn man(arguments: &ManArguments) -> ExitCode {
+pub(super) fn man(arguments: &ManArguments) -> Exit {
     let folder = &arguments.folder;
-    let written = std::fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(super::Cli::command(), folder));
-    match written {
-        Ok(()) => ExitCode::Valid,
-        Err(error) => {
-            let reason = format!("cannot write to {}: {error}", folder.display());
-            super::fail(ExitCode::RunFailed, &reason)
-        }
-    }
+    std::fs::create_dir_all(folder)
+        .and_then(|()| clap_mangen::generate_to(super::Cli::command(), folder))
+        .map_err(|error| run_failed(format!("cannot write to {}: {error}", folder.display())))?;
+    Ok(ExitCode::Valid)
 }

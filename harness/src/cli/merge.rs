@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, out};
 use faultline_results::report::campaign_summary;
@@ -10,6 +9,7 @@ use faultline_search::campaign::{Archive, Summary};
 
 use super::campaign::{KnownArguments, report, warn_of_unmatched};
 use super::output::OutputArguments;
+use super::{Exit, usage};
 
 /// Arguments of a merge.
 #[derive(Debug, Args)]
@@ -27,16 +27,12 @@ pub(super) struct MergeArguments {
     output: OutputArguments,
 }
 
-pub(super) fn merge(arguments: &MergeArguments) -> ExitCode {
-    match merged(arguments) {
-        Ok(summary) => {
-            if !arguments.output.json(&summary) {
-                out!("{}", campaign_summary(&summary, &Screen::of(&std::io::stdout())));
-            }
-            summary.exit_code()
-        }
-        Err(error) => super::usage(error),
+pub(super) fn merge(arguments: &MergeArguments) -> Exit {
+    let summary = merged(arguments).map_err(usage)?;
+    if !arguments.output.json(&summary) {
+        out!("{}", campaign_summary(&summary, &Screen::of(&std::io::stdout())));
     }
+    Ok(summary.exit_code())
 }
 
 fn merged(arguments: &MergeArguments) -> anyhow::Result<Summary> {

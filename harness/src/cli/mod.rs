@@ -149,6 +149,9 @@ enum Command {
     Intercept(intercept::InterceptArguments),
 }
 
+/// How a command ends. `Err` ends it early, after the reason was printed.
+type Exit = Result<ExitCode, ExitCode>;
+
 /// Runs the command line and returns its exit code.
 pub(crate) fn main() -> ProcessExitCode {
     let arguments = groups::grouped(Cli::command()).try_get_matches();
@@ -156,7 +159,7 @@ pub(crate) fn main() -> ProcessExitCode {
         Ok(cli) => cli.command,
         Err(answer) => return explain_usage(&answer),
     };
-    let code = match command {
+    let exit = match command {
         Command::Run(arguments) => run::run(&arguments),
         Command::Maelstrom(arguments) => maelstrom::maelstrom(&arguments),
         Command::Simulate(arguments) => simulate::simulate(&arguments),
@@ -174,13 +177,13 @@ pub(crate) fn main() -> ProcessExitCode {
         Command::Plan(arguments) => plan::plan(&arguments),
         Command::List(arguments) => list::list(&arguments),
         Command::Explain(arguments) => explain::explain(&arguments),
-        Command::Schema(arguments) => schema::schema(&arguments),
-        Command::Completions(arguments) => completions::completions(&arguments),
+        Command::Schema(arguments) => Ok(schema::schema(&arguments)),
+        Command::Completions(arguments) => Ok(completions::completions(&arguments)),
         Command::Man(arguments) => man::man(&arguments),
         Command::Runs(arguments) => runs::runs(&arguments),
         Command::Serve(arguments) => serve::serve(&arguments),
         Command::Prune(arguments) => prune::prune(&arguments),
-        Command::Doctor(arguments) => doctor::doctor(&arguments),
+        Command::Doctor(arguments) => Ok(doctor::doctor(&arguments)),
         Command::Cleanup(arguments) => cleanup::cleanup(&arguments),
         Command::Convert(arguments) => convert::convert(&arguments),
         Command::Verify(arguments) => verify::verify(&arguments),
@@ -189,11 +192,11 @@ pub(crate) fn main() -> ProcessExitCode {
         Command::Kv(arguments) => kv::kv(&arguments),
         Command::BenchNode(arguments) => bench_node::bench_node(&arguments),
         Command::BenchLinks(arguments) => bench_links::bench_links(&arguments),
-        Command::Guard(arguments) => guard::guard(arguments),
-        Command::FirstProcess(arguments) => first_process::first_process(&arguments),
-        Command::Intercept(arguments) => intercept::intercept(arguments),
+        Command::Guard(arguments) => Ok(guard::guard(arguments)),
+        Command::FirstProcess(arguments) => Ok(first_process::first_process(&arguments)),
+        Command::Intercept(arguments) => Ok(intercept::intercept(arguments)),
     };
-    ProcessExitCode::from(console::exit_code(code) as u8)
+    ProcessExitCode::from(console::exit_code(exit.unwrap_or_else(|code| code)) as u8)
 }
 
 /// Prints the help that was asked for (exit 0), or what is wrong with the arguments (exit 2).
@@ -207,10 +210,10 @@ fn explain_usage(answer: &clap::Error) -> ProcessExitCode {
     ProcessExitCode::from(console::exit_code(ExitCode::Valid) as u8)
 }
 
-/// Prints an error that may show lines of a file, and returns the code.
-fn fail_in_lines(code: ExitCode, error: &str) -> ExitCode {
-    err!("faultline: {}", sanitize::message(error));
-    code
+/// Prints an error that may show lines of a file.
+fn usage_in_lines(error: String) -> ExitCode {
+    err!("faultline: {}", sanitize::message(&error));
+    ExitCode::Usage
 }
 
 fn usage(error: impl std::fmt::Display) -> ExitCode {

@@ -12,6 +12,7 @@ use faultline_results::reference::{Entry, Group};
 use faultline_systems::load::{self, Draft};
 
 use super::check::duration;
+use super::{Exit, diagnosed, run_failed, usage};
 
 /// Arguments of a new workload. On a terminal, what is missing is asked for.
 #[derive(Debug, Args)]
@@ -47,35 +48,17 @@ pub(super) struct NewArguments {
 
 const FAULTS: [&str; 3] = ["partition", "kill", "pause"];
 
-pub(super) fn new(arguments: &NewArguments) -> ExitCode {
-    let draft = match draft(arguments) {
-        Ok(draft) => draft,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+pub(super) fn new(arguments: &NewArguments) -> Exit {
+    let draft = draft(arguments).map_err(usage)?;
     let (file, text) = (&arguments.file, draft.text());
-    let weakness = match load::check_text(file, &text) {
-        Ok(workload) => workload.weakness(),
-        Err(diagnostics) => {
-            err!("{diagnostics}");
-            return ExitCode::Usage;
-        }
-    };
-    match write(file, &text) {
-        Ok(()) => {
-            out!(
-                "{} written; next: faultline run {}",
-                file.display(),
-                super::command::quoted(file)
-            );
-            if let Some(weakness) = weakness {
-                err!("this workload would detect few bugs: {weakness}");
-            }
-            ExitCode::Valid
-        }
-        Err(error) => {
-            super::fail(ExitCode::RunFailed, &format!("cannot write {}: {error}", file.display()))
-        }
+    let weakness = load::check_text(file, &text).map_err(diagnosed)?.weakness();
+    write(file, &text)
+        .map_err(|error| run_failed(format!("cannot write {}: {error}", file.display())))?;
+    out!("{} written; next: faultline run {}", file.display(), super::command::quoted(file));
+    if let Some(weakness) = weakness {
+        err!("this workload would detect few bugs: {weakness}");
     }
+    Ok(ExitCode::Valid)
 }
 
 /// Writes a file that does not exist yet.

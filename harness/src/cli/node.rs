@@ -21,6 +21,7 @@ use node::server::Options;
 use tracing_subscriber::EnvFilter;
 
 use self::inspect::InspectArguments;
+use super::{Exit, run_failed, usage};
 
 /// Either the arguments of a node or a subcommand.
 #[derive(Debug, Args)]
@@ -127,7 +128,7 @@ fn since_1970() -> Duration {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default()
 }
 
-pub(super) fn node(arguments: NodeArguments) -> ExitCode {
+pub(super) fn node(arguments: NodeArguments) -> Exit {
     match (arguments.command, arguments.serve) {
         (Some(NodeCommand::Inspect(arguments)), _) => inspect::inspect(&arguments),
         (None, Some(arguments)) => serve(arguments),
@@ -156,7 +157,7 @@ fn limits() -> Result<LowerLimits, String> {
         .map_err(|error| format!("{LIMITS}: {error}; write {{\"segment\":4000}}, or unset it"))
 }
 
-fn serve(arguments: ServeArguments) -> ExitCode {
+fn serve(arguments: ServeArguments) -> Exit {
     let filter =
         EnvFilter::try_from_default_env().unwrap_or_else(|_| EnvFilter::new("warn,node=debug"));
     tracing_subscriber::fmt()
@@ -167,17 +168,9 @@ fn serve(arguments: ServeArguments) -> ExitCode {
     let id = arguments.id;
     let nodes = arguments.peers;
     let advertise = if arguments.advertise.is_empty() { &nodes } else { &arguments.advertise };
-    let founders = match founders(id, &nodes, &arguments.members) {
-        Ok(founders) => founders,
-        Err(stranger) => {
-            let told = format!("--members: {stranger} has no address in --peers");
-            return super::fail(ExitCode::Usage, &told);
-        }
-    };
-    let limits = match limits() {
-        Ok(limits) => limits,
-        Err(told) => return super::fail(ExitCode::Usage, &told),
-    };
+    let founders = founders(id, &nodes, &arguments.members)
+        .map_err(|stranger| usage(format!("--members: {stranger} has no address in --peers")))?;
+    let limits = limits().map_err(usage)?;
     let options = Options {
         id,
         founders,
@@ -200,8 +193,7 @@ fn serve(arguments: ServeArguments) -> ExitCode {
     let ready = |address: SocketAddr| {
         out!("{}", serde_json::json!({ "ready": { "id": id, "addr": address } }));
     };
-    match node::server::run_after(arguments.upgrade_from, options, limits, ready) {
-        Ok(()) => ExitCode::Valid,
-        Err(error) => super::fail(ExitCode::RunFailed, &format!("node {id}: {error}")),
-    }
+    node::server::run_after(arguments.upgrade_from, options, limits, ready)
+        .map_err(|error| run_failed(format!("node {id}: {error}")))?;
+    Ok(ExitCode::Valid)
 }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use checker::verdict::ExitCode;
 use clap::Args;
-use faultline_base::console::{Screen, err, out};
+use faultline_base::console::{Screen, out};
 use faultline_results::report::{planned_rows, planned_table};
 use faultline_spec::plan::drawn;
 use faultline_spec::workload::{Workload, duration_words};
@@ -12,6 +12,7 @@ use faultline_spec::yaml::{Drawn, Setting, words};
 use faultline_systems::load::for_seed;
 
 use super::run::load;
+use super::{Exit, diagnosed};
 
 /// Arguments of a plan.
 #[derive(Debug, Args)]
@@ -29,21 +30,12 @@ pub(super) struct PlanArguments {
     json: bool,
 }
 
-pub(super) fn plan(arguments: &PlanArguments) -> ExitCode {
+pub(super) fn plan(arguments: &PlanArguments) -> Exit {
     let workloads =
-        match load(std::slice::from_ref(&arguments.file), &arguments.settings, arguments.seed) {
-            Ok(workloads) => workloads,
-            Err(code) => return code,
-        };
+        load(std::slice::from_ref(&arguments.file), &arguments.settings, arguments.seed)?;
     for (_, workload) in &workloads {
         let seed = arguments.seed.or(workload.seed).unwrap_or(1);
-        let workload = &match for_seed(workload, seed) {
-            Ok(workload) => workload,
-            Err(diagnostics) => {
-                err!("{diagnostics}");
-                return ExitCode::Usage;
-            }
-        };
+        let workload = &for_seed(workload, seed).map_err(diagnosed)?;
         let (schedule, left_out) = drawn(workload, seed);
         let rows = planned_rows(&schedule);
         if arguments.json {
@@ -62,7 +54,7 @@ pub(super) fn plan(arguments: &PlanArguments) -> ExitCode {
         }
         out!("\n{}", planned_table(&rows, &Screen::of(&std::io::stdout())));
     }
-    ExitCode::Valid
+    Ok(ExitCode::Valid)
 }
 
 fn heading(workload: &Workload, seed: u64) -> String {

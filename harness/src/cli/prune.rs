@@ -8,6 +8,8 @@ use clap::Args;
 use faultline_base::console::out;
 use faultline_results::old_runs::{self, Pruning};
 
+use super::{Exit, run_failed, usage};
+
 /// Arguments of pruning.
 #[derive(Debug, Args)]
 #[command(
@@ -30,23 +32,21 @@ pub(super) struct PruneArguments {
     out: PathBuf,
 }
 
-pub(super) fn prune(arguments: &PruneArguments) -> ExitCode {
+pub(super) fn prune(arguments: &PruneArguments) -> Exit {
     if !arguments.out.is_dir() {
-        let reason = format!("there is no directory {}", arguments.out.display());
-        return super::fail(ExitCode::Usage, &reason);
+        return Err(usage(format!("there is no directory {}", arguments.out.display())));
     }
     let pruning = Pruning {
         keep: arguments.keep.unwrap_or_default(),
         older_than: arguments.older_than.unwrap_or_default(),
         is_dry: arguments.dry_run,
     };
-    match old_runs::prune(&arguments.out, &pruning) {
-        Ok(removed) if removed.is_empty() => out!("faultline: there is nothing to remove"),
-        Ok(removed) => {
-            let what = if arguments.dry_run { "would be removed" } else { "removed" };
-            out!("{}\n\n{} runs {what}", super::runs::text(&removed), removed.len());
-        }
-        Err(error) => return super::fail(ExitCode::RunFailed, &error),
+    let removed = old_runs::prune(&arguments.out, &pruning).map_err(run_failed)?;
+    if removed.is_empty() {
+        out!("faultline: there is nothing to remove");
+    } else {
+        let what = if arguments.dry_run { "would be removed" } else { "removed" };
+        out!("{}\n\n{} runs {what}", super::runs::text(&removed), removed.len());
     }
-    ExitCode::Valid
+    Ok(ExitCode::Valid)
 }

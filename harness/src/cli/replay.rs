@@ -16,7 +16,8 @@ use serde_json::json;
 use super::check::LimitArguments;
 use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
-use super::run::{check_out, interrupt_on_signals, own_namespaces, perform};
+use super::run::{check_out, interrupt_on_signals, own_namespaces, perform, runtime};
+use super::{Exit, usage};
 
 /// Arguments of a replay.
 #[derive(Debug, Args)]
@@ -46,32 +47,16 @@ pub(super) struct ReplayArguments {
     trust: bool,
 }
 
-pub(super) fn replay(arguments: &ReplayArguments) -> ExitCode {
-    if let Err(code) = check_out(&arguments.out) {
-        return code;
-    }
-    let (recording, programs) = match read(arguments) {
-        Ok(read) => read,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+pub(super) fn replay(arguments: &ReplayArguments) -> Exit {
+    check_out(&arguments.out)?;
+    let (recording, programs) = read(arguments).map_err(usage)?;
     let file = recording.dir.join("workload.yaml");
     let workload = [(file.as_path(), &recording.workload)];
-    if let Err(code) = super::doctor::refuse(workload, &arguments.out, &Default::default()) {
-        return code;
-    }
+    super::doctor::refuse(workload, &arguments.out, &Default::default())?;
     let only = std::iter::once(&recording.workload);
-    if let Err(code) = super::trust::ask_before_faults(only, arguments.trust) {
-        return code;
-    }
-    if let Err(code) = own_namespaces(std::iter::once(&recording.workload)) {
-        return code;
-    }
-    let runtime =
-        match tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build() {
-            Ok(runtime) => runtime,
-            Err(error) => return super::fail(ExitCode::RunFailed, &error),
-        };
-    runtime.block_on(replay_all(arguments, &recording, &programs))
+    super::trust::ask_before_faults(only, arguments.trust)?;
+    own_namespaces(std::iter::once(&recording.workload))?;
+    Ok(runtime()?.block_on(replay_all(arguments, &recording, &programs)))
 }
 
 /// Reads the recording that is to be replayed, and chooses the programs for it.

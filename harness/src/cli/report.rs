@@ -16,6 +16,7 @@ use super::campaign::{KnownArguments, warn_of_unmatched};
 use super::check::LimitArguments;
 use super::input_limits::InputLimitArguments;
 use super::judge_arguments::JudgeArguments;
+use super::{Exit, run_failed, usage, usage_in_lines};
 
 /// Arguments of a report.
 #[derive(Debug, Args)]
@@ -42,45 +43,31 @@ pub(super) struct ReportArguments {
     input_limits: InputLimitArguments,
 }
 
-pub(super) fn report(arguments: &ReportArguments) -> ExitCode {
+pub(super) fn report(arguments: &ReportArguments) -> Exit {
     if is_campaign(&arguments.path) {
         return campaign(arguments);
     }
-    let judgement = match judgement(arguments) {
-        Ok(judgement) => judgement,
-        Err(reason) => return super::fail_in_lines(ExitCode::Usage, &reason),
-    };
-    match write(arguments, &judgement) {
-        Ok(file) => {
-            out!("report       {}", sanitize::line(&file.display()));
-            ExitCode::Valid
-        }
-        Err(error) => super::fail(ExitCode::RunFailed, &format!("{error:#}")),
-    }
+    let judgement = judgement(arguments).map_err(usage_in_lines)?;
+    let file = write(arguments, &judgement).map_err(run_failed)?;
+    out!("report       {}", sanitize::line(&file.display()));
+    Ok(ExitCode::Valid)
 }
 
 /// Writes all reports of a campaign again.
-fn campaign(arguments: &ReportArguments) -> ExitCode {
+fn campaign(arguments: &ReportArguments) -> Exit {
     let ReportArguments { path: folder, out, junit, judging, known, .. } = arguments;
     if out.is_some() || junit.is_some() || judging.are_given() {
         let reason = "a campaign has its own verdicts and report location: omit --out, --junit, \
             --model, --options and --initial";
-        return super::fail(ExitCode::Usage, &reason);
+        return Err(usage(reason));
     }
-    let read = known.read().and_then(|known| Ok((known, Results::read(folder)?)));
-    let (known, results) = match read {
-        Ok(read) => read,
-        Err(error) => return super::fail(ExitCode::Usage, &format!("{error:#}")),
-    };
+    let known = known.read().map_err(usage)?;
+    let results = Results::read(folder).map_err(usage)?;
     warn_of_unmatched(&known, &results);
     let summary = Summary::of(&results, &known, None);
-    match report::write_campaign(folder, &results, &known, &summary) {
-        Ok(()) => {
-            out!("report       {}", sanitize::line(&folder.join("report.html").display()));
-            ExitCode::Valid
-        }
-        Err(error) => super::fail(ExitCode::RunFailed, &format!("{error:#}")),
-    }
+    report::write_campaign(folder, &results, &known, &summary).map_err(run_failed)?;
+    out!("report       {}", sanitize::line(&folder.join("report.html").display()));
+    Ok(ExitCode::Valid)
 }
 
 /// Returns the verdict of a run as it was, and judges a history file.

@@ -25,8 +25,9 @@ use faultline_systems::load;
 use faultline_systems::raft::PlantedBug;
 use tokio_util::sync::CancellationToken;
 
-use super::command::{out_flag, quoted};
+use super::command::{out_flag, quoted, workload_flags};
 use super::output::OutputArguments;
+use super::{Exit, run_failed, usage};
 
 /// Arguments of a run.
 #[derive(Debug, Args)]
@@ -116,22 +117,14 @@ pub(super) struct Request<'a> {
     pub(super) command: &'a dyn Fn(&Path, &Workload, u64) -> String,
 }
 
-pub(super) fn run(arguments: &RunArguments) -> ExitCode {
+pub(super) fn run(arguments: &RunArguments) -> Exit {
     let options = &arguments.options;
     // Whatever is wrong with the request is found before anything runs.
-    if let Err(code) = check_out(&options.out) {
-        return code;
-    }
+    check_out(&options.out)?;
     let only_seed = options.seed.filter(|_| options.repeat == Some(1));
-    let workloads = match load(&arguments.files, &arguments.settings(), only_seed) {
-        Ok(workloads) => workloads,
-        Err(code) => return code,
-    };
-    let programs = match arguments.binaries.programs(workloads.iter().map(|(_, workload)| workload))
-    {
-        Ok(programs) => programs,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+    let workloads = load(&arguments.files, &arguments.settings(), only_seed)?;
+    let programs = arguments.binaries.programs(workloads.iter().map(|(_, workload)| workload));
+    let programs = programs.map_err(usage)?;
     options.run(&Request {
         workloads,
         programs,
@@ -154,7 +147,7 @@ pub(super) fn own_namespaces<'a>(
     if !running.is_empty() && !started.is_empty() {
         let why = "cannot mix existing and local clusters in one command: local nodes run in network \
              namespaces, from which existing clusters are unreachable. Run them separately";
-        return Err(super::fail(ExitCode::Usage, &why));
+        return Err(usage(why));
     }
     if started.is_empty() {
         return Ok(());
@@ -164,7 +157,7 @@ pub(super) fn own_namespaces<'a>(
         && let Err(error) = enter_network_namespace()
     {
         let why = format!("cannot create a network namespace: {error} (see `faultline doctor`)");
-        return Err(super::fail(ExitCode::RunFailed, &why));
+        return Err(run_failed(why));
     }
     Ok(())
 }
@@ -174,8 +167,7 @@ pub(super) fn own_namespaces<'a>(
 pub(super) fn check_out(out: &Path) -> Result<(), ExitCode> {
     match std::fs::symlink_metadata(out) {
         Err(error) if error.kind() == ErrorKind::InvalidFilename => {
-            let reason = format!("--out {}: {error}", out.display());
-            Err(super::fail(ExitCode::Usage, &reason))
+            Err(usage(format!("--out {}: {error}", out.display())))
         }
         _ => Ok(()),
     }
@@ -195,8 +187,7 @@ pub(super) fn load(
     settings: &[Setting],
     only_seed: Option<u64>,
 ) -> Result<Vec<(PathBuf, Workload)>, ExitCode> {
-    let files = load::find(files, &[FileKind::Workload])
-        .map_err(|error| super::fail(ExitCode::Usage, &error))?;
+    let files = load::find(files, &[FileKind::Workload]).map_err(usage)?;
     let mut workloads = Vec::new();
     let mut failed = false;
     for file in files {
@@ -264,13 +255,7 @@ impl RunArguments {
     /// Returns the command that repeats the run of one seed.
     fn command(&self, file: &Path, workload: &Workload, seed: u64) -> String {
         let mut command = format!("faultline run {} --seed {seed}", quoted(file));
-        for setting in self.settings() {
-            let (flag, text) = setting.flag();
-            command += &format!(" {flag} {}", quoted(Path::new(text)));
-        }
-        if let Some(bug) = self.plant {
-            command += &format!(" --plant {bug}");
-        }
+        command += &workload_flags(&self.settings(), self.plant);
         command += &self.binaries.flags();
         command += &out_flag(&self.options.out);
         for (flag, is_given) in [(" --fail-fast", self.options.fail_fast), (" --trust", self.trust)]
@@ -286,16 +271,9 @@ impl RunArguments {
 
 impl RunOptions {
     /// Runs workloads with their seeds, one after the other.
-    pub(super) fn run(&self, request: &Request<'_>) -> ExitCode {
-        if let Err(code) = self.prepare(request) {
-            return code;
-        }
-        let runtime =
-            tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
-        match runtime {
-            Ok(runtime) => runtime.block_on(self.run_all(request)),
-            Err(error) => super::fail(ExitCode::RunFailed, &error),
-        }
+    pub(super) fn run(&self, request: &Request<'_>) -> Exit {
+        self.prepare(request)?;
+        runtime()?.block_on(self.run_all(request))
     }
 
     /// Makes sure that the runs are possible and wanted, and enters their namespaces.
@@ -314,14 +292,11 @@ impl RunOptions {
         own_namespaces(workloads())
     }
 
-    async fn run_all(&self, request: &Request<'_>) -> ExitCode {
+    async fn run_all(&self, request: &Request<'_>) -> Exit {
         let interrupt = interrupt_on_signals();
         let planned = request.workloads.iter().map(|(_, workload)| self.runs(workload));
         let planned = planned.fold(0, u64::saturating_add);
-        let mut invocation = match Invocation::begin(planned, self.report_files()) {
-            Ok(invocation) => invocation,
-            Err(error) => return super::fail(ExitCode::RunFailed, &error),
-        };
+        let mut invocation = Invocation::begin(planned, self.report_files()).map_err(run_failed)?;
         for (file, workload) in &request.workloads {
             let first = self.seed.or(workload.seed).unwrap_or_else(fresh_seed);
             for seed in (0..self.runs(workload)).map(|offset| first.wrapping_add(offset)) {
@@ -332,16 +307,14 @@ impl RunOptions {
                 let options = self.options(request, file, (request.command)(file, workload, seed));
                 let run = perform(workload, (file, seed), &options, &interrupt).await;
                 self.output.show(&run);
-                if let Err(error) = invocation.push(run) {
-                    return super::fail(ExitCode::RunFailed, &error);
-                }
+                invocation.push(run).map_err(run_failed)?;
             }
         }
         self.output.finish(&invocation);
         if let Some(Err(error)) = GitHub::detect().map(|github| github.show(&invocation)) {
             err!("faultline: cannot write the job summary: {error}");
         }
-        invocation.exit_code()
+        Ok(invocation.exit_code())
     }
 
     /// Returns how often a workload runs.
@@ -375,7 +348,11 @@ impl RunOptions {
     }
 }
 
-/// Prints why a run failed.
+pub(super) fn runtime() -> Result<tokio::runtime::Runtime, ExitCode> {
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    builder.worker_threads(2).enable_all().build().map_err(run_failed)
+}
+
 fn explain_failure(error: &anyhow::Error, command: &str) {
     err!("faultline: {}", sanitize::line(&format!("{error:#}")));
     let unready = error.chain().find_map(|cause| cause.downcast_ref::<StartError>());

@@ -10,6 +10,8 @@ use faultline_results::old_runs::{OldRun, list};
 use faultline_results::report::table;
 use serde_json::json;
 
+use super::{Exit, usage};
+
 /// Arguments of the list of runs.
 #[derive(Debug, Args)]
 pub(super) struct RunsArguments {
@@ -21,16 +23,13 @@ pub(super) struct RunsArguments {
     json: bool,
 }
 
-pub(super) fn runs(arguments: &RunsArguments) -> ExitCode {
-    let runs = match list(&arguments.out) {
-        Ok(runs) => runs,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+pub(super) fn runs(arguments: &RunsArguments) -> Exit {
+    let runs = list(&arguments.out).map_err(usage)?;
     match arguments.json {
         true => runs.iter().for_each(|run| out!("{}", json(run))),
         false => out!("{}", text(&runs)),
     }
-    ExitCode::Valid
+    Ok(ExitCode::Valid)
 }
 
 /// Formats runs as a table, newest first.

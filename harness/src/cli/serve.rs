@@ -9,6 +9,8 @@ use faultline_base::console::out;
 use faultline_results::serve::{self, Access};
 use tokio::net::TcpListener;
 
+use super::{Exit, run_failed, usage};
+
 /// Arguments of the server.
 #[derive(Debug, Args)]
 #[command(
@@ -28,24 +30,21 @@ pub(super) struct ServeArguments {
 /// The environment variable with the password of readers. Everybody can see a command line.
 const TOKEN: &str = "FAULTLINE_TOKEN";
 
-pub(super) fn serve(arguments: &ServeArguments) -> ExitCode {
+pub(super) fn serve(arguments: &ServeArguments) -> Exit {
     let ServeArguments { folder, listen } = arguments;
     let token = std::env::var(TOKEN).ok();
     if !folder.is_dir() {
-        return super::fail(ExitCode::Usage, &format!("{} is not a directory", folder.display()));
+        return Err(usage(format!("{} is not a directory", folder.display())));
     }
     if token.as_ref().is_some_and(String::is_empty) {
-        return super::fail(ExitCode::Usage, &format!("{TOKEN} is empty"));
+        return Err(usage(format!("{TOKEN} is empty")));
     }
     if token.is_none() && !listen.ip().is_loopback() {
         let reason =
             format!("{listen} is reachable from other machines: set {TOKEN} to a password");
-        return super::fail(ExitCode::Usage, &reason);
+        return Err(usage(reason));
     }
-    let runtime = match tokio::runtime::Runtime::new() {
-        Ok(runtime) => runtime,
-        Err(error) => return super::fail(ExitCode::RunFailed, &error),
-    };
+    let runtime = tokio::runtime::Runtime::new().map_err(run_failed)?;
     let served = runtime.block_on(async {
         let listener = TcpListener::bind(listen).await?;
         out!("runs in {} at http://{}/", folder.display(), listener.local_addr()?);
@@ -56,10 +55,6 @@ pub(super) fn serve(arguments: &ServeArguments) -> ExitCode {
     });
     // A page that is being built must not delay the end.
     runtime.shutdown_background();
-    match served {
-        Ok(()) => ExitCode::Valid,
-        Err(error) => {
-            super::fail(ExitCode::RunFailed, &format!("cannot serve at {listen}: {error}"))
-        }
-    }
+    served.map_err(|error| run_failed(format!("cannot serve at {listen}: {error}")))?;
+    Ok(ExitCode::Valid)
 }

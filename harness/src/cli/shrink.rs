@@ -23,7 +23,7 @@ use super::check::LimitArguments;
 use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
 use super::run::{check_out, interrupt_in_background};
-use super::{failure, run_failed, usage};
+use super::{Exit, failure, run_failed, usage};
 
 /// Arguments of a search for a smaller workload.
 #[derive(Debug, Args)]
@@ -60,8 +60,9 @@ pub(super) struct ShrinkArguments {
     limits: LimitArguments,
 }
 
-pub(super) fn shrink(arguments: &ShrinkArguments) -> ExitCode {
-    check_out(&arguments.out).err().unwrap_or_else(|| execute(arguments).unwrap_or_else(run_failed))
+pub(super) fn shrink(arguments: &ShrinkArguments) -> Exit {
+    check_out(&arguments.out)?;
+    execute(arguments).map_err(run_failed)
 }
 
 /// Reads the run, and the violations to reproduce.

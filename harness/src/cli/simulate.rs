@@ -19,9 +19,10 @@ use faultline_systems::raft::PlantedBug;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::command::{out_flag, quoted};
+use super::command::{out_flag, quoted, workload_flags};
 use super::output::OutputArguments;
 use super::run::{check_out, fresh_seed, load};
+use super::{Exit, run_failed, usage};
 
 /// Arguments of a simulation.
 #[derive(Debug, Args)]
@@ -54,15 +55,10 @@ pub(super) struct SimulateArguments {
     limits: super::check::LimitArguments,
 }
 
-pub(super) fn simulate(arguments: &SimulateArguments) -> ExitCode {
-    if let Err(code) = check_out(&arguments.out) {
-        return code;
-    }
+pub(super) fn simulate(arguments: &SimulateArguments) -> Exit {
+    check_out(&arguments.out)?;
     let only_seed = arguments.seed.filter(|_| arguments.repeat == 1);
-    let workloads = match load(&arguments.files, &arguments.settings, only_seed) {
-        Ok(workloads) => workloads,
-        Err(code) => return code,
-    };
+    let workloads = load(&arguments.files, &arguments.settings, only_seed)?;
     let objections: Vec<_> = workloads
         .iter()
         .filter_map(|(file, workload)| simulation::objections(file, workload))
@@ -70,10 +66,10 @@ pub(super) fn simulate(arguments: &SimulateArguments) -> ExitCode {
     if !objections.is_empty() {
         objections.iter().for_each(|objection| err!("{objection}"));
         let reason = "nothing was simulated: use `faultline run`, which supports all of this";
-        return super::fail(ExitCode::Usage, &reason);
+        return Err(usage(reason));
     }
     let simulated = workloads.iter().map(|(file, workload)| arguments.simulate(file, workload));
-    simulated.fold(ExitCode::Valid, ExitCode::merge)
+    Ok(simulated.fold(ExitCode::Valid, ExitCode::merge))
 }
 
 impl SimulateArguments {
@@ -103,7 +99,7 @@ impl SimulateArguments {
             })
         });
         if let Err(error) = ended {
-            return super::run_failed(error);
+            return run_failed(error);
         }
         summary.took = began.elapsed();
         if self.repeat > 1 && !self.output.json(&summary.json()) {
@@ -171,13 +167,7 @@ impl SimulateArguments {
     /// Returns the command that repeats the run of one seed.
     fn command(&self, file: &Path, seed: u64) -> String {
         let mut command = format!("faultline simulate {} --seed {seed}", quoted(file));
-        for setting in &self.settings {
-            let (flag, text) = setting.flag();
-            command += &format!(" {flag} {}", quoted(Path::new(text)));
-        }
-        if let Some(bug) = self.plant {
-            command += &format!(" --plant {bug}");
-        }
+        command += &workload_flags(&self.settings, self.plant);
         command + &out_flag(&self.out)
     }
 }

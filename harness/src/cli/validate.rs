@@ -11,6 +11,7 @@ use faultline_systems::described::file::SystemFile;
 use faultline_systems::load;
 
 use super::named_files;
+use super::{Exit, usage};
 
 /// Arguments of a validation.
 #[derive(Debug, Args)]
@@ -24,11 +25,8 @@ pub(super) struct ValidateArguments {
     settings: Vec<Setting>,
 }
 
-pub(super) fn validate(arguments: &ValidateArguments) -> ExitCode {
-    let files = match load::find(&arguments.files, FileKind::value_variants()) {
-        Ok(files) => files,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+pub(super) fn validate(arguments: &ValidateArguments) -> Exit {
+    let files = load::find(&arguments.files, FileKind::value_variants()).map_err(usage)?;
     let mut code = ExitCode::Valid;
     for file in files {
         match read(&file, &arguments.settings) {
@@ -44,7 +42,7 @@ pub(super) fn validate(arguments: &ValidateArguments) -> ExitCode {
             }
         }
     }
-    code
+    Ok(code)
 }
 
 /// Reads a file of any kind. Returns the warnings about a workload.

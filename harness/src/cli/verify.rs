@@ -16,6 +16,7 @@ use faultline_spec::objects::ObjectFile;
 use super::check::duration;
 use super::field_arguments::FieldArguments;
 use super::input_limits::{InputLimitArguments, bytes};
+use super::{Exit, usage};
 
 /// Arguments of a verification.
 #[derive(Debug, Args)]
@@ -50,43 +51,26 @@ const EXIT_CODES: &str = "Exit codes: 0 the certificate proves its verdict (vali
     it does not, 2 a malformed certificate or unreadable file, 3 the verifier reached a limit, or \
     the certificate claims that a truncated history is valid";
 
-pub(super) fn verify(arguments: &VerifyArguments) -> ExitCode {
+pub(super) fn verify(arguments: &VerifyArguments) -> Exit {
     let limits = arguments.input_limits.limits();
-    let certificate = match Certificate::read_with(&arguments.certificate, &limits) {
-        Ok(certificate) => certificate,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
+    let certificate = Certificate::read_with(&arguments.certificate, &limits).map_err(usage)?;
     let mut path = arguments.history.clone();
     if path.is_dir() {
         path.push("history.jsonl");
     }
-    let options = match arguments.fields.read_options(limits) {
-        Ok(options) => options,
-        Err(reason) => return super::fail(ExitCode::Usage, &reason),
-    };
-    let history = match History::read_as(&path, &options) {
-        Ok(history) => history,
-        Err(error) => return super::fail(ExitCode::Usage, &error),
-    };
-    let file = match Fingerprint::of(&path) {
-        Ok(file) => file,
-        Err(error) => {
-            let reason = format!("cannot read {}: {error}", path.display());
-            return super::fail(ExitCode::Usage, &reason);
-        }
-    };
+    let options = arguments.fields.read_options(limits).map_err(usage)?;
+    let history = History::read_as(&path, &options).map_err(usage)?;
+    let file = Fingerprint::of(&path)
+        .map_err(|error| usage(format!("cannot read {}: {error}", path.display())))?;
     // The certificate names a model that exists.
     if let Ok(Err(reason)) = certificate.model.parse().map(|model| fits(&history, model)) {
-        return super::fail(ExitCode::Usage, &format!("{}: {reason}", path.display()));
+        return Err(usage(format!("{}: {reason}", path.display())));
     }
-    let object = match &certificate.object {
-        None => None,
-        Some(text) => match ObjectFile::parse(&arguments.certificate, text) {
-            Ok(object) => Some(Arc::new(object).described()),
-            Err(wrong) => return super::fail(ExitCode::Usage, &wrong),
-        },
-    };
-    match certificate.verify_within(&history, &file, object.as_ref(), arguments.limits(&history)) {
+    let object =
+        certificate.object.as_ref().map(|text| ObjectFile::parse(&arguments.certificate, text));
+    let object = object.transpose().map_err(usage)?.map(|object| Arc::new(object).described());
+    let limits = arguments.limits(&history);
+    Ok(match certificate.verify_within(&history, &file, object.as_ref(), limits) {
         Ok(accepted) => {
             tell(&certificate, &accepted, history.operations().len());
             ExitCode::Valid
@@ -102,7 +86,7 @@ pub(super) fn verify(arguments: &VerifyArguments) -> ExitCode {
             };
             super::fail(ExitCode::Undecided, &format!("unknown: {refusal}{remedy}"))
         }
-    }
+    })
 }
 
 /// Says what the certificate proves, and under which conditions.

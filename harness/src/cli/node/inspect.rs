@@ -9,6 +9,8 @@ use faultline_base::console::out;
 use faultline_base::sanitize;
 use node::storage::{DamagedSlot, Inspection, SegmentSummary, Watermark};
 
+use crate::cli::{Exit, usage};
+
 /// Arguments of an inspection.
 #[derive(Debug, Args)]
 #[command(after_help = EXIT_CODES)]
@@ -23,29 +25,22 @@ pub(super) struct InspectArguments {
 const EXIT_CODES: &str = "Exit codes: 0 a node can start from it, 1 it is corrupt, 2 not a data \
     directory, or in use by a running node";
 
-pub(super) fn inspect(arguments: &InspectArguments) -> ExitCode {
+pub(super) fn inspect(arguments: &InspectArguments) -> Exit {
     let directory = arguments.directory.display();
     if let Some(path) = irregular_file(&arguments.directory) {
         let reason =
             format!("{} is not a regular file, so this is not a data directory", path.display());
-        return super::super::fail(ExitCode::Usage, &reason);
+        return Err(usage(reason));
     }
-    let inspection = match node::storage::inspect(&arguments.directory) {
-        Ok(Some(inspection)) => inspection,
-        Ok(None) => {
-            return super::super::fail(
-                ExitCode::Usage,
-                &format!("{directory} is not a data directory"),
-            );
-        }
-        Err(error) => return super::super::fail(ExitCode::Usage, &error),
-    };
+    let inspection = node::storage::inspect(&arguments.directory).map_err(usage)?;
+    let inspection =
+        inspection.ok_or_else(|| usage(format!("{directory} is not a data directory")))?;
     if arguments.json {
         out!("{}", serde_json::to_string_pretty(&inspection).expect("plain data serialises"));
     } else {
         out!("{}", describe(&inspection).trim_end());
     }
-    if inspection.sound { ExitCode::Valid } else { ExitCode::Violation }
+    Ok(if inspection.sound { ExitCode::Valid } else { ExitCode::Violation })
 }
 
 /// Finds a FIFO, a device or a socket in a directory. Reading it might never end.

@@ -11,18 +11,19 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::mpsc::{self, RecvError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, anyhow};
-use faultline_net::{Impairment, LinkName, Links, Loss, PacketRelays, Rule};
+use faultline_net::{Impairment, Links, Loss, PacketRelays, Rule};
 use quinn_udp::{EcnCodepoint, Transmit, UdpSocketState};
 use rustix::thread::{CpuSet, sched_setaffinity};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::sync::oneshot;
 
 /// The size of a QUIC datagram on an ordinary network.
-pub(super) const DATAGRAM_BYTES: usize = 1_200;
+const DATAGRAM_BYTES: usize = 1_200;
 /// The number of datagrams in flight, which every socket buffer can hold.
 const WINDOW: u64 = 64;
 /// The batch size of a sender with segmentation offload.
@@ -84,23 +85,28 @@ struct Row {
 /// Measures every route.
 pub fn bench_links(plan: &LinksPlan) -> anyhow::Result<LinksTable> {
     let pinned = pin(0);
-    let mut round_trips = vec![Vec::new(); Route::ALL.len()];
+    let mut samples = vec![Vec::new(); Route::ALL.len()];
     for _ in 0..ROUNDS {
-        for (route, times) in Route::ALL.into_iter().zip(&mut round_trips) {
+        for (route, times) in Route::ALL.into_iter().zip(&mut samples) {
             times.extend(ping(route, plan.pings)?);
         }
     }
     let mut rows = Vec::new();
-    for (route, mut times) in Route::ALL.into_iter().zip(round_trips) {
-        times.sort_unstable();
-        let quantile = |share: f64| times[((times.len() - 1) as f64 * share) as usize];
+    for (route, times) in Route::ALL.into_iter().zip(samples) {
+        let (p50, p99) = p50_and_p99(times);
         let throughput = match route {
             Route::Direct => None,
             _ => Some([flood(route, plan.flood, 1)?, flood(route, plan.flood, BATCH)?]),
         };
-        rows.push(Row { route, p50: quantile(0.5), p99: quantile(0.99), throughput });
+        rows.push(Row { route, p50, p99, throughput });
     }
     Ok(LinksTable { pinned, rows })
+}
+
+pub(super) fn p50_and_p99(mut times: Vec<Duration>) -> (Duration, Duration) {
+    times.sort_unstable();
+    let quantile = |share: f64| times[((times.len() - 1) as f64 * share) as usize];
+    (quantile(0.5), quantile(0.99))
 }
 
 /// Pins this thread to a core, if the machine allows it.
@@ -116,10 +122,21 @@ fn socket() -> anyhow::Result<UdpSocket> {
     Ok(socket)
 }
 
-/// Measures round trips over a route, without lost datagrams.
 fn ping(route: Route, count: usize) -> anyhow::Result<Vec<Duration>> {
     let (client, server) = (socket()?, socket()?);
-    let forwarder = Forwarder::start(route, client.local_addr()?, server.local_addr()?, 0)?;
+    let forwarder = Forwarder::start(route, client.local_addr()?, server.local_addr()?)?;
+    let times = round_trips(route.name(), (client, server), forwarder.entrance, count);
+    forwarder.stop()?;
+    times
+}
+
+/// Measures round trips to a server that echoes what is sent to `to`, without lost datagrams.
+pub(super) fn round_trips(
+    name: &str,
+    (client, server): (UdpSocket, UdpSocket),
+    to: SocketAddr,
+    count: usize,
+) -> anyhow::Result<Vec<Duration>> {
     let stop = Arc::new(AtomicBool::new(false));
     let echo = std::thread::spawn({
         let stop = stop.clone();
@@ -129,19 +146,18 @@ fn ping(route: Route, count: usize) -> anyhow::Result<Vec<Duration>> {
     let mut times = Vec::with_capacity(count);
     for _ in 0..count {
         let begin = Instant::now();
-        client.send_to(&buffer, forwarder.entrance)?;
+        client.send_to(&buffer, to)?;
         if client.recv(&mut buffer).is_ok() {
             times.push(begin.elapsed());
         }
     }
     stop.store(true, Ordering::Relaxed);
     echo.join().map_err(|_| anyhow!("the echo panicked"))??;
-    forwarder.stop()?;
-    anyhow::ensure!(times.len() * 10 > count * 9, "{}: most pings were lost", route.name());
+    anyhow::ensure!(times.len() * 10 > count * 9, "{name}: most pings were lost");
     Ok(times)
 }
 
-pub(super) fn echo(server: &UdpSocket, stop: &AtomicBool) -> anyhow::Result<()> {
+fn echo(server: &UdpSocket, stop: &AtomicBool) -> anyhow::Result<()> {
     pin(0);
     let mut buffer = [0; DATAGRAM_BYTES];
     while !stop.load(Ordering::Relaxed) {
@@ -156,18 +172,13 @@ pub(super) fn echo(server: &UdpSocket, stop: &AtomicBool) -> anyhow::Result<()> 
 /// forwarder. Client and server run on the other core.
 fn flood(route: Route, duration: Duration, batch: usize) -> anyhow::Result<f64> {
     let (client, server) = (socket()?, socket()?);
-    let forwarder = Forwarder::start(route, client.local_addr()?, server.local_addr()?, 0)?;
+    let forwarder = Forwarder::start(route, client.local_addr()?, server.local_addr()?)?;
     let (arrived, stop) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
     let sink = std::thread::spawn({
         let (arrived, stop) = (arrived.clone(), stop.clone());
         move || {
             pin(1);
-            let mut buffer = [0; DATAGRAM_BYTES];
-            while !stop.load(Ordering::Relaxed) {
-                if server.recv(&mut buffer).is_ok() {
-                    arrived.fetch_add(1, Ordering::Relaxed);
-                }
-            }
+            count_arrivals(&server, &arrived, &stop);
         }
     });
     let entrance = forwarder.entrance;
@@ -183,6 +194,15 @@ fn flood(route: Route, duration: Duration, batch: usize) -> anyhow::Result<f64> 
     stop.store(true, Ordering::Relaxed);
     sink.join().map_err(|_| anyhow!("the sink panicked"))?;
     Ok(arrived.load(Ordering::Relaxed) as f64 / used.as_secs_f64())
+}
+
+pub(super) fn count_arrivals(server: &UdpSocket, arrived: &AtomicU64, stop: &AtomicBool) {
+    let mut buffer = [0; DATAGRAM_BYTES];
+    while !stop.load(Ordering::Relaxed) {
+        if server.recv(&mut buffer).is_ok() {
+            arrived.fetch_add(1, Ordering::Relaxed);
+        }
+    }
 }
 
 /// Sends datagrams with a fixed window in flight.
@@ -222,76 +242,93 @@ pub(super) fn send_window(
 /// A forwarder between client and server, on its own thread.
 struct Forwarder {
     entrance: SocketAddr,
-    thread: Option<(JoinHandle<anyhow::Result<Duration>>, oneshot::Sender<()>)>,
+    thread: Option<ServerThread>,
 }
 
 impl Forwarder {
-    fn start(
-        route: Route,
-        client: SocketAddr,
-        server: SocketAddr,
-        core: usize,
-    ) -> anyhow::Result<Self> {
+    fn start(route: Route, client: SocketAddr, server: SocketAddr) -> anyhow::Result<Self> {
         if route == Route::Direct {
             return Ok(Self { entrance: server, thread: None });
         }
+        let started = ServerThread::start(async move || forward(route, client, server).await);
+        let (entrance, thread) = started.map_err(|_| anyhow!("{} did not start", route.name()))?;
+        Ok(Self { entrance, thread: Some(thread) })
+    }
+
+    /// Ends the forwarder, and returns the CPU time that it used.
+    fn stop(self) -> anyhow::Result<Duration> {
+        self.thread.map_or(Ok(Duration::ZERO), |thread| thread.stop("the forwarder"))
+    }
+}
+
+/// A server with a thread of its own, so that its CPU time can be measured.
+pub(super) struct ServerThread {
+    thread: JoinHandle<anyhow::Result<Duration>>,
+    stop: oneshot::Sender<()>,
+}
+
+impl ServerThread {
+    /// `listen` returns the address of the server, and what must live as long as it serves.
+    pub(super) fn start<Address: Send + Sync + 'static, Kept>(
+        listen: impl AsyncFnOnce() -> anyhow::Result<(Address, Kept)> + Send + 'static,
+    ) -> Result<(Address, Self), RecvError> {
         let (stop, stopped) = oneshot::channel();
-        let (ready, entrance) = std::sync::mpsc::channel();
+        let (ready, address) = mpsc::channel();
         let thread = std::thread::spawn(move || {
-            pin(core);
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(async {
-                let _running = forward(route, client, server, &ready).await?;
+                let (address, _kept) = listen().await?;
+                ready.send(address)?;
                 let begin = cpu_time();
                 let _ = stopped.await;
                 Ok(cpu_time().saturating_sub(begin))
             })
         });
-        let entrance = entrance.recv().map_err(|_| anyhow!("{} did not start", route.name()))?;
-        Ok(Self { entrance, thread: Some((thread, stop)) })
+        Ok((address.recv()?, Self { thread, stop }))
     }
 
-    /// Ends the forwarder, and returns the CPU time that it used.
-    fn stop(self) -> anyhow::Result<Duration> {
-        let Some((thread, stop)) = self.thread else { return Ok(Duration::ZERO) };
-        let _ = stop.send(());
-        thread.join().map_err(|_| anyhow!("the forwarder panicked"))?
+    /// Ends the server, and returns the CPU time that it used.
+    pub(super) fn stop(self, name: &str) -> anyhow::Result<Duration> {
+        let _ = self.stop.send(());
+        self.thread.join().map_err(|_| anyhow!("{name} panicked"))?
     }
 }
 
 /// Returns the CPU time of this thread.
-pub(super) fn cpu_time() -> Duration {
+fn cpu_time() -> Duration {
     let time = clock_gettime(ClockId::ThreadCPUTime);
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }
 
-/// Starts forwarding and reports the address. Returns values that must live as long.
+/// Starts forwarding on this thread. Returns the address, and values that must live as long.
 async fn forward(
     route: Route,
     client: SocketAddr,
     server: SocketAddr,
-    ready: &std::sync::mpsc::Sender<SocketAddr>,
-) -> anyhow::Result<Option<PacketRelays>> {
+) -> anyhow::Result<(SocketAddr, Option<PacketRelays>)> {
+    pin(0);
     if route == Route::Bare {
         let entrance = Arc::new(tokio::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?);
         let exit = Arc::new(tokio::net::UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).await?);
-        ready.send(entrance.local_addr()?)?;
+        let address = entrance.local_addr()?;
         tokio::spawn(copy(entrance.clone(), exit.clone(), server));
         tokio::spawn(copy(exit, entrance, client));
-        return Ok(None);
+        return Ok((address, None));
     }
-    let link = |from: &str, to: &str| -> LinkName { (from.into(), to.into()) };
-    let network = PacketRelays::open(&[link("client", "server")], 1)?;
+    let network = PacketRelays::open(&[("client".into(), "server".into())], 1)?;
     network.set_address("client", client);
     network.set_address("server", server);
     if route == Route::Judging {
-        let impairment = Impairment { loss: Some(Loss::Share(0.0)), ..Impairment::default() };
-        let rule = Rule::Impair(impairment);
-        let both = [link("client", "server"), link("server", "client")];
-        network.begin("judging", &both.map(|link| (link, rule.clone())));
+        inspect_all(&network, "client", "server");
     }
-    ready.send(network.entrance("client", "server"))?;
-    Ok(Some(network))
+    Ok((network.entrance("client", "server"), Some(network)))
+}
+
+/// Begins a fault that inspects every packet between two ends, and affects none.
+pub(super) fn inspect_all(links: &dyn Links, a: &str, b: &str) {
+    let rule = Rule::Impair(Impairment { loss: Some(Loss::Share(0.0)), ..Impairment::default() });
+    let both = [(a, b), (b, a)].map(|(from, to)| ((from.into(), to.into()), rule.clone()));
+    links.begin("judging", &both);
 }
 
 async fn copy(from: Arc<tokio::net::UdpSocket>, by: Arc<tokio::net::UdpSocket>, to: SocketAddr) {

@@ -20,9 +20,8 @@ use node::transport::{
     listening,
 };
 use quinn::{Connection, Endpoint};
-use tokio::sync::oneshot;
 
-use super::links::{cpu_time, pin};
+use super::links::{ServerThread, p50_and_p99, pin};
 
 /// The size of the entry in each message.
 const ENTRY_BYTES: usize = 256;
@@ -52,13 +51,11 @@ pub fn bench_messages(pings: usize, flood: Duration) -> anyhow::Result<MessagesT
 }
 
 fn row(relayed: bool, pings: usize, flood: Duration) -> anyhow::Result<Row> {
-    let mut times = with_ends(relayed, 0, async |ends| ends.ping(pings).await)?.0;
-    times.sort_unstable();
-    let quantile = |share: f64| times[((times.len() - 1) as f64 * share) as usize];
+    let (p50, p99) = p50_and_p99(with_ends(relayed, 0, async |ends| ends.ping(pings).await)?.0);
     let (count, used) = with_ends(relayed, 1, async |ends| ends.flood(flood).await)?;
     Ok(Row {
-        p50: quantile(0.5),
-        p99: quantile(0.99),
+        p50,
+        p99,
         rate: count as f64 / flood.as_secs_f64(),
         rate_a_core: used.map(|used| count as f64 / used.as_secs_f64()),
     })
@@ -89,14 +86,14 @@ fn with_ends<T>(
         };
         let listeners = (listener("n1")?, listener("n2")?);
         let addresses = (listeners.0.local_addr()?, listeners.1.local_addr()?);
-        let relay = relayed.then(|| Relay::start(directory.path(), addresses)).transpose()?;
-        let (to_n1, to_n2) = relay.as_ref().map_or(addresses, |relay| relay.entrances);
+        let relay = relayed.then(|| start_relay(directory.path(), addresses)).transpose()?;
+        let (to_n1, to_n2) = relay.as_ref().map_or(addresses, |(entrances, _)| *entrances);
         let ends = NodePair {
             there: join(directory.path(), "n1", &listeners.1, to_n2, "n2").await?,
             back: join(directory.path(), "n2", &listeners.0, to_n1, "n1").await?,
         };
         let done = work(ends).await?;
-        let used = relay.map(Relay::stop).transpose()?;
+        let used = relay.map(|(_, thread)| thread.stop("the message relay")).transpose()?;
         Ok((done, used))
     })
 }
@@ -178,44 +175,23 @@ fn message() -> Message {
     Message { term: Term(3), body }
 }
 
-/// A message relay on its own thread.
-struct Relay {
-    /// The addresses of n1 and n2 behind the relay.
-    entrances: (SocketAddr, SocketAddr),
-    thread: std::thread::JoinHandle<anyhow::Result<Duration>>,
-    stop: oneshot::Sender<()>,
-}
-
-impl Relay {
-    fn start(directory: &Path, (n1, n2): (SocketAddr, SocketAddr)) -> anyhow::Result<Self> {
-        let (stop, stopped) = oneshot::channel();
-        let (ready, entrances) = std::sync::mpsc::channel();
-        let directory = directory.to_path_buf();
-        let thread = std::thread::spawn(move || {
-            pin(0);
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async {
-                let recorder = Arc::new(Recorder::create(&directory.join("history.jsonl"))?);
-                let journal = Journal::create(&directory.join("messages.jsonl"), recorder)?;
-                let names = ["n1".to_string(), "n2".to_string()];
-                let onward = |_: &str, to: &str| if to == "n1" { n1 } else { n2 };
-                let messages = Arc::new(MessageLinks::new(&names, 1, journal));
-                let relay = MessageRelay::open(&names, &directory, messages, onward)?;
-                ready.send((relay.entrance("n2", "n1"), relay.entrance("n1", "n2")))?;
-                let begin = cpu_time();
-                let _ = stopped.await;
-                Ok(cpu_time().saturating_sub(begin))
-            })
-        });
-        let entrances = entrances.recv().map_err(|_| anyhow!("the message relay did not start"))?;
-        Ok(Self { entrances, thread, stop })
-    }
-
-    /// NodePair the relay, and returns the CPU time that it used, including handshakes.
-    fn stop(self) -> anyhow::Result<Duration> {
-        let _ = self.stop.send(());
-        self.thread.join().map_err(|_| anyhow!("the message relay panicked"))?
-    }
+/// Starts a message relay in front of n1 and n2, and returns their addresses behind it.
+fn start_relay(
+    directory: &Path,
+    (n1, n2): (SocketAddr, SocketAddr),
+) -> anyhow::Result<((SocketAddr, SocketAddr), ServerThread)> {
+    let directory = directory.to_path_buf();
+    let started = ServerThread::start(async move || {
+        pin(0);
+        let recorder = Arc::new(Recorder::create(&directory.join("history.jsonl"))?);
+        let journal = Journal::create(&directory.join("messages.jsonl"), recorder)?;
+        let names = ["n1".to_string(), "n2".to_string()];
+        let onward = |_: &str, to: &str| if to == "n1" { n1 } else { n2 };
+        let messages = Arc::new(MessageLinks::new(&names, 1, journal));
+        let relay = MessageRelay::open(&names, &directory, messages, onward)?;
+        Ok(((relay.entrance("n2", "n1"), relay.entrance("n1", "n2")), relay))
+    });
+    started.map_err(|_| anyhow!("the message relay did not start"))
 }
 
 impl fmt::Display for MessagesTable {

@@ -18,10 +18,9 @@ use node::client::{Client, Request, Response};
 use node::kv::Answer;
 use node::transport::{Authority, FRAME_BYTES_MAX, Identity, decode, encode, listening};
 use quinn::{Connection, Endpoint};
-use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use super::links::cpu_time;
+use super::links::ServerThread;
 
 /// A workload of writes in a closed loop.
 const WORKLOAD: &str = "\
@@ -92,15 +91,7 @@ fn rate(
         tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
     runtime.block_on(async {
         let recorder = Arc::new(Recorder::create(&directory.join("history.jsonl"))?);
-        let drive = ClientPool {
-            recent_writes: Arc::default(),
-            acknowledged: Arc::default(),
-            drain_progress: Arc::default(),
-            recorder: recorder.clone(),
-            connect: connect()?,
-            names: vec!["n1".to_string()],
-            next_process: Arc::default(),
-        };
+        let drive = ClientPool::new(recorder.clone(), connect()?, vec!["n1".to_string()]);
         let stop = CancellationToken::new();
         let measured = async {
             tokio::time::sleep(duration / 4).await; // Handshakes.
@@ -124,8 +115,7 @@ fn answered(recorder: &Recorder) -> u64 {
 /// A system that acknowledges every request at once.
 struct NullSystem {
     address: SocketAddr,
-    thread: std::thread::JoinHandle<anyhow::Result<Duration>>,
-    stop: oneshot::Sender<()>,
+    thread: ServerThread,
 }
 
 impl NullSystem {
@@ -134,19 +124,9 @@ impl NullSystem {
     where
         L: AsyncFnOnce() -> anyhow::Result<SocketAddr> + Send + 'static,
     {
-        let (stop, stopped) = oneshot::channel();
-        let (ready, address) = std::sync::mpsc::channel();
-        let thread = std::thread::spawn(move || {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async {
-                ready.send(listen().await?)?;
-                let begin = cpu_time();
-                let _ = stopped.await;
-                Ok(cpu_time().saturating_sub(begin))
-            })
-        });
-        let address = address.recv().context("the no-op system did not start")?;
-        Ok(Self { address, thread, stop })
+        let started = ServerThread::start(async move || Ok((listen().await?, ())));
+        let (address, thread) = started.context("the no-op system did not start")?;
+        Ok(Self { address, thread })
     }
 
     /// Stops the system and returns the results.
@@ -156,9 +136,7 @@ impl NullSystem {
         rate: f64,
         duration: Duration,
     ) -> anyhow::Result<Recording> {
-        let _ = self.stop.send(());
-        let used = self.thread.join();
-        let used = used.map_err(|_| anyhow!("the no-op system panicked"))??;
+        let used = self.thread.stop("the no-op system")?;
         let null_system = used.as_secs_f64() / duration.as_secs_f64();
         Ok(Recording { protocol, rate, null_system })
     }

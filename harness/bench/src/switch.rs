@@ -11,13 +11,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, anyhow, ensure};
-use faultline_net::{
-    Bridge, Impairment, LinkName, Links, Loss, Rule, Switch, enter_network_namespace,
-};
+use anyhow::{Context, anyhow};
+use faultline_net::{Bridge, Switch, enter_network_namespace};
 use netns::Namespace;
 
-use super::links::{DATAGRAM_BYTES, LOST_AFTER, LinksPlan, ROUNDS, echo, pin, send_window};
+use super::links::{
+    LOST_AFTER, LinksPlan, ROUNDS, count_arrivals, inspect_all, p50_and_p99, pin, round_trips,
+    send_window,
+};
 
 /// The number of nodes of the measured lab.
 const LAB: usize = 5;
@@ -83,18 +84,17 @@ fn measure(plan: &LinksPlan) -> anyhow::Result<SwitchTable> {
         speeds.push((stream(&Joined::open(path)?, plan.flood)?, flood(path, plan.flood)?));
     }
     pin(0);
-    let mut round_trips = vec![Vec::new(); Path::ALL.len()];
+    let mut samples = vec![Vec::new(); Path::ALL.len()];
     for _ in 0..ROUNDS {
-        for (path, times) in Path::ALL.into_iter().zip(&mut round_trips) {
+        for (path, times) in Path::ALL.into_iter().zip(&mut samples) {
             times.extend(ping(path, plan.pings)?);
         }
     }
-    let row = |((path, (tcp, datagrams)), mut times): ((Path, _), Vec<Duration>)| {
-        times.sort_unstable();
-        let quantile = |share: f64| times[((times.len() - 1) as f64 * share) as usize];
-        Row { path, p50: quantile(0.5), p99: quantile(0.99), tcp, datagrams }
+    let row = |((path, (tcp, datagrams)), times): ((Path, _), _)| {
+        let (p50, p99) = p50_and_p99(times);
+        Row { path, p50, p99, tcp, datagrams }
     };
-    let rows = Path::ALL.into_iter().zip(speeds).zip(round_trips).map(row).collect();
+    let rows = Path::ALL.into_iter().zip(speeds).zip(samples).map(row).collect();
     Ok(SwitchTable { rows, lab: labs[labs.len() / 2] })
 }
 
@@ -123,13 +123,9 @@ impl Joined {
             return Ok(Self { client, server, _path: Box::new(bridge) });
         }
         enter_network_namespace()?;
-        let link = |from: &str, to: &str| -> LinkName { (from.into(), to.into()) };
         let switch = Switch::open(&["n1".into(), "n2".into()], 1)?;
         if path == Path::Judging {
-            let impairment = Impairment { loss: Some(Loss::Share(0.0)), ..Impairment::default() };
-            let rule = Rule::Impair(impairment);
-            let both = [link("n1", "n2"), link("n2", "n1")];
-            switch.begin("judging", &both.map(|link| (link, rule.clone())));
+            inspect_all(&switch, "n1", "n2");
         }
         let [client, server] = ["n1", "n2"].map(|end| (switch.namespace(end), switch.address(end)));
         Ok(Self { client, server, _path: Box::new(switch) })
@@ -146,29 +142,11 @@ impl Joined {
     }
 }
 
-/// Measures round trips over a path, without lost datagrams.
 fn ping(path: Path, count: usize) -> anyhow::Result<Vec<Duration>> {
     let joined = Joined::open(path)?;
     let (client, server) = joined.sockets()?;
     let to = server.local_addr()?;
-    let stop = Arc::new(AtomicBool::new(false));
-    let echoing = std::thread::spawn({
-        let stop = stop.clone();
-        move || echo(&server, &stop)
-    });
-    let mut buffer = [0; DATAGRAM_BYTES];
-    let mut times = Vec::with_capacity(count);
-    for _ in 0..count {
-        let begin = Instant::now();
-        client.send_to(&buffer, to)?;
-        if client.recv(&mut buffer).is_ok() {
-            times.push(begin.elapsed());
-        }
-    }
-    stop.store(true, Ordering::Relaxed);
-    echoing.join().map_err(|_| anyhow!("the echo panicked"))??;
-    ensure!(times.len() * 10 > count * 9, "{}: most pings were lost", path.name());
-    Ok(times)
+    round_trips(path.name(), (client, server), to, count)
 }
 
 /// Returns the bits per second that one TCP connection carries.
@@ -205,14 +183,7 @@ fn flood(path: Path, duration: Duration) -> anyhow::Result<Option<f64>> {
     let (arrived, stop) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicBool::new(false)));
     let sink = std::thread::spawn({
         let (arrived, stop) = (arrived.clone(), stop.clone());
-        move || {
-            let mut buffer = [0; DATAGRAM_BYTES];
-            while !stop.load(Ordering::Relaxed) {
-                if server.recv(&mut buffer).is_ok() {
-                    arrived.fetch_add(1, Ordering::Relaxed);
-                }
-            }
-        }
+        move || count_arrivals(&server, &arrived, &stop)
     });
     let before = cpu_time_of_ports()?;
     send_window(&client, to, duration, 1, &arrived)?;

@@ -182,15 +182,8 @@ mod tests {
         let workload = check_text(Path::new("w.yaml"), text).unwrap();
         let file = tempfile::NamedTempFile::new().unwrap();
         let names: Vec<_> = ["n1", "n2", "n3"].map(String::from).into();
-        let pool = ClientPool {
-            recorder: Arc::new(Recorder::create(file.path()).unwrap()),
-            connect: Box::new(|_| Box::new(WithoutN3)),
-            names: names.clone(),
-            next_process: Arc::default(),
-            recent_writes: Arc::default(),
-            acknowledged: Arc::default(),
-            drain_progress: Arc::default(),
-        };
+        let recorder = Arc::new(Recorder::create(file.path()).unwrap());
+        let pool = ClientPool::new(recorder, Box::new(|_| Box::new(WithoutN3)), names.clone());
         let (limit, stop) = (Duration::from_secs(2), CancellationToken::new());
         pool.read_every_node(&workload, &names, limit, &stop).await;
         let history = std::fs::read_to_string(file.path()).unwrap();

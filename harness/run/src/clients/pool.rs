@@ -31,6 +31,11 @@ pub struct ClientPool {
 }
 
 impl ClientPool {
+    pub fn new(recorder: Arc<Recorder>, connect: Connect, names: Vec<String>) -> Self {
+        let (next_process, recent_writes, acknowledged, drain_progress) = Default::default();
+        Self { recorder, connect, names, next_process, recent_writes, acknowledged, drain_progress }
+    }
+
     /// Whether the workload's own operations of this name succeeded, and were served after the
     /// heal. Otherwise a change among the final steps could hide that from the checks.
     pub(super) fn has_succeeded(&self, f: &str) -> bool {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -89,15 +88,8 @@ impl TestBed {
 
         let observer = Arc::new(Observer::start(&*system, &names, recorder));
         let for_clients = system.clone();
-        let clients = Arc::new(ClientPool {
-            recent_writes: Arc::default(),
-            acknowledged: Arc::default(),
-            recorder: recorder.clone(),
-            connect: Box::new(move |number| for_clients.client(number)),
-            names: names.clone(),
-            next_process: Arc::new(AtomicU64::new(0)),
-            drain_progress: Arc::default(),
-        });
+        let connect = Box::new(move |number| for_clients.client(number));
+        let clients = Arc::new(ClientPool::new(recorder.clone(), connect, names.clone()));
         let tested = TestedSystem {
             operator: OperatorActions::new(system.clone(), observer.clone(), recorder.clone()),
             system: system.clone(),

@@ -16,7 +16,7 @@ use tempfile::TempDir;
 use tokio_util::sync::CancellationToken;
 
 use super::toy::{Quirk, Toy};
-use crate::clients::ClientPool;
+use crate::clients::{ClientPool, Connect};
 
 const LIMIT: Duration = Duration::from_secs(10);
 
@@ -50,15 +50,9 @@ impl<'a> ToyRun<'a> {
         runtime.enable_time().start_paused(true).build().unwrap().block_on(async {
             let history = directory.path().join("history.jsonl");
             let toy = Toy::new(quirk);
-            let pool = ClientPool {
-                recorder: Arc::new(Recorder::buffered(&history, 1 << 16).unwrap()),
-                connect: Box::new(move |_| Box::new(toy.clone())),
-                names: workload.system.node_names(),
-                next_process: Arc::default(),
-                recent_writes: Arc::default(),
-                acknowledged: Arc::default(),
-                drain_progress: Arc::default(),
-            };
+            let recorder = Arc::new(Recorder::buffered(&history, 1 << 16).unwrap());
+            let connect: Connect = Box::new(move |_| Box::new(toy.clone()));
+            let pool = ClientPool::new(recorder, connect, workload.system.node_names());
             run_phases(&pool, workload, seed).await;
             assert!(pool.recorder.finish().is_none());
         });

@@ -372,9 +372,7 @@ impl State {
             EventType::Info | EventType::Invoke => counts.info += 1,
         }
     }
-}
 
-impl State {
     fn note_service(&mut self, open: &Open, end: &Event, is_served: bool) {
         let Some(node) = open.node.as_ref().and_then(|node| self.nodes.get_mut(node)) else {
             return;

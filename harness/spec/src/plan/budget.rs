@@ -6,12 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use super::{ClusterView, links_between, partition, targets};
+use super::{ClusterView, Link, links_between, partition, targets};
 use crate::workload::Fault;
 use crate::workload::fault::Harm;
-
-/// A directed link: from, to.
-type Link = (String, String);
 
 /// The nodes and links that faults affect at one moment.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

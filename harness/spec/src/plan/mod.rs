@@ -30,3 +30,6 @@ pub use schedule::{Condition, Occurrence, PlannedFault, RuleOccurrence, Schedule
 pub use swarm::drawn;
 
 pub use crate::kind::{Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation, WrongCas};
+
+/// A directed link: from, to.
+type Link = (String, String);

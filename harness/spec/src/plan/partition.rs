@@ -4,11 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use faultline_base::random::{Random, stream};
 
+use super::Link;
 use super::resolve::{CLIENTS, ClusterView, TargetError, targets};
 use crate::workload::{Cut, Direction, Mode, Partition, Shape, Target, duration_words};
-
-/// A directed link: from, to.
-type Link = (String, String);
 
 /// The links to cut, and the parts of their description.
 #[derive(Clone, Debug, PartialEq, Eq)]

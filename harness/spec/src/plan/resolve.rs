@@ -2,6 +2,7 @@
 
 use faultline_base::random::{Random, stream};
 
+use super::Link;
 use crate::workload::{Packets, Target};
 
 /// The state of the cluster at the moment when a fault is applied.
@@ -34,9 +35,6 @@ pub enum TargetError {
 
 /// The name of the clients' end of a link.
 pub const CLIENTS: &str = "clients";
-
-/// A directed link: from, to.
-type Link = (String, String);
 
 /// Returns the nodes that a target denotes.
 pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, TargetError> {

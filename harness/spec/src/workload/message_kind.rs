@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::value::SeqAccessDeserializer;
 use serde::de::{self, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -120,12 +121,8 @@ pub(crate) fn one_or_more<'de, D: Deserializer<'de>>(
         fn visit_str<E: de::Error>(self, name: &str) -> Result<Self::Value, E> {
             Ok(vec![MessageKind::named(name)])
         }
-        fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Self::Value, A::Error> {
-            let mut kinds = Vec::new();
-            while let Some(kind) = list.next_element()? {
-                kinds.push(kind);
-            }
-            Ok(kinds)
+        fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Self::Value, A::Error> {
+            Vec::deserialize(SeqAccessDeserializer::new(list))
         }
     }
     deserializer.deserialize_any(Kinds)

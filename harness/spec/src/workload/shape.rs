@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use checker::properties::raft;
 use schemars::{JsonSchema, json_schema};
+use serde::de::value::SeqAccessDeserializer;
 use serde::de::{self, SeqAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer};
 
@@ -385,12 +386,8 @@ impl<'de> Deserialize<'de> for Floors {
                 let floor = u32::try_from(floor);
                 floor.map(Floors::All).map_err(|_| E::custom("the number is too large"))
             }
-            fn visit_seq<A: SeqAccess<'de>>(self, mut numbers: A) -> Result<Floors, A::Error> {
-                let mut floors = Vec::new();
-                while let Some(floor) = numbers.next_element()? {
-                    floors.push(floor);
-                }
-                Ok(Floors::Each(floors))
+            fn visit_seq<A: SeqAccess<'de>>(self, numbers: A) -> Result<Floors, A::Error> {
+                Vec::deserialize(SeqAccessDeserializer::new(numbers)).map(Floors::Each)
             }
         }
         deserializer.deserialize_any(Numbers)

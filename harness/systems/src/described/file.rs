@@ -14,6 +14,8 @@ use faultline_spec::workload::{Check, ObjectKind, Protocol, SystemFacts, SystemS
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Segment, schema};
 use rustix::process::Signal;
 use schemars::{JsonSchema, json_schema};
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{MapAccess, SeqAccess};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
@@ -227,22 +229,11 @@ impl<'de> Deserialize<'de> for Leadership {
                     _ => Err(E::invalid_type(serde::de::Unexpected::Str(word), &self)),
                 }
             }
-            fn visit_seq<A: serde::de::SeqAccess<'de>>(
-                self,
-                mut list: A,
-            ) -> Result<Leadership, A::Error> {
-                let mut sources = Vec::new();
-                while let Some(source) = list.next_element()? {
-                    sources.push(source);
-                }
-                Ok(Leadership::Sources(sources))
+            fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<Leadership, A::Error> {
+                Vec::deserialize(SeqAccessDeserializer::new(list)).map(Leadership::Sources)
             }
-            fn visit_map<A: serde::de::MapAccess<'de>>(
-                self,
-                map: A,
-            ) -> Result<Leadership, A::Error> {
-                let map = serde::de::value::MapAccessDeserializer::new(map);
-                Ok(Leadership::Sources(vec![Asked::deserialize(map)?]))
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Leadership, A::Error> {
+                Ok(Leadership::Sources(vec![Asked::deserialize(MapAccessDeserializer::new(map))?]))
             }
         }
         deserializer.deserialize_any(Visitor)

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use checker::history::EventType::{Fail, Info, Ok as Success};
+use checker::history::EventType::{self, Fail, Info, Ok as Success};
 use faultline_spec::plan::{Action, Consumer, Operation};
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -84,6 +84,13 @@ pub(super) async fn expect_a_broker(client: &mut Bed) {
     assert_eq!((outcome.event_type, outcome.value), (Success, again[0].clone()));
     assert_eq!(client.perform(ack, LONG).await.event_type, Fail);
     assert_eq!(client.perform(receive(), LONG).await.value, Value::Null);
+}
+
+/// Expects how an operation ended, and a part of its error.
+#[track_caller]
+pub(super) fn check(outcome: &Outcome, event_type: EventType, error: &str) {
+    let found = outcome.error.as_deref().unwrap_or_default();
+    assert!(outcome.event_type == event_type && found.contains(error), "{outcome:?}");
 }
 
 pub(super) fn read() -> Action {

@@ -4,11 +4,11 @@ mod errors;
 
 use std::time::Duration;
 
-use checker::history::EventType::{self, Fail, Info, Ok as Success};
+use checker::history::EventType::{Fail, Info, Ok as Success};
 use serde_json::json;
 
 use super::super::tests::real_server::RealServer;
-use super::super::tests::{Bed, LONG, SHORT, expect_a_broker, read};
+use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 use super::*;
 
 fn client(port: u16, kind: ObjectKind, isolation: &str) -> Bed {
@@ -26,13 +26,6 @@ async fn operator(server: &RealServer) -> Connection {
             Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
         }
     }
-}
-
-#[track_caller]
-fn check(outcome: &Outcome, event_type: EventType, error: &str) {
-    let found = outcome.error.clone().unwrap_or_default();
-    assert_eq!(outcome.event_type, event_type, "{outcome:?}");
-    assert!(found.contains(error), "{outcome:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,13 +6,12 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-use checker::history::EventType::{self, Fail, Info, Ok as Success};
+use checker::history::EventType::{Fail, Info, Ok as Success};
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro};
 use serde_json::{Value, json};
 
 use super::super::tests::real_server::RealServer;
-use super::super::tests::{Bed, LONG, SHORT, expect_a_broker, read};
-use crate::Outcome;
+use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 
 fn client(port: u16) -> Bed {
     Bed::new("redis: { port: '{{ with.port }}' }", port)
@@ -25,13 +24,6 @@ fn operate(port: u16, command: &str) -> String {
     let mut answer = [0; 4096];
     let length = stream.read(&mut answer).unwrap();
     String::from_utf8_lossy(&answer[..length]).into()
-}
-
-#[track_caller]
-fn check(outcome: &Outcome, event_type: EventType, error: &str) {
-    let found = outcome.error.clone().unwrap_or_default();
-    assert_eq!(outcome.event_type, event_type, "{outcome:?}");
-    assert!(found.contains(error), "{outcome:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -8,7 +8,7 @@ mod redis;
 mod zookeeper;
 
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU8, Ordering};
 
@@ -74,21 +74,9 @@ impl Lab {
     /// Describes nodes and starts nothing. Returns the directory of each as well.
     fn without_servers(name: &str, nodes: usize) -> (Self, Vec<tempfile::TempDir>) {
         let system = SystemFile::ready_made(ReadyMade::find(name).unwrap()).unwrap();
-        let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads/systems").join(name);
-        let addresses: Vec<_> = (0..nodes).map(|_| own_address()).collect();
         let directories: Vec<_> = (0..nodes).map(|_| tempfile::tempdir().unwrap()).collect();
-        let node = |place: usize| {
-            let root = directories[place].path();
-            json!({
-                "name": format!("n{}", place + 1), "number": place + 1,
-                "address": addresses[place], "data": root.join("data"), "files": root,
-                "incarnation": 1, "joins": false,
-            })
-        };
-        let all: Vec<_> = (0..nodes).map(node).collect();
-        let common = Scope::default().with("nodes", &all).with("with", &system.with);
-        let common = common.with("here", here).with("run", "test");
-        let scopes: Vec<_> = all.iter().map(|node| common.clone().with("node", node)).collect();
+        let folders = directories.iter().map(|directory| directory.path().into());
+        let scopes = scopes(name, &system, "test", folders);
         (Self { system, scopes, servers: Vec::new() }, directories)
     }
 
@@ -125,7 +113,30 @@ impl Lab {
     }
 }
 
-fn address(scope: &Scope) -> Ipv4Addr {
+/// Returns the names for the templates of nodes that have their files in these folders.
+pub(super) fn scopes(
+    name: &str,
+    system: &SystemFile,
+    run: &str,
+    folders: impl Iterator<Item = PathBuf>,
+) -> Vec<Scope> {
+    let here = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads/systems").join(name);
+    let common = Scope::default().with("with", &system.with).with("here", here).with("run", run);
+    let node = |(files, number): (PathBuf, usize)| {
+        json!({
+            "name": format!("n{number}"), "number": number, "address": own_address(),
+            "data": files.join("data"), "files": files, "incarnation": 1, "joins": false,
+        })
+    };
+    let nodes: Vec<_> = folders.zip(1..).map(node).collect();
+    let scope = |node: &Value| {
+        let peers: Vec<_> = nodes.iter().filter(|peer| *peer != node).collect();
+        common.clone().with("node", node).with("nodes", &nodes).with("peers", peers)
+    };
+    nodes.iter().map(scope).collect()
+}
+
+pub(super) fn address(scope: &Scope) -> Ipv4Addr {
     NODE_ADDRESS.render(scope).unwrap().parse().unwrap()
 }
 
@@ -139,16 +150,10 @@ fn has_classes(arguments: &[String]) -> bool {
 
 /// Returns an address of this machine that no other test uses. So servers can have their usual
 /// ports.
-pub(super) fn own_address() -> Ipv4Addr {
+fn own_address() -> Ipv4Addr {
     static COUNT: AtomicU8 = AtomicU8::new(1);
     let [.., high, low] = std::process::id().to_be_bytes();
     Ipv4Addr::new(127, 64 | (high & 63), low, COUNT.fetch_add(1, Ordering::Relaxed))
-}
-
-#[track_caller]
-fn check(outcome: &Outcome, event_type: checker::history::EventType, error: &str) {
-    let found = outcome.error.clone().unwrap_or_default();
-    assert!(outcome.event_type == event_type && found.contains(error), "{outcome:?}");
 }
 
 /// Compares and sets a register that has another value, one that exists although it should not, and

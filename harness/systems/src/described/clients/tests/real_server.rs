@@ -3,10 +3,11 @@
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::os::unix::fs::chown;
 use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use faultline_os::processes::User;
 use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
 
 use super::super::super::program::find_program;
@@ -41,17 +42,17 @@ impl RealServer {
         let (port, directory) = (free_port(), tempfile::tempdir().unwrap());
         let data = directory.path().join("data");
         // PostgreSQL refuses to run as root. Only Debian's package creates a user for it.
-        let user = rustix::process::getuid().is_root().then(|| user("postgres"));
+        let user = rustix::process::getuid().is_root().then(|| User::find("postgres").unwrap());
         let command = |program: &str| {
             let mut command = Command::new(programs.join(program));
             command.arg("-D").arg(&data).current_dir("/").env_remove("LC_ALL");
-            if let Some((uid, gid)) = user {
-                command.uid(uid).gid(gid);
+            if let Some(user) = user {
+                command.uid(user.id).gid(user.group);
             }
             command
         };
-        if let Some((uid, gid)) = user {
-            chown(directory.path(), Some(uid), Some(gid)).unwrap();
+        if let Some(user) = user {
+            chown(directory.path(), Some(user.id), Some(user.group)).unwrap();
         }
         let initialized =
             command("initdb").args(["-U", "postgres", "--no-sync", "-A", "trust"]).output();
@@ -112,14 +113,6 @@ fn postgres_programs() -> Option<PathBuf> {
     let versions = std::fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
     let own = versions.map(|version| version.path().join("bin")).find(has_it);
     own.or_else(|| Some(find_program("postgres", None)?.parent()?.to_path_buf()))
-}
-
-/// Returns the ids of a user and its group.
-fn user(name: &str) -> (u32, u32) {
-    let users = std::fs::read_to_string(Path::new("/etc/passwd")).unwrap();
-    let line = users.lines().find(|line| line.split(':').next() == Some(name));
-    let fields: Vec<_> = line.expect("the package creates its user").split(':').collect();
-    (fields[2].parse().unwrap(), fields[3].parse().unwrap())
 }
 
 fn free_port() -> u16 {

@@ -10,7 +10,6 @@ mod seaweedfs;
 
 use std::fmt::Debug;
 
-use checker::history::EventType;
 use tokio::time::{Instant, sleep};
 
 use self::cluster::Cluster;

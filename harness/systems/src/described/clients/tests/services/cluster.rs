@@ -1,14 +1,12 @@
 //! The processes of a built-in system on loopback addresses, which a test starts and kills singly.
 
-use std::net::Ipv4Addr;
-use std::path::Path;
 use std::process::Command;
 
 use faultline_base::recorder::Recorder;
 use faultline_spec::shipped::ReadyMade;
 use faultline_spec::template::{Template, arguments};
 
-use super::super::ready_made::own_address;
+use super::super::ready_made::{address, scopes};
 use super::super::real_server::RealServer;
 use super::*;
 use crate::described::file::SystemFile;
@@ -24,7 +22,6 @@ pub(super) struct Cluster {
     servers: BTreeMap<(usize, u16), RealServer>,
     file: Arc<SystemFile>,
     port: u16,
-    addresses: Vec<Ipv4Addr>,
     scopes: Vec<Scope>,
     launcher: Launcher,
     pub(super) directory: tempfile::TempDir,
@@ -40,16 +37,14 @@ impl Cluster {
             return None;
         }
         let (launcher, directory) = Launcher::without_guard();
-        let addresses: Vec<_> = (0..nodes).map(|_| own_address()).collect();
-        let common = Scope::default()
-            .with("with", &file.with)
-            .with(
-                "here",
-                Path::new(env!("CARGO_MANIFEST_DIR")).join("../../workloads/systems").join(name),
-            )
-            .with("run", directory.path().file_name().unwrap().to_str());
-        let scopes = scopes(&common, &addresses, directory.path());
-        Some(Self { servers: BTreeMap::new(), file, port, addresses, scopes, launcher, directory })
+        let folder = |number| {
+            let folder = directory.path().join(format!("n{number}"));
+            std::fs::create_dir_all(folder.join("data")).unwrap();
+            folder
+        };
+        let run = directory.path().file_name().unwrap().to_str().unwrap();
+        let scopes = scopes(name, &file, run, (1..=nodes).map(folder));
+        Some(Self { servers: BTreeMap::new(), file, port, scopes, launcher, directory })
     }
 
     /// Starts the main program of a node, and waits until it listens.
@@ -103,7 +98,7 @@ impl Cluster {
 
     /// Sends JSON to the first node as an operator, and expects a success.
     pub(super) async fn send(&self, method: &str, path: &str, body: Value) {
-        let url = format!("http://{}:{}{path}", self.addresses[0], self.port);
+        let url = format!("http://{}:{}{path}", address(&self.scopes[0]), self.port);
         let request = json!({ "http": { "method": method, "url": url, "json": body } });
         let request: Request = serde_json::from_value(request).unwrap();
         let response = self.requester().ask(&request, &self.scopes[0], LONG).await.unwrap();
@@ -120,7 +115,7 @@ impl Cluster {
         command.args(arguments(own, scope).unwrap());
         command.current_dir(self.directory.path()).env("HOME", self.directory.path());
         let unused = tempfile::tempdir().unwrap();
-        let server = RealServer::start(command, self.addresses[node], port, unused);
+        let server = RealServer::start(command, address(scope), port, unused);
         self.servers.insert((node, port), server);
     }
 }
@@ -128,22 +123,4 @@ impl Cluster {
 fn edited(text: String, (old, new): &(&str, &str)) -> String {
     assert!(text.contains(old), "the system file has no `{old}`");
     text.replace(old, new)
-}
-
-/// Creates the directories of the nodes, and returns the names for their templates.
-fn scopes(common: &Scope, addresses: &[Ipv4Addr], directory: &Path) -> Vec<Scope> {
-    let node = |(address, number): (&Ipv4Addr, usize)| {
-        let files = directory.join(format!("n{number}"));
-        std::fs::create_dir_all(files.join("data")).unwrap();
-        json!({
-            "name": format!("n{number}"), "number": number, "address": address,
-            "data": files.join("data"), "files": files, "incarnation": 1, "joins": false,
-        })
-    };
-    let nodes: Vec<_> = addresses.iter().zip(1..).map(node).collect();
-    let scope = |node: &Value| {
-        let peers: Vec<_> = nodes.iter().filter(|peer| *peer != node).collect();
-        common.clone().with("node", node).with("nodes", &nodes).with("peers", peers)
-    };
-    nodes.iter().map(scope).collect()
 }

@@ -14,8 +14,6 @@ step_tests() {
   env "${required[@]}" cargo test --workspace
 }
 
-export RUST_TEST_THREADS=$((2 * $(nproc))) # most tests wait for a cluster half of the time
-
 # As on a machine with rustup and a C compiler only.
 step_bare() {
   needs build

@@ -25,8 +25,8 @@ step_bare() {
   ln -s "$(command -v cc)" "$(command -v as)" "$(command -v ld)" "$bare"
   PATH="$bare:$(dirname "$(rustup which cargo)")" \
     env --unset=FAULTLINE_REQUIRE_SYSTEMS --unset=FAULTLINE_REQUIRE_BROWSER cargo test --workspace \
-    -- clients::tests redis:: postgres:: protocols:: systems:: own_system report_page static \
-    go_program memory_maps of_a_described_system 2>&1 | tee "$out/bare"
+    -- clients::tests redis:: postgres:: protocols:: systems:: described:: maelstrom:: raft::requests \
+    own_system report_page static go_program memory_maps of_a_described_system 2>&1 | tee "$out/bare"
   grep -q 'skipped: .* needs etcd' "$out/bare" || fail "no test said that it lacks etcd"
   grep -q 'skipped: .* needs chromium' "$out/bare" || fail "no test said that it lacks chromium"
 }

@@ -51,7 +51,7 @@ pub fn scores(judgement: &Judgement) -> BTreeMap<Mutation, Noticed> {
     figures(judgement)
 }
 
-/// Says what was measured: `would have noticed: lost write 60 %`.
+/// Says what was measured: `mutation score: lost write 60 %`.
 pub fn describe(scores: &BTreeMap<Mutation, Noticed>) -> String {
     let known = Mutation::all().filter_map(|kind| Some((kind, scores.get(&kind)?)));
     let each = known.map(|(kind, score)| format!("{kind} {} %", score.whole_percent()));

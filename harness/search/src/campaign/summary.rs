@@ -134,7 +134,7 @@ impl Summary {
                 (10_000.0 * share).ceil() / 100.0, // Rounded up, because it is a bound.
                 100.0 * CONFIDENCE
             ),
-            (0, None) => "No run passed, so the verdict is unknown.".into(),
+            (0, None) => "No run passed.".into(),
             (1, _) => "Found 1 distinct violation.".into(),
             (ways, _) => format!("Found {ways} distinct violations."),
         };
@@ -155,7 +155,7 @@ impl Summary {
         if found.is_empty() {
             String::new()
         } else {
-            format!(" The runs {}.", power::describe(&found))
+            format!(" Combined {}.", power::describe(&found))
         }
     }
 

@@ -26,20 +26,20 @@ pub fn stream(seed: u64, component: &str) -> Random {
 
 impl Random {
     /// Draws any 64-bit number.
-    pub fn next(&mut self) -> u64 {
+    pub fn next_u64(&mut self) -> u64 {
         self.0.next_u64()
     }
 
     /// Draws a number in `0..bound`; `bound` must not be 0. The bias is below bound/2⁶⁴.
     pub fn below(&mut self, bound: u64) -> u64 {
         assert!(bound > 0, "there is no number below 0");
-        ((u128::from(self.next()) * u128::from(bound)) >> 64) as u64
+        ((u128::from(self.next_u64()) * u128::from(bound)) >> 64) as u64
     }
 
     /// Returns true with the given probability (0 to 1).
     pub fn chance(&mut self, probability: f64) -> bool {
         // A double's fraction holds 53 bits.
-        ((self.next() >> 11) as f64) < probability * (1_u64 << 53) as f64
+        ((self.next_u64() >> 11) as f64) < probability * (1_u64 << 53) as f64
     }
 
     /// Draws one of the items. Returns `None` if there are none.

@@ -61,7 +61,8 @@ pub(super) struct CampaignArguments {
     /// Buildkite
     #[arg(long, value_name = "I/N", value_parser = |text: &str| text.parse::<Shard>())]
     shard: Option<Shard>,
-    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s; repeatable
+    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s;
+    /// repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
     settings: Vec<Setting>,
     /// Plant this bug in every node (docs/planted-bugs.md)

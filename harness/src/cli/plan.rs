@@ -22,7 +22,8 @@ pub(super) struct PlanArguments {
     /// Random seed [default: the workload's, or 1]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s; repeatable
+    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s;
+    /// repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
     settings: Vec<Setting>,
     /// Print each fault as JSON on a line of its own

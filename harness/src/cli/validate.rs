@@ -20,7 +20,8 @@ pub(super) struct ValidateArguments {
     /// Workloads, system files, campaigns or audits, as files, directories or patterns
     #[arg(required = true, value_name = "FILE")]
     files: Vec<PathBuf>,
-    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s; repeatable
+    /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s;
+    /// repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
     settings: Vec<Setting>,
 }

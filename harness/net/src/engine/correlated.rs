@@ -71,7 +71,7 @@ fn spread(delay: &Delay, random: &mut Random) -> Duration {
 
 /// Draws a number in [0, 1) with the 53 bits of precision that a double holds.
 fn unit(random: &mut Random) -> f64 {
-    (random.next() >> 11) as f64 / (1_u64 << 53) as f64
+    (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64
 }
 
 /// The Gilbert-Elliott model of burst loss: a Markov chain with two states.

@@ -274,5 +274,5 @@ async fn end(
 fn seed(step: &Step) -> u64 {
     let seed = step.faults.first().map_or(0, |fault| fault.seed);
     // The name of a random stream stays, so that seeds mean what they meant.
-    stream(seed, "cue").next()
+    stream(seed, "cue").next_u64()
 }

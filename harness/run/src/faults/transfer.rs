@@ -21,7 +21,8 @@ struct LeadershipTransfer {
 
 #[async_trait]
 impl Request for Transfer {
-    /// Transfers the leadership. A node that leads already hands it to another first, and gets it back.
+    /// Transfers the leadership. A node that leads already hands it to another first, and gets
+    /// it back.
     async fn request(
         &self,
         operator: &OperatorActions,

@@ -86,7 +86,9 @@ impl Runner {
                 }
                 let output = self.wait(&outputs, stop).unwrap_or_else(|panic| resume_unwind(panic));
                 running -= 1;
-                result = result.and(output.and_then(|output| planner.record(output)));
+                // Runs that end after an error are still recorded.
+                let recorded = output.and_then(|output| planner.record(output));
+                result = result.and(recorded);
                 if result.is_err() || planner.is_done() {
                     stop.cancel();
                 }

@@ -27,7 +27,7 @@ pub fn initial_states(workload: &Workload) -> Vec<InitialState> {
     };
     let state = |key: String| {
         let value = work.initial_state(&key)?.clone();
-        let elements = value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice);
+        let elements = value.as_array().map_or_else(|| std::slice::from_ref(&value), Vec::as_slice);
         let fill = elements.iter().filter_map(|number| Some(write(&key, number.as_i64()?)));
         Some(InitialState { look: read(&key), fill: fill.collect(), key, value })
     };

@@ -158,7 +158,7 @@ fn round(rule: &FaultRule, occurrence: usize, random: &mut Random) -> Vec<Step> 
 
 fn planned(step: &RuleStep, rule: RuleOccurrence, random: &mut Random) -> Step {
     let faults = chosen(step, random).into_iter();
-    let planned = |fault| PlannedFault { id: String::new(), fault, seed: random.next(), rule };
+    let planned = |fault| PlannedFault { id: String::new(), fault, seed: random.next_u64(), rule };
     Step {
         faults: faults.map(planned).collect(),
         waits_for: step.on.clone().map(Condition::Event),

@@ -235,10 +235,8 @@ impl Workload {
 
     /// Returns for how long a queue must stay empty before it counts as drained.
     pub fn quiet_time(&self) -> Duration {
-        self.expect
-            .redelivers_within
-            .or(self.workload.kind.profile().quiet_time)
-            .unwrap_or_default()
+        let default = self.workload.kind.profile().quiet_time;
+        self.expect.redelivers_within.or(default).unwrap_or_default()
     }
 
     /// Whether the nodes have network namespaces of their own.

@@ -189,7 +189,7 @@ pub(super) fn messages(by_class: &BTreeMap<&'static str, u64>) -> u64 {
 impl Latency {
     fn draw(self, random: &mut Random) -> Duration {
         // A double's fraction holds 53 bits.
-        let share = (random.next() >> 11) as f64 / (1_u64 << 53) as f64;
+        let share = (random.next_u64() >> 11) as f64 / (1_u64 << 53) as f64;
         match self.distribution {
             LatencyDistribution::Constant => self.mean,
             LatencyDistribution::Uniform => self.mean.mul_f64(2.0 * share),

@@ -162,5 +162,5 @@ fn loopback() -> Ipv4Addr {
 
 /// Derives the seed of an incarnation from the seed of the run.
 pub fn node_seed(seed: u64, name: &str, incarnation: u64) -> u64 {
-    faultline_base::random::stream(seed, &format!("node {name}.{incarnation}")).next()
+    faultline_base::random::stream(seed, &format!("node {name}.{incarnation}")).next_u64()
 }

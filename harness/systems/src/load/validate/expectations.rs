@@ -107,7 +107,7 @@ impl Validation<'_> {
     }
 
     /// Only unknown names are wrong. A mistake that these objects cannot show is worth a warning
-    /// ([`Workload::weakness`](faultline_spec::workload::Workload::weakness)): the seed may have drawn them.
+    /// (`Workload::weakness`): the seed may have drawn them.
     fn notices(&mut self) {
         let known: Vec<_> = Mutation::all().map(Mutation::name).collect();
         for name in self.workload.expect.notices.keys().filter(|name| !known.contains(&&***name)) {

@@ -56,7 +56,7 @@ fn what_is_lost_for_ever_does_not_come_back() {
     place.run(&workload("", "3s", faults), 0, &[]);
     let wiped = place.end_of("f1");
     let effect = wiped["effect"].as_str().unwrap();
-    assert!(effect.contains("set aside") && effect.ends_with("for good"), "{effect}");
+    assert!(effect.contains("set aside") && effect.ends_with("permanently"), "{effect}");
     assert!(wiped["nodes"][0]["new_pid"].is_null(), "{wiped}");
     // A voter that forgot its votes would have been called a violation.
     let trace =

@@ -64,7 +64,7 @@ impl Injected for MembershipChange {
         let mut effect = format!("voters {from}, with entry {index} {to}");
         let healed = !matches!(restored, Some(Err(_)));
         match restored {
-            None => effect += ", for good",
+            None => effect += ", permanently",
             Some(Ok(restored)) => {
                 effect += &format!(", with entry {} {}", restored.index, words(&restored));
                 evidence["restored"] = value(&restored);

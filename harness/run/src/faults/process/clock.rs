@@ -80,7 +80,7 @@ impl Injected for ChangedClocks {
             let Node { name, before, during, mut line } = node;
             if self.is_reset {
                 report.effective &= differ(&before, &during);
-                report.words.push(format!("{name} set right: {}", course(&[&before, &during])));
+                report.words.push(format!("{name} reset: {}", course(&[&before, &during])));
                 report.nodes.push(line);
                 continue;
             }

@@ -125,7 +125,7 @@ impl Injected for ReplacedNode {
                 report.nodes.push(line);
             }
             None => {
-                report.words.push(format!("{done}, for good"));
+                report.words.push(format!("{done}, permanently"));
                 report.nodes.push(line);
             }
         }

@@ -44,7 +44,7 @@ impl Report {
         mut line: Value,
     ) {
         if cluster.is_over() {
-            self.words.push(format!("{done}, for good"));
+            self.words.push(format!("{done}, permanently"));
             self.nodes.push(line);
             return;
         }

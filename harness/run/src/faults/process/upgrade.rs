@@ -92,7 +92,7 @@ impl Injected for UpgradedNodes {
                         (true, Version::Original) => "the original version",
                         (false, _) => "something else",
                     };
-                    report.words.push(format!("{done}, pid {new} runs {what}, for good"));
+                    report.words.push(format!("{done}, pid {new} runs {what}, permanently"));
                     report.nodes.push(node.line());
                 }
                 Err(why) => {

@@ -12,7 +12,7 @@ const require = createRequire(`${modules}/`);
 const { chromium } = require("playwright-core");
 const axe = readFileSync(require.resolve("axe-core/axe.min.js"), "utf8");
 const address = pathToFileURL(page).href;
-const scripts = new URL("../../src/report/html/script/", import.meta.url);
+const scripts = new URL("../../results/src/report/html/script/", import.meta.url);
 
 const browser = await chromium.launch({
   executablePath: process.env.FAULTLINE_BROWSER ?? "/usr/bin/chromium",
@@ -103,7 +103,7 @@ const checks = {
     const tab = await open();
     const violation = tab.locator(".violation").first();
     assert.match(await violation.textContent(), /stale read/);
-    assert.match(await violation.textContent(), /Fault f1 was in force/);
+    assert.match(await violation.textContent(), /Fault f1 had been active/);
     await changes(tab, "operations", () => tab.click("#next"));
     assert.match(await text(tab, "#selected"), /^Violation 1 of \d+, .*stale read/);
     await violation.locator("a[href^='#op=']").first().click();

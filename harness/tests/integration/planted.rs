@@ -1,4 +1,4 @@
-//! The planted bugs are the same everywhere: in the node, in what `--help` says, in the
+//! The planted bugs are the same everywhere: in the node, in `faultline list`, in the
 //! documentation and in `workloads/planted/`.
 
 use std::collections::BTreeSet;
@@ -12,12 +12,12 @@ fn known() -> BTreeSet<String> {
 }
 
 #[test]
-fn help_names_every_planted_bug() {
-    let help = text(&Place::new().output(&["run", "--help"]));
+fn list_names_every_planted_bug() {
+    let list = text(&Place::new().output(&["list", "bugs"]));
     let words: BTreeSet<_> =
-        help.split(|c: char| !(c.is_ascii_alphanumeric() || c == '-')).collect();
+        list.split(|c: char| !(c.is_ascii_alphanumeric() || c == '-')).collect();
     let missing: Vec<_> = known().into_iter().filter(|name| !words.contains(&**name)).collect();
-    assert!(missing.is_empty(), "not in --help: {missing:?}");
+    assert!(missing.is_empty(), "not listed: {missing:?}");
 }
 
 #[test]

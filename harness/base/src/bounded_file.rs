@@ -85,7 +85,7 @@ mod tests {
         let refusal = |path: &Path| read_text(path, 1).unwrap_err().to_string();
         assert_eq!(refusal(Path::new("/dev/zero")), "not a regular file");
         std::fs::write(&path, vec![b'x'; MIB as usize + 1]).unwrap();
-        assert!(refusal(&path).starts_with("larger than 1 MiB"), "{}", refusal(&path));
+        assert!(refusal(&path).starts_with("larger than the limit of 1 MiB"), "{}", refusal(&path));
         std::fs::write(&path, b"a\n\xe9").unwrap();
         assert_eq!(refusal(&path), "line 2 is not UTF-8 text; save the file as UTF-8");
     }
@@ -102,7 +102,12 @@ mod tests {
         pack(b"started");
         assert_eq!(read_text(&path, 1).unwrap(), "started");
         pack(&vec![b'x'; MIB as usize + 1]);
-        assert!(read_text(&path, 1).unwrap_err().to_string().starts_with("larger than 1 MiB"));
+        assert!(
+            read_text(&path, 1)
+                .unwrap_err()
+                .to_string()
+                .starts_with("larger than the limit of 1 MiB")
+        );
     }
 
     #[test]

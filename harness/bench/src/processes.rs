@@ -74,11 +74,8 @@ mod tests {
     fn resource_usage_of_this_process_is_read() {
         let before = usage(std::process::id()).unwrap();
         assert!(before.memory_bytes > 1_000_000);
-        let mut sum = 0_u64;
-        while usage(std::process::id()).unwrap().cpu == before.cpu {
-            sum = std::hint::black_box(sum + 1);
-        }
-        assert!(sum > 0);
+        let mut later = std::iter::repeat_with(|| usage(std::process::id()).unwrap().cpu);
+        assert!(later.find(|cpu| *cpu != before.cpu).unwrap() > before.cpu);
         assert!(usage(u32::MAX).is_none());
     }
 }

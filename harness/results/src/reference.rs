@@ -364,7 +364,8 @@ mod tests {
             lookup(term).into_iter().map(|(_, entry)| entry.name).collect()
         };
         for (terms, names) in SYNONYMS {
-            assert!(terms.iter().all(|term| found(term).len() == names.len()), "{terms:?}");
+            let finds_all = |term| names.iter().all(|name| found(term).contains(&name.to_string()));
+            assert!(terms.iter().copied().all(finds_all), "{terms:?}");
         }
         for (terms, name) in [
             ("crash", "kill"),

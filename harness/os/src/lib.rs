@@ -1,6 +1,9 @@
 //! Processes and disks on Linux: starts programs, breaks their disks, and cleans up after a killed
 //! harness.
 
+// The crate is internal, so it is documented with its private items.
+#![allow(rustdoc::private_intra_doc_links)]
+
 pub mod disk;
 pub mod host_noise;
 #[cfg(test)]

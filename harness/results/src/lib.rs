@@ -1,5 +1,8 @@
 //! Presents finished runs: reports, bundles for bug reports, the web interface and exports.
 
+// The crate is internal, so it is documented with its private items.
+#![allow(rustdoc::private_intra_doc_links)]
+
 pub mod bundle;
 pub mod export;
 pub mod old_runs;

@@ -1,6 +1,9 @@
 //! Executes one run: starts the cluster, drives the clients, injects the faults, and checks the
 //! history.
 
+// The crate is internal, so it is documented with its private items.
+#![allow(rustdoc::private_intra_doc_links)]
+
 pub mod clients;
 pub mod cluster;
 mod faults;

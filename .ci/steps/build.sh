@@ -31,8 +31,7 @@ step_bare() {
   grep -q 'skipped: .* needs chromium' "$out/bare" || fail "no test said that it lacks chromium"
 }
 
-# As in a release, but for the checker: optimising it takes five minutes, which CI does not have.
-step_static() { cargo static --config profile.dist.package.faultline-checker.opt-level=0; }
+step_static() { cargo static --config .ci/static.toml; }
 
 static_binary() { echo "target/$(rustc -vV | sed -n 's/^host: //p')/dist/faultline"; }
 

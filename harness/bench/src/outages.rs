@@ -36,8 +36,8 @@ pub(super) async fn measure(plan: &Plan) -> anyhow::Result<Vec<(String, Vec<Dura
             measure_heals(dir.path(), plan.kills).await.map_err(|error| keep_logs(error, dir))?;
         outages.push((what.to_string(), took));
         let dir = scratch()?;
-        let what = "from healing the leader's isolation until a write was acknowledged and that node \
-             had caught up";
+        let what = "from healing the leader's isolation until a write was acknowledged and that \
+             node had caught up";
         let took =
             measure_rejoins(dir.path(), plan.kills).await.map_err(|error| keep_logs(error, dir))?;
         outages.push((what.to_string(), took));

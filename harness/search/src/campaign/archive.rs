@@ -33,8 +33,8 @@ impl Archive {
     ///
     /// # Errors
     ///
-    /// If another campaign is writing there, if the log cannot be read, or if the directory has
-    /// runs already and `resumes` is false.
+    /// If another campaign is writing there, if the log cannot be read, or if the directory
+    /// contains runs and `resumes` is false.
     pub fn open(folder: &Path, resumes: bool) -> anyhow::Result<Self> {
         let mut results = Results::default();
         let log = Log::open(folder, "campaign", |line| {

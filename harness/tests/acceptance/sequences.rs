@@ -49,6 +49,13 @@ fn kill_at_a_held_write_finds_a_window_of_microseconds_and_so_does_its_replay() 
 }
 
 #[test]
+fn kill_right_after_an_operation_comes_before_the_next_one() {
+    let Some(place) = store() else { return };
+    let after_write = AT_WRITE.replace("files: value", "files: value, after: true");
+    place.run(&after_restart("in-place", &[&after_write]), 0, &["2 faults with effect"]);
+}
+
+#[test]
 fn event_that_does_not_come_within_its_time_proves_nothing() {
     let Some(place) = store() else { return };
     let never = AT_WRITE.replace("8s", "1s");

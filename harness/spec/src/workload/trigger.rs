@@ -159,6 +159,9 @@ pub struct FileEvent {
     /// Waits for the n-th matching operation, counted from 1; default 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nth: Option<u64>,
+    /// Stops the process right after the operation, instead of holding the operation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub after: bool,
 }
 
 /// Selects a line of a node's output.
@@ -195,9 +198,10 @@ impl Trigger {
                 format!("{} served{}", counted(*writes, "write"), without.collect::<String>())
             }
             Self::Ready(node) => format!("{node} being ready"),
-            Self::File(FileEvent { node, on, files, nth }) => {
+            Self::File(FileEvent { node, on, files, nth, after }) => {
                 let nth = nth.map(|nth| format!(" number {nth}")).unwrap_or_default();
-                format!("{}{nth} of {files} on {node}", on.name())
+                let end = if *after { "the end of " } else { "" };
+                format!("{end}{}{nth} of {files} on {node}", on.name())
             }
             Self::Log(LogEvent { node: Target::All, pattern }) => format!("a log line `{pattern}`"),
             Self::Log(LogEvent { node, pattern }) => format!("a log line `{pattern}` of {node}"),

@@ -16,6 +16,7 @@ mod handover;
 mod lose;
 mod outside;
 mod process;
+mod returning;
 mod rules;
 mod supervisor;
 mod sync;

@@ -177,6 +177,11 @@ pub(super) fn is_to_stop(thread: u32) -> bool {
     ["SigPnd:", "ShdPnd:"].into_iter().filter_map(pending).any(|set| set & STOP != 0)
 }
 
+/// Whether a thread has stopped. None if it has gone.
+pub(super) fn is_stopped(thread: u32) -> Option<bool> {
+    Some(status(thread, "State:")?.starts_with(['T', 't']))
+}
+
 fn status(thread: u32, field: &str) -> Option<String> {
     let status = std::fs::read_to_string(format!("/proc/{thread}/status")).ok()?;
     let value = status.lines().find_map(|line| line.strip_prefix(field))?;

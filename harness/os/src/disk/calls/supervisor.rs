@@ -4,6 +4,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -12,6 +13,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
 use seccomp::{Answer, Call, Group, Listener, Notification};
 
+use super::returning::Returning;
 use super::write::Write;
 use super::{Breakpoint, FileCalls, errno, handover, process, sync};
 
@@ -33,7 +35,8 @@ pub(super) fn start(
             return;
         }
         let listener = Arc::new(listener);
-        let _ = Supervisor { listener, calls, waiting: Vec::new(), stopped: Vec::new() }.run();
+        let (waiting, stopped, returning) = Default::default();
+        let _ = Supervisor { listener, calls, waiting, stopped, returning }.run();
     })?;
     Ok(())
 }
@@ -44,6 +47,7 @@ struct Supervisor {
     waiting: Vec<Waiting>,
     /// The calls at breakpoints.
     stopped: Vec<(Notification, Vec<Weak<Breakpoint>>)>,
+    returning: Vec<Returning>,
 }
 
 /// A call that is answered later.
@@ -62,8 +66,10 @@ impl Supervisor {
                 self.answer_due()?;
             }
             self.resume_released()?;
+            self.returning.retain(Returning::poll);
             let pause = Timespec { tv_sec: 0, tv_nsec: PAUSE.subsec_nanos().into() };
-            let pause = (!self.waiting.is_empty() || !self.stopped.is_empty()).then_some(&pause);
+            let open = self.waiting.len() + self.stopped.len() + self.returning.len();
+            let pause = (open > 0).then_some(&pause);
             let mut polled = [PollFd::new(&*self.listener, PollFlags::IN)];
             match poll(&mut polled, pause) {
                 Ok(_) | Err(Errno::INTR) => {}
@@ -72,10 +78,8 @@ impl Supervisor {
             let events = polled[0].revents();
             if events.contains(PollFlags::IN) {
                 if let Some(held) = self.listener.receive()? {
-                    match self.breakpoints_at(&held) {
-                        hit if hit.is_empty() => self.handle(held)?,
-                        hit => self.stopped.push((held, hit)),
-                    }
+                    let hit = self.breakpoints_at(&held);
+                    self.pass_breakpoints(held, hit)?;
                 }
             } else if events.intersects(PollFlags::HUP | PollFlags::ERR) {
                 return Ok(()); // Nobody is left who could make a call.
@@ -96,15 +100,26 @@ impl Supervisor {
     /// Handles the calls whose breakpoints are gone. A fault that began meanwhile affects them.
     fn resume_released(&mut self) -> io::Result<()> {
         for (held, breakpoints) in std::mem::take(&mut self.stopped) {
-            if breakpoints.iter().all(|breakpoint| breakpoint.strong_count() == 0) {
-                self.handle(held)?;
-            } else if process::is_to_stop(held.thread) {
-                self.answer(&held, Answer::Repeat)?;
-            } else {
-                self.stopped.push((held, breakpoints));
-            }
+            self.pass_breakpoints(held, breakpoints)?;
         }
         Ok(())
+    }
+
+    /// Handles a call, unless a breakpoint holds it.
+    fn pass_breakpoints(
+        &mut self,
+        held: Notification,
+        hit: Vec<Weak<Breakpoint>>,
+    ) -> io::Result<()> {
+        if hit.iter().filter_map(Weak::upgrade).all(|it| it.awaits_return.load(Ordering::SeqCst)) {
+            self.returning.extend(Returning::stop(held.thread, hit));
+            self.handle(held)
+        } else if process::is_to_stop(held.thread) {
+            self.answer(&held, Answer::Repeat)
+        } else {
+            self.stopped.push((held, hit));
+            Ok(())
+        }
     }
 
     fn handle(&mut self, held: Notification) -> io::Result<()> {

@@ -1,7 +1,7 @@
 //! Watches the file operations of a node: counts them, and holds those that a fault waits for.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 
 use faultline_spec::workload::{FileEvent, FileOperation, FilePattern};
@@ -22,18 +22,20 @@ pub struct Breakpoint {
     files: FilePattern,
     /// The number of matching operations up to the one that is held.
     left: AtomicU64,
+    /// Whether the operation has to return before the node is held.
+    pub(super) awaits_return: AtomicBool,
 }
 
 impl Breakpoint {
     /// Whether the node has reached the operation.
     pub fn is_hit(&self) -> bool {
-        self.left.load(Ordering::SeqCst) == 0
+        self.left.load(Ordering::SeqCst) == 0 && !self.awaits_return.load(Ordering::SeqCst)
     }
 
     /// Counts an operation. Returns whether it is the one to hold.
     fn stops(&self, operation: FileOperation, file: &str) -> bool {
         self.on == operation
-            && !self.is_hit()
+            && self.left.load(Ordering::SeqCst) > 0
             && self.files.matches(file)
             && self.left.fetch_sub(1, Ordering::SeqCst) == 1
     }
@@ -50,7 +52,8 @@ impl Watch {
     pub(super) fn add(&mut self, event: &FileEvent) -> Arc<Breakpoint> {
         let files = FilePattern::new(&event.files).expect("the workload was validated");
         let left = AtomicU64::new(event.nth.unwrap_or(1));
-        let breakpoint = Arc::new(Breakpoint { on: event.on, files, left });
+        let awaits_return = event.after.into();
+        let breakpoint = Arc::new(Breakpoint { on: event.on, files, left, awaits_return });
         self.breakpoints.retain(|breakpoint| breakpoint.strong_count() > 0);
         self.breakpoints.push(Arc::downgrade(&breakpoint));
         breakpoint

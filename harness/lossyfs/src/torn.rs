@@ -6,6 +6,8 @@ use std::ops::Range;
 
 /// The sector size in bytes: the largest unit that a disk writes atomically.
 const SECTOR: u64 = 512;
+/// The unit in which Linux writes files back.
+const PAGE: u64 = 4096;
 
 /// The write of each file that is torn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -14,6 +16,8 @@ pub enum TornWrite {
     Last,
     /// Any that was not synced.
     Random,
+    /// Any that was not synced, of which only the first pages survive.
+    Pages,
 }
 
 /// A random number below a bound.
@@ -35,13 +39,23 @@ pub(crate) fn tear(
 ) -> Option<(Range<u64>, Vec<Range<u64>>)> {
     let write = match which {
         TornWrite::Last => writes.back(),
-        TornWrite::Random if writes.is_empty() => None,
-        TornWrite::Random => writes.get(draw(writes.len() as u64) as usize),
+        _ if writes.is_empty() => None,
+        TornWrite::Random | TornWrite::Pages => writes.get(draw(writes.len() as u64) as usize),
     }?;
     // What was truncated since cannot reach the disk any more.
     let write = Some(write.start..write.end.min(sizes.now)).filter(|write| !write.is_empty())?;
-    let parts = surviving(&write, sizes.durable.min(sizes.now), draw);
+    let parts = match which {
+        TornWrite::Pages => first_pages(&write, sizes.durable, draw).into_iter().collect(),
+        _ => surviving(&write, sizes.durable.min(sizes.now), draw),
+    };
     Some((write, parts))
+}
+
+/// Returns the pages up to a boundary within a write, if it has one. A file with `size` bytes on
+/// the disk grows without a gap.
+fn first_pages(write: &Range<u64>, size: u64, draw: Draw<'_>) -> Option<Range<u64>> {
+    let (first, last) = (write.start / PAGE, (write.end - 1) / PAGE);
+    (first < last).then(|| size.min(first * PAGE)..(first + 1 + draw(last - first)) * PAGE)
 }
 
 /// Returns what reaches the disk of a write to a file with `size` bytes there: some of its sectors,
@@ -104,6 +118,13 @@ mod tests {
             prop_assert!(is_atomic || !write.clone().all(survives));
             prop_assert!(parts.iter().all(|part| part.end <= write.end.max(size)));
         }
+    }
+
+    #[test]
+    fn pages_survive_whole_and_without_a_gap() {
+        assert_eq!(first_pages(&(100..4096), 100, &mut |_| 0), None);
+        assert_eq!(first_pages(&(8000..13000), 20000, &mut |_| 0), Some(4096..8192));
+        assert_eq!(first_pages(&(8000..13000), 10, &mut |bound| bound - 1), Some(10..12288));
     }
 
     #[test]

@@ -29,6 +29,7 @@ impl Inject for PowerLoss {
         let torn = self.torn.map(|torn| match torn.of {
             workload::TornWrite::Last => TornWrite::Last,
             workload::TornWrite::Random => TornWrite::Random,
+            workload::TornWrite::Pages => TornWrite::Pages,
         });
         let nodes = cluster.lose_power(&names, torn, &mut |bound| random.below(bound)).await?;
         let action = format!("cut the power of {}", roles.describe_all(&names));

@@ -23,7 +23,7 @@ pub struct PowerLoss {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Torn {
-    /// The write: `last` or `random`.
+    /// The write: `last`, `random` or `pages`.
     pub of: TornWrite,
 }
 
@@ -35,6 +35,8 @@ pub enum TornWrite {
     Last,
     /// Any unsynced write.
     Random,
+    /// Any unsynced write, but only between pages of 4096 bytes.
+    Pages,
 }
 
 /// When the names of new, renamed and removed files survive a power loss.

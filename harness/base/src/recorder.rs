@@ -31,6 +31,9 @@ pub use self::slow_time::{Deadline, SlowTime};
 pub use self::writes::{WriteCount, may_write};
 use crate::sabotage::Sabotage;
 
+/// The problem of a run that gave up on its cluster.
+pub const STALLED: &str = "the healed cluster did not serve within `stall_limit`";
+
 /// A sabotaged recorder loses one of this many completions, if it is a success.
 const LOST_EVERY: u64 = 10;
 /// A sabotaged clock goes back after this many events.

@@ -27,7 +27,7 @@ use super::lines::{self, note_late, plan};
 use super::outage::OutageMonitor;
 use super::roles::Roles;
 use super::schedule_log::{FaultStart, ScheduleLog};
-use super::scheduler::{Command, DueFault, Ending, Scheduler};
+use super::scheduler::{Command, DueFault, Ending, RecoveryWait, Scheduler};
 use super::system::TestedSystem;
 use crate::cluster::Exit;
 
@@ -163,14 +163,14 @@ impl FaultInjector {
         &mut self,
         schedule: Schedule,
         end: Instant,
-        recovery_limit: Duration,
+        recovery: RecoveryWait,
         stop: &CancellationToken,
     ) {
         let events = Events::new(&self.system, self.running.subscribe());
         let (sender, mut commands) = mpsc::channel(1);
         let (began, slow_before) = (Instant::now(), self.system.recorder.slow.total());
         let ends_early = schedule.ends_with_last_rule();
-        let scheduler = Scheduler::start(schedule, recovery_limit, &events, &sender);
+        let scheduler = Scheduler::start(schedule, recovery, &events, &sender);
         // Without this sender, the channel closes when the last rule has ended.
         let _keeps_open = (!ends_early).then_some(sender);
         self.schedule_log.begin(events);

@@ -39,4 +39,5 @@ mod transfer;
 pub(crate) use self::injector::FaultInjector;
 pub(crate) use self::operator::OperatorActions;
 pub(crate) use self::schedule_log::ScheduleLog;
+pub(crate) use self::scheduler::RecoveryWait;
 pub(crate) use self::system::TestedSystem;

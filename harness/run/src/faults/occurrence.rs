@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
 use super::lines;
-use super::scheduler::{Command, DueFault, Ending, Report, Unmet};
+use super::scheduler::{Command, DueFault, Ending, RecoveryWait, Report, Unmet};
 
 /// So many acknowledged writes show that a cluster has recovered.
 const RECOVERED: Served = Served { writes: 5, without: None };
@@ -35,6 +35,8 @@ pub(super) struct OccurrenceTask {
     ends: JoinSet<()>,
     /// The faults from `inject` that are active.
     injected: Vec<PlannedFault>,
+    /// Whether a step has waited in vain for writes, or for a node.
+    has_stalled: bool,
 }
 
 /// How a step came to begin.
@@ -57,7 +59,17 @@ impl OccurrenceTask {
     ) -> Self {
         let (events, commands, report) = (events.clone(), commands.clone(), report.clone());
         let (ends, injected) = (JoinSet::new(), Vec::new());
-        Self { number, rule: 0, place: 0, events, commands, report, ends, injected }
+        Self {
+            number,
+            rule: 0,
+            place: 0,
+            events,
+            commands,
+            report,
+            ends,
+            injected,
+            has_stalled: false,
+        }
     }
 
     pub(super) async fn run(mut self, occurrence: Occurrence) {
@@ -66,16 +78,19 @@ impl OccurrenceTask {
         self.rounds(occurrence).await;
     }
 
-    /// Runs the occurrence once the cluster has recovered. Returns false if it does not in time.
+    /// Runs the occurrence once the cluster has recovered. Returns whether the next one may run.
     pub(super) async fn run_after_recovery(
         mut self,
         occurrence: Occurrence,
-        limit: Duration,
+        RecoveryWait { limit, is_strict }: RecoveryWait,
     ) -> bool {
         self.rule = rule_of(&occurrence);
         let (events, began) = (&self.events, Instant::now());
         let recovery = async {
             events.started(&Target::All, 0).await;
+            if is_strict {
+                events.ready(&Target::All, 0).await;
+            }
             events.wait(&Condition::Event(Trigger::Served(RECOVERED)), 0).await
         };
         let has_recovered = timeout(limit, recovery).await.is_ok();
@@ -85,7 +100,7 @@ impl OccurrenceTask {
             self.rounds(occurrence).await;
             self.record(Note::RuleEnded, FaultLine::default());
         }
-        has_recovered
+        has_recovered && !(is_strict && self.has_stalled)
     }
 
     async fn rounds(&mut self, occurrence: Occurrence) {
@@ -156,7 +171,7 @@ impl OccurrenceTask {
 
     /// Waits until the first of the steps may begin. Fails if its `within` is over before.
     async fn await_start(
-        &self,
+        &mut self,
         steps: &VecDeque<Step>,
         watched: Option<EventStream>,
         start: &mut Start,
@@ -176,6 +191,8 @@ impl OccurrenceTask {
             Condition::Event(trigger) => {
                 let new = || EventStream::new(self.events.clone(), trigger.clone(), seed(step));
                 let arrival = self.arrival(watched.unwrap_or_else(new), step.within).await;
+                self.has_stalled |=
+                    arrival.is_err() && matches!(trigger, Trigger::Served(_) | Trigger::Ready(_));
                 arrival.map(|arrival| start.arrivals.push(arrival))
             }
             Condition::Progress(_) => {

@@ -68,6 +68,14 @@ pub(super) struct Unmet {
     pub(super) faults: Vec<PlannedFault>,
 }
 
+/// What the cluster must do before a rule with `after`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RecoveryWait {
+    pub(crate) limit: Duration,
+    /// Whether every node must pass its probe, and no earlier rule may have stalled.
+    pub(crate) is_strict: bool,
+}
+
 /// The tasks that follow the schedule. They end when dropped.
 #[derive(Debug)]
 pub(super) struct Scheduler {
@@ -101,11 +109,10 @@ pub(super) struct Remainder {
 }
 
 impl Scheduler {
-    /// Begins to follow a schedule. Before a rule with `after`, the cluster has `recovery_limit` to
-    /// recover. `commands` is closed when all rules have ended.
+    /// Begins to follow a schedule. `commands` is closed when all rules have ended.
     pub(super) fn start(
         schedule: Schedule,
-        recovery_limit: Duration,
+        recovery: RecoveryWait,
         events: &Events,
         commands: &mpsc::Sender<Command>,
     ) -> Self {
@@ -125,7 +132,7 @@ impl Scheduler {
         if !chain.is_empty() {
             tasks.spawn(async move {
                 for (task, occurrence) in chain {
-                    if !task.run_after_recovery(occurrence, recovery_limit).await {
+                    if !task.run_after_recovery(occurrence, recovery).await {
                         break;
                     }
                 }

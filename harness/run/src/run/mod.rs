@@ -369,7 +369,7 @@ async fn run_phases(
     bed.injector.heal_all().await;
     let _watch = bed.stop_without_majority(workload, stop);
     bed.heal(workload, driving, stop).await?;
-    if !stop.is_cancelled() {
+    if !stop.is_cancelled() && !bed.has_stalled(workload) {
         bed.read_finally(workload, first_digest.as_ref(), stop).await;
     }
     Ok(())

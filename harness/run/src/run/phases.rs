@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
-use faultline_base::recorder::Line;
+use faultline_base::recorder::{Line, STALLED};
 use faultline_net::LinkName;
 use faultline_spec::plan::{CLIENTS, Schedule};
 use faultline_spec::workload::{When, Workload, duration_words};
@@ -22,6 +22,7 @@ use super::{
     FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, final_reads_limit, recovery_limit,
     settle_limit,
 };
+use crate::faults::RecoveryWait;
 
 /// How long to wait for a restarted node before the operator looks at the cluster again.
 const JOINED_LIMIT: Duration = Duration::from_secs(2);
@@ -88,7 +89,11 @@ impl TestBed {
             async move { pool.run(clients, &workload, seed, &stop).await }
         }));
         let end = Instant::now() + workload.duration;
-        self.injector.run(schedule, end, recovery_limit(workload), interrupt).await;
+        let recovery = RecoveryWait {
+            limit: recovery_wait(workload),
+            is_strict: workload.expect.stall_limit.is_some(),
+        };
+        self.injector.run(schedule, end, recovery, interrupt).await;
         Driving { clients, stop }
     }
 
@@ -123,12 +128,33 @@ impl TestBed {
         phase(&self.recorder, "heal");
         self.await_operator(workload, interrupt).await;
         self.recover(workload, interrupt).await;
-        self.verify_links(&passed, interrupt).await;
-        if !workload.system.is_reference() {
-            self.await_responses(workload, interrupt).await;
+        if self.has_stalled(workload) {
+            self.give_up(workload, interrupt);
+        } else {
+            self.verify_links(&passed, interrupt).await;
+            if !workload.system.is_reference() {
+                self.await_responses(workload, interrupt).await;
+            }
         }
         driving.stop.cancel();
         driving.clients.await.context("a client panicked")
+    }
+
+    /// Whether the healed cluster has used up `stall_limit` without serving.
+    pub(super) fn has_stalled(&self, workload: &Workload) -> bool {
+        workload.expect.stall_limit.is_some()
+            && workload.clients.rate > 0.0
+            && !self.serves_again(workload)
+    }
+
+    /// Ends a stalled run. A cluster that has not had its time to recover violates no limit.
+    fn give_up(&self, workload: &Workload, stop: &CancellationToken) {
+        if !stop.is_cancelled() {
+            self.recorder.record_problem(STALLED);
+        }
+        if recovery_wait(workload) < recovery_limit(workload) {
+            stop.cancel();
+        }
     }
 
     /// Reads every object once more, and asks the nodes what they hold.
@@ -194,7 +220,7 @@ impl TestBed {
     /// holds up no run.
     async fn recover(&self, workload: &Workload, interrupt: &CancellationToken) {
         let limit =
-            if interrupt.is_cancelled() { INTERRUPTED_LIMIT } else { recovery_limit(workload) };
+            if interrupt.is_cancelled() { INTERRUPTED_LIMIT } else { recovery_wait(workload) };
         let deadline = self.recorder.slow.deadline(limit);
         let alive = self.injector.connected_majority();
         self.settled(&alive, limit.min(RECOVERY_LIMIT)).await;
@@ -273,6 +299,11 @@ impl TestBed {
             ));
         }
     }
+}
+
+/// Returns how long the run waits for the cluster to serve.
+fn recovery_wait(workload: &Workload) -> Duration {
+    recovery_limit(workload).min(workload.expect.stall_limit.unwrap_or(Duration::MAX))
 }
 
 /// Says that queues had elements left, and what to do.

@@ -4,6 +4,7 @@
 //! to get ready. And any node may hang without ending. The others serve meanwhile, so no check of
 //! the clients' history would notice.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use checker::nemesis::{NodeLine, Note};
@@ -27,6 +28,7 @@ impl TestBed {
     /// hangs may still look ready: the kernel accepts connections for it.
     pub(super) async fn await_responses(&self, workload: &Workload, stop: &CancellationToken) {
         let limit = self.readiness_limit(workload).max(catch_up_limit(workload));
+        let limit = limit.min(workload.expect.stall_limit.unwrap_or(limit));
         let is_leaderless = SystemFile::of(&workload.system).is_some_and(|it| it.has_no_leaders());
         let shortfall = |node: &String| self.recorder.shortfall(node, is_leaderless, IDLE_MAX);
         let (mut silent, began) = (self.injector.expected_nodes(), Instant::now());
@@ -49,6 +51,9 @@ impl TestBed {
         self.injector.restart_late_deaths().await;
         let (limit, began) = (self.readiness_limit(workload), Instant::now());
         for node in self.injector.expected_nodes() {
+            if self.has_stalled_node(workload) {
+                return;
+            }
             let left = limit.saturating_sub(began.elapsed()).max(PROBE_LIMIT);
             let what = tokio::select! {
                 biased;
@@ -101,12 +106,21 @@ impl TestBed {
     }
 
     fn readiness_limit(&self, workload: &Workload) -> Duration {
-        self.system.ready_limit().max(workload.expect.recovers_within.unwrap_or_default())
+        let limit =
+            self.system.ready_limit().max(workload.expect.recovers_within.unwrap_or_default());
+        limit.min(workload.expect.stall_limit.unwrap_or(limit))
+    }
+
+    /// Whether a node has used up `stall_limit`, so that further waits cannot lead to a pass.
+    pub(super) fn has_stalled_node(&self, workload: &Workload) -> bool {
+        workload.expect.stall_limit.is_some() && self.has_unready_node.load(Ordering::Relaxed)
     }
 
     fn record_not_ready(&self, node: &str, what: &str, waited: Duration) {
         let cluster = self.injector.cluster();
         let is_running = cluster.running().iter().any(|name| name == node);
+        // One that is down took no time, and may have refused damaged files.
+        self.has_unready_node.fetch_or(is_running, Ordering::Relaxed);
         let value = NodeLine::default().incarnation(cluster.incarnation(node)).running(is_running);
         let line = Line::note(Note::NotReady, value.what(what).waited_ns(waited));
         self.recorder.record(Line { node: Some(node.into()), ..line });

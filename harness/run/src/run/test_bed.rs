@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -48,6 +49,8 @@ pub(super) struct TestBed {
     pub(super) names: Vec<String>,
     /// Whether the harness knows how fast the nodes should be.
     pub(super) knows_timeouts: bool,
+    /// Whether some node was recorded as not ready.
+    pub(super) has_unready_node: AtomicBool,
 }
 
 impl TestBed {
@@ -107,7 +110,17 @@ impl TestBed {
         let injector = FaultInjector::new(tested, workload.budget, exits, schedule_log);
         let knows_timeouts = knows_election_timeout(workload, options);
         let recorder = recorder.clone();
-        Ok(Self { injector, clients, system, observer, recorder, names, knows_timeouts })
+        let has_unready_node = false.into();
+        Ok(Self {
+            injector,
+            clients,
+            system,
+            observer,
+            recorder,
+            names,
+            knows_timeouts,
+            has_unready_node,
+        })
     }
 
     /// Shows the progress of the run until the task is aborted.

@@ -320,6 +320,10 @@ pub struct Expectations {
     /// this long, and at least 10s, to learn of changes to eventually consistent objects.
     #[serde(default, with = "units::SomeDurationText")]
     pub recovers_within: Option<Duration>,
+    /// How long to wait for a stalled cluster or node, whatever the other limits allow. The run
+    /// then ends early, and does not pass.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub stall_limit: Option<Duration>,
     /// `queue`, `broker`: how long emptying the queues may take after the heal; default 1m more
     /// than `redelivers_within`.
     #[serde(default, with = "units::SomeDurationText")]

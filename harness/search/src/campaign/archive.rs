@@ -8,10 +8,8 @@ use anyhow::{Context, ensure};
 use super::plan::CampaignPlan;
 use super::record::{Record, RunOutcome};
 use super::results::{Line, Results};
-use crate::runner::{Log, Run, SEARCH_LOG, remove_killed_run};
+use crate::runner::{Log, Owner, Run, Store};
 
-/// The folder of the runs.
-pub const TRIALS: &str = "trials";
 /// How many recordings are kept of the same failure, and in all. They bound the disk space.
 const SAME_KEPT_MAX: usize = 5;
 const KEPT_MAX: usize = 200;
@@ -19,8 +17,7 @@ const KEPT_MAX: usize = 200;
 /// A campaign directory that this process writes. Others are kept out by a lock.
 #[derive(Debug)]
 pub struct Archive {
-    folder: PathBuf,
-    log: Log,
+    store: Store,
     results: Results,
     /// The number of kept recordings by cause.
     kept: BTreeMap<String, usize>,
@@ -35,15 +32,11 @@ impl Archive {
     /// If another campaign is writing there, if the log cannot be read, or if the directory
     /// contains runs and `resumes` is false.
     pub fn open(folder: &Path, resumes: bool) -> anyhow::Result<Self> {
-        let is_search = folder.join(SEARCH_LOG).exists();
-        ensure!(!is_search, "{} has a search: name another --out", folder.display());
         let mut results = Results::default();
-        let log = Log::open(&Log::path(folder), "campaign", |line| {
+        let store = Store::open(folder, Owner::Campaign, |line| {
             results.add(line);
             Ok(())
         })?;
-        std::fs::create_dir_all(folder.join(TRIALS))
-            .with_context(|| format!("cannot write to {}", folder.display()))?;
         ensure!(
             resumes || results.trials.is_empty(),
             "{} already has {} runs: continue with --resume {0}, or name another --out",
@@ -54,9 +47,9 @@ impl Archive {
         for record in results.trials.values().filter(|record| record.recording.is_some()) {
             *kept.entry(record.cause().to_string()).or_default() += 1;
         }
-        let archive = Self { folder: folder.into(), log, results, kept };
-        archive.remove_unfinished()?;
-        Ok(archive)
+        store
+            .keep_only(|name| results.trials.get(name).is_some_and(|it| it.recording.is_some()))?;
+        Ok(Self { store, results, kept })
     }
 
     /// Returns the results so far.
@@ -65,7 +58,7 @@ impl Archive {
     }
 
     pub(super) fn runs_directory(&self) -> PathBuf {
-        self.folder.join(TRIALS)
+        self.store.runs()
     }
 
     /// Records what the campaign is going to run.
@@ -100,21 +93,7 @@ impl Archive {
 
     /// Writes a line, unless it says nothing new.
     fn append(&mut self, line: Line) -> anyhow::Result<()> {
-        if self.results.add(line.clone()) { self.log.append(&line) } else { Ok(()) }
-    }
-
-    /// Removes the folders of runs without a record.
-    fn remove_unfinished(&self) -> anyhow::Result<()> {
-        for entry in std::fs::read_dir(self.runs_directory())?.flatten() {
-            let name = entry.file_name().to_string_lossy().into_owned();
-            let is_finished =
-                self.results.trials.get(&name).is_some_and(|known| known.recording.is_some());
-            if is_finished || !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-                continue;
-            }
-            remove_killed_run(&entry.path())?;
-        }
-        Ok(())
+        if self.results.add(line.clone()) { self.store.log.append(&line) } else { Ok(()) }
     }
 }
 

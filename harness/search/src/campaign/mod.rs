@@ -19,7 +19,8 @@ mod shard;
 mod starts;
 mod summary;
 
-pub use archive::{Archive, TRIALS, is_campaign};
+pub use crate::runner::TRIALS;
+pub use archive::{Archive, is_campaign};
 pub use difference::{Change, Difference, Effect};
 pub use file::{CampaignFile, seeds};
 pub use gap::Gap;

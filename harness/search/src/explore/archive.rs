@@ -8,8 +8,7 @@ use faultline_os::processes::sha256;
 
 use super::record::{FORMAT, Header, Line, Record};
 use super::state::State;
-use crate::campaign::TRIALS;
-use crate::runner::{Log, Run, SEARCH_LOG, Variant, remove_killed_run};
+use crate::runner::{Log, Owner, Run, SEARCH_LOG, Store, TRIALS, Variant};
 
 /// The folder of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
 const DATA: &str = "data";
@@ -17,8 +16,7 @@ const DATA: &str = "data";
 /// A search directory that this process writes. Others are kept out by a lock.
 #[derive(Debug)]
 pub struct Archive {
-    folder: PathBuf,
-    log: Log,
+    store: Store,
     pub(super) state: State,
     /// The hashes of the lines, so that a shard that is merged twice counts once.
     lines: BTreeSet<String>,
@@ -34,16 +32,15 @@ impl Archive {
     /// killed search left unfinished, and ends their processes.
     pub fn open(folder: &Path, resumes: bool) -> anyhow::Result<Self> {
         let name = folder.display();
-        ensure!(!crate::campaign::is_campaign(folder), "{name} has a campaign: name another --out");
         let (mut state, mut lines, mut kept) = (State::default(), BTreeSet::new(), BTreeSet::new());
         let has_files =
             std::fs::read_dir(folder.join(TRIALS)).is_ok_and(|mut it| it.next().is_some());
         ensure!(
-            is_search(folder) || !has_files,
+            is_search(folder) || crate::campaign::is_campaign(folder) || !has_files,
             "{name}/{TRIALS} is not empty: name another --out"
         );
-        let log = Log::open(&folder.join(SEARCH_LOG), "search", |line: Line| {
-            kept.extend(directory(&line)?.and_then(Path::parent).map(|run| folder.join(run)));
+        let store = Store::open(folder, Owner::Search, |line: Line| {
+            kept.extend(directory(&line)?.and_then(Path::parent).map(PathBuf::from));
             lines.insert(hash(&line)?);
             state.add(&line);
             Ok(())
@@ -53,20 +50,14 @@ impl Archive {
             resumes || !has_results,
             "{name} already has a search: continue with --resume {name}, or name another --out"
         );
-        let mut archive = Self { folder: folder.into(), log, state, lines };
+        let mut archive = Self { store, state, lines };
         // A system that never served has no results, and its user is about to try again.
         if !has_results {
-            archive.log.clear()?;
+            archive.store.log.clear()?;
             (archive.state, archive.lines) = Default::default();
             kept.clear();
         }
-        std::fs::create_dir_all(archive.runs_directory())
-            .with_context(|| format!("cannot write to {name}"))?;
-        for entry in std::fs::read_dir(archive.runs_directory())?.flatten() {
-            if entry.file_type()?.is_dir() && !kept.contains(&entry.path()) {
-                remove_killed_run(&entry.path())?;
-            }
-        }
+        archive.store.keep_only(|name| kept.contains(&Path::new(TRIALS).join(name)))?;
         Ok(archive)
     }
 
@@ -76,16 +67,16 @@ impl Archive {
     }
 
     pub fn folder(&self) -> &Path {
-        &self.folder
+        &self.store.directory
     }
 
     pub(super) fn runs_directory(&self) -> PathBuf {
-        self.folder.join(TRIALS)
+        self.store.runs()
     }
 
     /// Starts a search in an empty directory, or makes sure that it is the same one.
     pub(super) fn claim(&mut self, header: Header) -> anyhow::Result<()> {
-        let name = self.folder.display();
+        let name = self.store.directory.display();
         match self.state.headers.as_slice() {
             [] => return self.append(&Line::Search(header)),
             [earlier] => {
@@ -113,7 +104,7 @@ impl Archive {
                 .and_then(|it| Some((it.parent()?.file_name()?, it.file_name()?)));
             record.directory = within.map(|(trial, run)| Path::new(TRIALS).join(trial).join(run));
         }
-        let kept = record.directory.as_ref().map(|run| self.folder.join(run));
+        let kept = record.directory.as_ref().map(|run| self.store.directory.join(run));
         // In this order, a kill in between leaves a folder too many, never a record without one.
         self.append(&Line::Run(Box::new(record)))?;
         let removed = match kept.map(|run| run.join(DATA)) {
@@ -139,7 +130,7 @@ impl Archive {
                 return Ok(());
             }
             if let Some(run) = directory(&line)?.filter(|run| other.join(run).is_dir()) {
-                copy_run(&other.join(run), &self.folder.join(run))?;
+                copy_run(&other.join(run), &self.store.directory.join(run))?;
             }
             self.append(&line)
         })
@@ -147,7 +138,7 @@ impl Archive {
     }
 
     pub(super) fn append(&mut self, line: &Line) -> anyhow::Result<()> {
-        self.log.append(line)?;
+        self.store.log.append(line)?;
         self.lines.insert(hash(line)?);
         self.state.add(line);
         Ok(())

@@ -12,6 +12,7 @@ mod pace;
 mod plan;
 mod process;
 mod progress;
+mod store;
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{Receiver, channel};
@@ -22,9 +23,10 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use log::{Log, SEARCH_LOG};
 pub use plan::{RunPlan, Variant};
-pub(crate) use process::remove_killed_run;
 pub use process::{MESSAGES, Run, RunResult};
 pub(crate) use progress::Progress;
+pub use store::TRIALS;
+pub(crate) use store::{Owner, Store};
 
 /// Chooses the runs to execute.
 pub(crate) trait Planner<Plan = RunPlan, Output = Run> {

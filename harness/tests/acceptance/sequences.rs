@@ -64,6 +64,17 @@ fn event_that_does_not_come_within_its_time_proves_nothing() {
 }
 
 #[test]
+fn stalled_run_ends_without_its_other_limits_and_is_no_violation() {
+    let Some(place) = store() else { return };
+    let hang = "os.path.exists('value') and threading.Event().wait()\nThreadingHTTPServer((";
+    place.file("store.py", &place.read("store.py").replace("ThreadingHTTPServer((", hang));
+    place.file("system.yaml", &STORE.replace("8000 } }", "8000 }, within: 1h }"));
+    let limits = "expect: { recovers_within: 1h, stall_limit: 5s }\n";
+    place.run(&(after_restart("safe", &[]) + limits), 3, &[]);
+    assert!(place.read("runs/latest/history.jsonl").contains("did not serve within `stall_limit`"));
+}
+
+#[test]
 fn held_operation_gets_the_error_of_a_fault_that_begins_meanwhile() {
     let Some(place) = store() else { return };
     let log = "{ on: { log: { pattern: '^recovering$' } }, within: 30s }";

@@ -52,10 +52,7 @@ pub fn write_search(folder: &Path, summary: &Summary) -> anyhow::Result<()> {
     let files = [
         ("search.json", serde_json::to_string_pretty(summary)? + "\n"),
         ("summary.md", in_markdown(summary)),
-        (
-            "report.html",
-            html::search(folder, summary.exit_code, &headline(summary), &sections(summary)),
-        ),
+        ("report.html", html::search(folder, summary)),
     ];
     for (name, text) in files {
         let path = folder.join(name);
@@ -65,7 +62,7 @@ pub fn write_search(folder: &Path, summary: &Summary) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn headline(summary: &Summary) -> String {
+pub(super) fn headline(summary: &Summary) -> String {
     let suspicions = match summary.suspicions.len() as u64 {
         0 => String::new(),
         count => format!("; {}", counted(count, "suspicion")),
@@ -91,11 +88,17 @@ fn in_markdown(summary: &Summary) -> String {
 }
 
 fn sections(summary: &Summary) -> Vec<Section<'_>> {
+    summary.findings.iter().zip(1..).map(finding).chain(lists(summary, true)).collect()
+}
+
+/// Returns the sections after the findings. A page with charts needs no `figures`.
+pub(super) fn lists(summary: &Summary, figures: bool) -> Vec<Section<'_>> {
     let list = |title: &str, items| Section { title: title.into(), items, listing: None };
-    let mut sections: Vec<_> = summary.findings.iter().zip(1..).map(finding).collect();
-    sections.push(list("Suspicions, which do not fail the search", notes(&summary.suspicions)));
+    let mut sections =
+        vec![list("Suspicions, which do not fail the search", notes(&summary.suspicions))];
     if !summary.coverage.is_empty() {
-        sections.push(list("Covered", covered(summary).into_iter().map(plain).collect()));
+        sections.push(list("Covered", covered(summary, figures).into_iter().map(plain).collect()));
+        sections.push(list("Skipped", summary.skipped.iter().cloned().map(plain).collect()));
     }
     sections.push(list("Not reached", notes(&summary.not_reached)));
     sections.push(list("Runs without a verdict", notes(&summary.unknown)));
@@ -106,16 +109,17 @@ fn sections(summary: &Summary) -> Vec<Section<'_>> {
     sections
 }
 
-fn finding((finding, number): (&Finding, u64)) -> Section<'_> {
-    let Finding { fingerprint, needs, reproduced, .. } = finding;
+pub(super) fn finding((finding, number): (&Finding, u64)) -> Section<'_> {
+    let Finding { fingerprint, needs, reproduced, confirming, .. } = finding;
     let first = humantime::format_duration(Duration::from_secs(finding.first_seconds as u64));
     let mut items = vec![plain(finding.summary.clone())];
     items.extend(finding.also.iter().map(|also| plain(format!("also: {also}"))));
     items.extend([
         plain(format!("{}: {needs}", if finding.shrunk { "needs" } else { "seen with" })),
-        plain(match (reproduced.hits, reproduced.runs) {
-            (0, 0) => format!("first seen after {first}; not repeated yet"),
-            _ => format!("first seen after {first}; reproduced in {reproduced}"),
+plain(match confirming.runs {
+0 => format!("first seen after {first}; not repeated yet"),
+_ if confirming == reproduced || confirming.hits == 0 => format!("first seen after {first}; reproduced in {confirming}"),
+_ => format!("first seen after {first}; reproduced in {confirming}, {reproduced} of this workload"),
         }),
     ]);
     items.extend(finding.command.as_ref().map(|command| plain(format!("again: {command}"))));
@@ -128,7 +132,7 @@ fn finding((finding, number): (&Finding, u64)) -> Section<'_> {
     Section { title, items, listing: finding.shrunk.then_some(&finding.workload) }
 }
 
-fn covered(summary: &Summary) -> Vec<String> {
+fn covered(summary: &Summary, figures: bool) -> Vec<String> {
     let time = humantime::format_duration(Duration::from_secs(summary.seconds as u64));
     let (runs, starting, seed) =
         (counted(summary.runs, "cluster"), 100.0 * summary.starting, summary.seed);
@@ -136,7 +140,11 @@ fn covered(summary: &Summary) -> Vec<String> {
         format!("{runs} in {time}, {starting:.0} % of their time starting; seed {seed}"),
         format!("the system {}", summary.learned),
     ];
-    for Coverage { family, scenarios, played, not_reached, plays } in &summary.coverage {
+    let shares = time_shares(summary).map(|(name, _, percent)| format!("{percent:.0} % {name}"));
+    lines.extend(figures.then(|| format!("time: {}", Vec::from_iter(shares).join(", "))));
+    for Coverage { family, scenarios, played, not_reached, plays, .. } in
+        summary.coverage.iter().filter(|_| figures)
+    {
         let again = if plays > played { format!(", {plays} times in all") } else { String::new() };
         let missed =
             if *not_reached > 0 { format!("; {not_reached} not reached") } else { String::new() };
@@ -148,6 +156,14 @@ fn covered(summary: &Summary) -> Vec<String> {
     lines
         .extend(summary.setups.iter().map(|(key, values)| format!("{key}: {}", values.join(", "))));
     lines
+}
+
+/// Returns what the time was spent on, in seconds and in percent, the largest part first.
+pub(super) fn time_shares(summary: &Summary) -> impl Iterator<Item = (&str, f64, f64)> {
+    let all = summary.time.values().sum::<f64>().max(1.0);
+    let mut parts = Vec::from_iter(&summary.time);
+    parts.sort_by(|a, b| b.1.total_cmp(a.1));
+    parts.into_iter().map(move |(name, seconds)| (*name, *seconds, 100.0 * seconds / all))
 }
 
 fn notes(notes: &[Note]) -> Vec<Item<'_>> {

@@ -5,14 +5,18 @@
 
 mod disks;
 mod messages;
+mod network;
 mod operations;
 mod returns;
+
+use serde_json::Value;
 
 use super::crash_points::{self, CrashPoint};
 use super::scenario::{Family, Scenario, Writer};
 use super::setup::VERSION;
 use super::subject::Subject;
 use super::timing::Timing;
+use crate::shrink::{FAULT_KEYS, list};
 
 /// Returns the scenarios that the system supports. `points` is None while it is not known that the
 /// nodes run with their file operations intercepted.
@@ -27,6 +31,8 @@ pub(super) fn scenarios(
         returns::returns(usual),
         returns::crashes(usual),
         messages::late_messages(usual),
+        supported(usual, network::links(usual)),
+        supported(usual, network::clocks(usual)),
         disks::disks(usual),
         disks::new_cluster(usual),
         operations::hooks(usual),
@@ -55,5 +61,30 @@ pub(super) fn scenarios(
             && (has_disks || !uses_disks)
             && (!sets_version || subject.options.contains_key(VERSION))
     });
+    if points.is_some_and(crash_points::never_syncs) {
+        without_syncs(&mut all);
+    }
     all
+}
+
+/// Returns the scenarios whose faults the system and its links support.
+fn supported(writer: &Writer<'_>, mut all: Vec<Scenario>) -> Vec<Scenario> {
+    let Writer { subject, timing, .. } = writer;
+    all.retain(|scenario| {
+        let limits = (*timing, 10 * timing.recovery());
+        subject
+            .validate(&subject.with_rules(&scenario.setup, vec![scenario.rule()], limits, 0))
+            .is_ok()
+    });
+    all
+}
+
+/// Drops the faults on `fsync`, and postpones power losses. Either the first one loses data
+/// already, or every write is synchronous.
+fn without_syncs(all: &mut Vec<Scenario>) {
+    let is_on_fsync = |step: &Value| {
+        FAULT_KEYS.iter().flat_map(|key| list(&step[key])).any(|it| it["disk"]["on"] == "fsync")
+    };
+    all.retain(|scenario| !scenario.steps.iter().any(is_on_fsync));
+    all.iter_mut().filter(|it| it.needs.has("power_loss")).for_each(|it| it.weight /= 20.0);
 }

@@ -1,4 +1,4 @@
-//! Chooses what to explore next: a family, its least played scenarios, and a cluster for them.
+//! Chooses what to explore next: a family, its most novel scenarios, and a cluster for them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::clients::Client;
 use super::job::Jobs;
-use super::needs::Needs;
+use super::novelty::Novelty;
 use super::record::Purpose;
 use super::scenario::{Family, Scenario};
 use super::setup::{CLIENT, Setup, choice};
@@ -25,8 +25,8 @@ pub(super) struct Chooser<'a> {
 }
 
 impl Chooser<'_> {
-    /// Returns scenarios that take about `life` seconds together, if there is time for one.
-    pub(super) fn choose(&self, life: f64) -> Option<(Setup, Vec<Scenario>)> {
+    /// Returns scenarios that share a cluster, if there is time for one.
+    pub(super) fn choose(&self) -> Option<(Setup, Vec<Scenario>)> {
         let left = self.jobs.left;
         let mut families: BTreeMap<Family, Vec<&Shuffled>> = BTreeMap::new();
         for entry in self.catalog.iter().filter(|(scenario, _)| self.is_available(scenario)) {
@@ -35,12 +35,20 @@ impl Chooser<'_> {
         families.retain(|family, _| self.seconds_each(*family) <= left);
         let shares = families
             .iter()
-            .map(|(family, scenarios)| (self.share_used(*family, scenarios, life), *family));
+            .map(|(family, scenarios)| (self.share_used(*family, scenarios), *family));
         let (_, family) = shares.min_by(|a, b| a.0.total_cmp(&b.0))?;
-        let fitting = (life.min(left) / self.seconds_each(family)) as usize;
+        let each = self.seconds_each(family);
+        let fitting = ((self.life(family) + each / 2.0).min(left) / each) as usize;
         let count = if family.runs_alone() { 1 } else { fitting.clamp(1, SCENARIOS_MAX) };
-        let scenarios = self.least_played(families.remove(&family)?, count);
+        let scenarios = self.most_novel(family, families.remove(&family)?, count);
         Some((self.setup(&scenarios), scenarios))
+    }
+
+    /// Returns the seconds of a cluster. A long life amortizes the start, but every family must
+    /// have had its turn after a third of the search.
+    fn life(&self, family: Family) -> f64 {
+        let turn = self.jobs.time.as_secs_f64() * family.row().1 / 400.0;
+        turn.min((12.0 * self.jobs.state.timing.start).max(40.0))
     }
 
     fn is_available(&self, scenario: &Scenario) -> bool {
@@ -64,40 +72,46 @@ impl Chooser<'_> {
         let spent = self.jobs.state.spent(Purpose::Explore(family));
         let guess = match family {
             Family::Swarm if self.jobs.subject.file.is_some() => 25.0,
-            _ => self.jobs.state.timing.t(4.0).as_secs_f64() + self.jobs.state.timing.start,
+            _ => self.jobs.state.timing.t(4.0).as_secs_f64() + 1.0 + self.jobs.state.timing.start,
         };
         (guess + spent.scenario_seconds) / (1 + spent.scenarios) as f64
     }
 
     /// Returns the time that a family has had, relative to its share. Repeats count for more, so
     /// that scenarios that were never played come first. Swarms and races differ every time.
-    fn share_used(&self, family: Family, scenarios: &[&Shuffled], life: f64) -> f64 {
+    fn share_used(&self, family: Family, scenarios: &[&Shuffled]) -> f64 {
         let purpose = Purpose::Explore(family);
         let running = self.jobs.running.iter().filter(|job| job.purpose == purpose).count();
         let rounds = scenarios.iter().map(|(scenario, _)| self.tries(scenario)).min();
         let is_repeat = rounds > Some(0) && !matches!(family, Family::Swarm | Family::Message);
-        let seconds = self.jobs.state.spent(purpose).seconds + running as f64 * life;
+        let seconds = self.jobs.state.spent(purpose).seconds + running as f64 * self.life(family);
         seconds / family.row().1 * if is_repeat { 2.0 } else { 1.0 }
     }
 
-    /// Takes scenarios that can share a cluster, with as many different faults as possible.
-    fn least_played(&self, mut open: Vec<&Shuffled>, count: usize) -> Vec<Scenario> {
-        let (mut chosen, mut shapes) = (Vec::new(), Vec::new());
+    /// Takes scenarios that can share a cluster. All or none of them cut the power, because a
+    /// loss that shows only in the final reads would be blamed on that.
+    fn most_novel(&self, family: Family, mut open: Vec<&Shuffled>, count: usize) -> Vec<Scenario> {
+        let all = self.catalog.iter().map(|(scenario, _)| scenario);
+        let mut novelty = Novelty::of(self.jobs.state, all.filter(|it| it.family == family));
+        let round = open.iter().map(|(scenario, _)| self.tries(scenario)).min();
+        open.retain(|(scenario, _)| Some(self.tries(scenario)) == round);
+        let mut chosen = Vec::new();
         while chosen.len() < count {
-            let alike = |needs: &Needs| {
-                let shape = needs.shape();
-                let played = self.jobs.state.shapes.get(&shape).copied().unwrap_or_default();
-                played + shapes.iter().filter(|chosen| **chosen == shape).count() as u64
-            };
-            let priority =
-                |(it, place): &Shuffled| (self.tries(it), alike(&it.needs), it.rank, *place);
-            let Some((next, _)) = open.iter().copied().min_by_key(|entry| priority(entry)) else {
+            let rated = open.iter().map(|(it, place)| (novelty.rate(it), place, it));
+            let Some((.., next)) = rated.max_by(|a, b| a.0.total_cmp(&b.0).then(a.1.cmp(b.1)))
+            else {
                 break;
             };
-            open.retain(|(other, _)| other.name != next.name && other.setup == next.setup);
-            shapes.push(next.needs.shape());
+            open.retain(|(other, _)| {
+                other.name != next.name
+                    && other.setup == next.setup
+                    && other.needs.has("power_loss") == next.needs.has("power_loss")
+                    && !(other.is_last && next.is_last)
+            });
+            novelty.add(next, 1);
             chosen.push(next.clone());
         }
+        chosen.sort_by_key(|scenario| scenario.is_last);
         chosen
     }
 

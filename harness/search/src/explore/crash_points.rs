@@ -8,10 +8,12 @@ use checker::nemesis::{FaultLine, Note};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::needs::list;
 use super::scenario::{
-    Family, Scenario, VICTIM, Writer, await_event, fault, heal, hook, inject, meanwhile, name, wait,
+    Family, Scenario, VICTIM, Writer, await_event, fault, heal, hook, inject, meanwhile, name,
+    torn_power_loss, wait,
 };
+use super::setup::merge;
+use crate::shrink::list;
 
 /// The most points of one phase. The rarest ones are kept.
 const POINTS_MAX: usize = 100;
@@ -53,9 +55,7 @@ fn phases(writer: &Writer<'_>) -> Vec<(String, Vec<Value>)> {
     phases.extend(
         hooks.map(|it| (format!("hook {it}"), meanwhile(Duration::from_millis(1), hook(it)))),
     );
-    let entered =
-        |(phase, steps): (String, Vec<Value>)| (phase, [name("victim", &follower), steps].concat());
-    phases.into_iter().map(entered).collect()
+    phases
 }
 
 /// Returns the scenarios that take a node through every phase, each named after its phase.
@@ -63,7 +63,11 @@ pub(super) fn tour(writer: &Writer<'_>) -> Vec<Scenario> {
     let scenario = |(place, (phase, steps))| {
         let load = if place == 0 { wait(2 * OBSERVED) } else { vec![] };
         let stay = [writer.ready(), wait(OBSERVED.max(writer.timing.t(1.0)))].concat();
-        writer.scenario(Family::CrashPoint, phase, vec![load, steps, stay])
+        writer.scenario(
+            Family::CrashPoint,
+            phase,
+            vec![load, name("victim", &writer.follower()), steps, stay],
+        )
     };
     let mut tour: Vec<_> = phases(writer).into_iter().enumerate().map(scenario).collect();
     let allows = |kind: &str| writer.subject.allows(kind);
@@ -116,50 +120,130 @@ pub(super) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
     points
 }
 
+/// Whether nodes wrote files, and synced none.
+pub(super) fn never_syncs(points: &[CrashPoint]) -> bool {
+    !points.is_empty() && points.iter().all(|point| point.on != "fsync")
+}
+
+/// A way to fail at a point.
+#[derive(Clone, Copy)]
+struct Crash<'a> {
+    point: &'a CrashPoint,
+    /// `kill`, `power_loss`, `tear`, or `fail` for a disk error.
+    how: &'a str,
+    is_after: bool,
+    nth: Option<u64>,
+    /// The fault that keeps a third node behind, so that only the leader has the victim's data too.
+    third: Option<&'a str>,
+}
+
 /// Returns a scenario for each point and each way to fail there.
 pub(super) fn scenarios(writer: &Writer<'_>, points: &[CrashPoint]) -> Vec<Scenario> {
     let mut all = Vec::new();
-    for (phase, entry) in
-        phases(writer).into_iter().chain([(LOAD.into(), name("victim", &writer.leader()))])
-    {
+    for (phase, entry) in phases(writer).into_iter().chain([(LOAD.into(), vec![])]) {
         for point in points.iter().filter(|point| point.phase == phase).take(POINTS_MAX) {
-            let few = Some(point.count).filter(|count| (2..=FEW).contains(count) && phase != LOAD);
-            // The count varies from run to run, so the very last one often does not come.
-            let later = few.map(|count| (2 * count / 3).max(2));
-            for nth in [None].into_iter().chain(later.map(Some)) {
-                let faults = ["power_loss", "kill", "fail"];
-                all.extend(faults.map(|fault| scenario(writer, point, &entry, fault, nth)));
-            }
+            all.extend(crashes(writer, point).iter().map(|crash| crash.scenario(writer, &entry)));
         }
     }
     all
 }
 
-fn scenario(
-    writer: &Writer<'_>,
-    point: &CrashPoint,
-    entry: &[Value],
-    how: &str,
-    nth: Option<u64>,
-) -> Scenario {
-    let CrashPoint { phase, on, files, total, .. } = point;
-    let mut event = json!({ "file": { "node": VICTIM, "on": on, "files": files } });
-    if let Some(nth) = nth {
-        event["file"]["nth"] = nth.into();
+fn crashes<'a>(writer: &Writer<'_>, point: &'a CrashPoint) -> Vec<Crash<'a>> {
+    let mut settings = vec![(None, None)];
+    if (2..=FEW).contains(&point.count) && point.phase != LOAD {
+        // The count varies from run to run, so the very last one often does not come.
+        settings.push((Some((2 * point.count / 3).max(2)), None));
     }
-    let mut crash = await_event(event, writer.timing.t(2.0).max(writer.timing.patience() / 3));
-    let error = if on == "write" { "ENOSPC" } else { "EIO" };
-    crash[0]["inject"] = match how {
-        "fail" => json!([{ "disk": { "node": VICTIM, "on": on, "files": files, "error": error } }]),
-        _ => json!([fault(how, VICTIM)]),
+    // In the other phases, a node is missing already.
+    if writer.voters() > 2 && (point.phase == LOAD || point.phase.starts_with("hook")) {
+        settings.extend([(None, Some("partition")), (None, Some("kill"))]);
+    }
+    let mut ways = vec![("power_loss", false), ("kill", false), ("fail", false)];
+    // A power loss undoes a write, and a kill is the same on both sides of a sync.
+    ways.push((if point.on == "write" { "tear" } else { "power_loss" }, true));
+    ways.extend((point.on != "fsync").then_some(("kill", true)));
+    let with = |(nth, third)| {
+        ways.iter().map(move |&(how, is_after)| Crash { point, how, is_after, nth, third })
     };
-    let depend = match phase.as_str() {
-        ELECTION => writer.depend(),
-        LOAD => writer.depend_on(&writer.leader()),
-        _ => writer.depend_on(&writer.follower()),
-    };
-    let steps = vec![entry.to_vec(), crash, writer.wait(0.2), heal(VICTIM), writer.ready(), depend];
-    let which = if nth.is_some() { "a later" } else { "the first" };
-    let name = format!("{how} at {which} {on} of {files} during {phase}");
-    Scenario { rank: *total, ..writer.scenario(Family::CrashPoint, name, steps) }
+    settings.into_iter().flat_map(with).collect()
+}
+
+impl Crash<'_> {
+    fn scenario(&self, writer: &Writer<'_>, entry: &[Value]) -> Scenario {
+        let CrashPoint { phase, on, files, .. } = self.point;
+        let is_leader = phase == LOAD && self.third.is_none();
+        let victim = if is_leader { writer.leader() } else { writer.follower() };
+        let steps = vec![
+            name("victim", &victim),
+            self.leave_third_behind(writer),
+            entry.to_vec(),
+            self.step(writer),
+            writer.wait(0.2),
+            self.ending(writer, &victim),
+        ];
+        let how = format!("{} {}", self.how, if self.is_after { "after" } else { "at" });
+        let which = if self.nth.is_some() { "a later" } else { "the first" };
+        let third = self.third.map(|fault| format!("; {fault} a third node")).unwrap_or_default();
+        let name = format!("{how} {which} {on} of {files} during {phase}{third}");
+        let choices = [how, format!("{on} of {files}"), phase.clone(), third].into();
+        Scenario {
+            choices,
+            weight: self.weight(),
+            ..writer.scenario(Family::CrashPoint, name, steps)
+        }
+    }
+
+    /// Prefers rare operations, which random faults miss. Then those right after a rename, when
+    /// one file is newer than the others, and crashes whose damage no other node can hide.
+    fn weight(&self) -> f64 {
+        let double = |applies| if applies { 2.0 } else { 1.0 };
+        double(self.is_after && self.point.on == "rename")
+            * double(self.third.is_some())
+            * double(self.nth.is_none())
+            / (2.0 + self.point.total as f64).ln()
+    }
+
+    fn leave_third_behind(&self, writer: &Writer<'_>) -> Vec<Value> {
+        let Some(fault) = self.third else { return Vec::new() };
+        let names = [name("other", &writer.leader()), name("third", &writer.follower())];
+        [names.concat(), inject(fault, "$third"), writer.run_on()].concat()
+    }
+
+    fn step(&self, writer: &Writer<'_>) -> Vec<Value> {
+        let CrashPoint { on, files, .. } = self.point;
+        let mut file = json!({ "node": VICTIM, "on": on, "files": files });
+        merge(&mut file, &json!({ "nth": self.nth, "after": self.is_after.then_some(true) }));
+        let mut step = await_event(json!({ "file": file }), writer.timing.patience() / 2);
+        let error = if on == "write" { "ENOSPC" } else { "EIO" };
+        let fault = match self.how {
+            "fail" => {
+                json!({ "disk": { "node": VICTIM, "on": on, "files": files, "error": error } })
+            }
+            "tear" => torn_power_loss(VICTIM),
+            how => fault(how, VICTIM),
+        };
+        step[0]["inject"] = json!([fault]);
+        step
+    }
+
+    /// Brings the victim back, and makes the majority depend on it.
+    fn ending(&self, writer: &Writer<'_>, victim: &str) -> Vec<Value> {
+        let has_survived = self.how == "fail";
+        let steps = match (self.third, self.point.phase == ELECTION, has_survived) {
+            (Some(_), ..) => vec![
+                inject("kill", "$other"),
+                heal(VICTIM),
+                if has_survived { writer.restart() } else { vec![] },
+                heal("$third"),
+                // A system may wait for its last leader after it has lost its majority.
+                writer.run_on(),
+                writer.run_on(),
+            ],
+            (None, true, true) => vec![heal("all"), writer.run_on(), writer.expose_again()],
+            (None, true, false) => vec![heal(VICTIM), writer.ready(), writer.depend()],
+            (None, false, true) => vec![heal(VICTIM), writer.run_on(), writer.expose(victim)],
+            (None, false, false) => vec![heal(VICTIM), writer.ready(), writer.depend_on(victim)],
+        };
+        steps.concat()
+    }
 }

@@ -9,11 +9,13 @@ use std::path::PathBuf;
 
 use serde_json::Value;
 
-use super::needs::{Needs, list};
+use super::needs::Needs;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
+use super::stalls::Stall;
 use crate::campaign::Known;
 use crate::shrink::Rate;
+use crate::shrink::list;
 
 /// How often a workload may fail to show a violation before the next one is tried.
 const TRIES: u32 = 3;
@@ -22,7 +24,7 @@ const MEASURED: Rate = Rate { hits: 3, runs: 5 };
 /// The most runs that are kept of one fingerprint, while none has been reproduced.
 const EXAMPLES_MAX: usize = 10;
 /// The most scenarios of a run that are repeated alone. After that, the whole run is.
-const ALONE_MAX: usize = 3;
+const ALONE_MAX: usize = 5;
 
 #[derive(Debug, Default)]
 pub(super) struct Findings {
@@ -41,7 +43,7 @@ struct Seen {
     /// The seconds into the search.
     first: f64,
     count: u64,
-    /// What may reproduce it. The last one is the run's workload.
+    /// What may reproduce it. The last one is the largest.
     workloads: Vec<Value>,
 }
 
@@ -50,6 +52,8 @@ struct Seen {
 pub(super) struct Example {
     pub(super) summary: String,
     pub(super) directory: Option<PathBuf>,
+    /// How long its cluster lived, in seconds.
+    pub(super) seconds: f64,
 }
 
 #[derive(Debug, Default)]
@@ -57,6 +61,7 @@ struct Trial {
     runs: u32,
     /// Whether a cluster has served. Otherwise the runs say nothing about a violation.
     has_served: bool,
+    has_verdict: bool,
     /// The number of runs with each fingerprint, and the first of them.
     hits: BTreeMap<String, (u32, Example)>,
 }
@@ -84,7 +89,11 @@ pub(super) struct Group {
     pub(super) workload: Value,
     /// Whether every smaller workload has run without it.
     pub(super) is_shrunk: bool,
+    /// How often `workload` has shown it, and how often all workloads that were tried for it have.
     pub(super) rate: Rate,
+    pub(super) confirming: Rate,
+    /// Whether one of those runs had a verdict.
+    pub(super) was_checked: bool,
     pub(super) example: Example,
     pub(super) next: Option<(Stage, Value)>,
 }
@@ -94,12 +103,14 @@ impl Findings {
         let example = |sighting: &Sighting| Example {
             summary: sighting.summary.clone(),
             directory: record.directory.clone(),
+            seconds: record.took - record.timing.start,
         };
         let is_cut_short = record.outcome == Outcome::Interrupted && record.violations.is_empty();
         if record.purpose == Purpose::Confirm && !is_cut_short {
             let trial = self.trials.entry(record.workload.to_string()).or_default();
             trial.runs += 1;
             trial.has_served |= !matches!(record.outcome, Outcome::Failed(_));
+            trial.has_verdict |= record.outcome == Outcome::Checked;
             let distinct: BTreeMap<_, _> =
                 record.violations.iter().map(|it| (&it.fingerprint, it)).collect();
             for (fingerprint, sighting) in distinct {
@@ -158,17 +169,24 @@ impl Findings {
     }
 
     /// Returns the groups for a reader. Groups are merged if they need the same faults and show in
-    /// the same runs, or if they have one fingerprint and were never reproduced.
+    /// the same runs, or if they have one fingerprint, were never reproduced, and their faults can
+    /// lose data in the same ways.
     pub(super) fn merged(&self, known: &Known) -> Vec<Group> {
         let mut merged: Vec<Group> = Vec::new();
         for group in self.groups() {
             let is_alike = |it: &Group| {
-                (it.is_timeout, it.is_known(known)) == (group.is_timeout, group.is_known(known))
+                let kind = |it: &Group| (it.is_timeout, it.stall(), it.is_known(known));
+                kind(it) == kind(&group)
             };
             let has_it = |it: &Group| {
                 it.fingerprint == group.fingerprint || it.also.contains(&group.fingerprint)
             };
-            let is_same = |it: &Group| !it.is_reproduced() && !group.is_reproduced() && has_it(it);
+            let is_same = |it: &Group| {
+                !it.is_reproduced()
+                    && !group.is_reproduced()
+                    && has_it(it)
+                    && it.needs.losses() == group.needs.losses()
+            };
             match merged
                 .iter_mut()
                 .find(|it| is_alike(it) && (is_same(it) || self.come_together(it, &group)))
@@ -213,17 +231,36 @@ impl Findings {
             count: *count,
             rate: self.rate(&whole, fingerprint),
             workload: whole,
+            confirming: Rate::default(),
+            was_checked: false,
             is_shrunk: false,
             example: example.clone(),
             next: None,
         };
-        let (mut stage, mut candidates, mut tries) = (Stage::Reproduce, workloads.clone(), TRIES);
+        self.follow(&mut group, workloads.clone());
+        group
+    }
+
+    fn follow(&self, group: &mut Group, mut candidates: Vec<Value>) {
+        // Each run with a stall costs a minute, so it is repeated once, and not shrunk.
+        let (fingerprint, is_stall) = (&group.fingerprint.clone(), group.stall().is_some());
+        let (mut stage, mut tries) = (Stage::Reproduce, if is_stall { 1 } else { TRIES });
+        let mut tried = BTreeSet::new();
         loop {
+            for workload in candidates.iter().filter(|it| tried.insert(it.to_string())) {
+                let Rate { hits, runs } = self.rate(workload, fingerprint);
+                group.confirming.hits += hits;
+                group.confirming.runs += runs;
+                group.was_checked |= self.trial(workload).is_some_and(|it| it.has_verdict);
+            }
             let rates: Vec<_> = candidates.iter().map(|it| self.rate(it, fingerprint)).collect();
             let Some(hit) = rates.iter().position(|rate| rate.hits > 0) else {
-                // Every candidate gets its first try before any gets its second.
+                // Every candidate gets its first try before any gets its second. A whole run
+                // costs many times as much as one of its scenarios, so it waits for one more round.
                 let open = (0..rates.len()).filter(|place| rates[*place].runs < tries);
-                let next = open.min_by_key(|place| rates[*place].runs);
+                let is_whole =
+                    |place: &usize| stage == Stage::Reproduce && place + 1 == rates.len();
+                let next = open.min_by_key(|place| rates[*place].runs + u32::from(is_whole(place)));
                 let has_served = |it: &Value| self.trial(it).is_some_and(|trial| trial.has_served);
                 group.is_shrunk =
                     group.is_reproduced() && next.is_none() && candidates.iter().all(has_served);
@@ -231,13 +268,16 @@ impl Findings {
                     Some(place) => Some((stage, candidates.swap_remove(place))),
                     None => group.measurement(),
                 };
-                return group;
+                return;
             };
             (group.workload, group.rate) = (candidates.swap_remove(hit), rates[hit]);
             group.needs = Needs::of(&group.workload);
             group.example = self.trials[&group.workload.to_string()].hits[fingerprint].1.clone();
+            if is_stall {
+                return;
+            }
             tries = group.rate.runs.div_ceil(group.rate.hits).min(TRIES);
-            (stage, candidates) = (Stage::Shrink, smaller(&group.workload));
+            (stage, candidates) = (Stage::Shrink, smaller(&group.workload, group.example.seconds));
         }
     }
 }
@@ -249,6 +289,10 @@ impl Seen {
 }
 
 impl Group {
+    pub(super) fn stall(&self) -> Option<Stall> {
+        Stall::of(&self.fingerprint)
+    }
+
     pub(super) fn is_reproduced(&self) -> bool {
         self.rate.hits > 0
     }
@@ -302,6 +346,13 @@ fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
         let suspects = sighting.rules.iter().filter_map(|rule| rules.get(*rule));
         workloads.extend(suspects.map(|rule| with_rules(whole, vec![rule.clone()])));
     }
-    workloads.push(whole.clone());
-    workloads
+    let Some(stall) = Stall::of(&sighting.fingerprint) else {
+        workloads.push(whole.clone());
+        return workloads;
+    };
+    // Only a repetition of one scenario alone shows that it is to blame.
+    if workloads.is_empty() || stall == Stall::Outage {
+        workloads.push(whole.clone());
+    }
+    workloads.into_iter().map(|workload| stall.confirming(workload)).collect()
 }

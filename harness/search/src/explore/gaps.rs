@@ -1,5 +1,9 @@
 //! What a search cannot see or do, and which line would change that.
 
+use super::crash_points::never_syncs;
+use super::scenario::Scenario;
+use super::setup::{CLIENT, choice};
+use super::state::State;
 use super::subject::Subject;
 
 /// Returns a sentence for each gap.
@@ -55,4 +59,25 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
         .map(|(_, gap)| gap.to_string())
         .chain(omitted)
         .collect()
+}
+
+/// Returns a sentence for each thing that a search with this catalog has left out.
+pub(super) fn skipped(subject: &Subject, state: &State, catalog: &[&Scenario]) -> Vec<String> {
+    let mut all = Vec::new();
+    if state.points.as_deref().is_some_and(never_syncs) {
+        all.push("this system never syncs while it is observed: no `fsync` fails, and power losses come last".into());
+    }
+    let is_cluster = subject.sizes[0].1.voters().len() > 1;
+    for kind in ["packets", "connections"].into_iter().filter(|it| is_cluster && subject.allows(it))
+    {
+        if !catalog.is_empty() && !catalog.iter().any(|scenario| scenario.needs.has(kind)) {
+            all.push(format!("no `{kind}` faults: the links of this system do not support them"));
+        }
+    }
+    for name in subject.clients.iter().map(|client| client.name.as_str()) {
+        if !state.choices.contains_key(&choice(CLIENT, &name.into())) {
+            all.push(format!("the client `{name}` was not used: raise --time"));
+        }
+    }
+    all
 }

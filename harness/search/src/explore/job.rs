@@ -110,9 +110,10 @@ impl Jobs<'_> {
             subject.swarm(&scenarios[0].name, &setup, timing, self.seed)
         } else {
             // The run ends with its last rule. This limit only has to exceed what that may take.
-            let duration = (timing.recovery() + timing.patience()) * (scenarios.len() as u32 + 1);
+            let duration =
+                (timing.recovery() + 2 * timing.patience()) * (scenarios.len() as u32 + 1);
             let left = Duration::try_from_secs_f64(self.left).unwrap_or_default();
-            let duration = duration.min(left).max(timing.t(10.0) + timing.patience());
+            let duration = duration.min(left).max(timing.t(15.0) + timing.patience());
             let rules = scenarios.iter().map(Scenario::rule).collect();
             subject.with_rules(&setup, rules, (timing, duration), self.seed)
         };

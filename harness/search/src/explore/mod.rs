@@ -3,8 +3,8 @@
 //! The `planner` writes ordinary workloads, in three kinds of runs:
 //!
 //! 1. It learns the `timing` of the [`Subject`], and its file operations.
-//! 2. It explores: the `catalog` lists all scenarios, `choice` takes the next ones for a cluster,
-//!    and `setup` makes a workload of them.
+//! 2. It explores: the `catalog` lists all scenarios, `choice` takes the next ones for a cluster
+//!    by their `novelty`, and `setup` makes a workload of them.
 //! 3. It repeats and shrinks each violation, which `findings` groups.
 //!
 //! `observe` reduces each run to a `record` in the [`Archive`]. The `state` is a fold over these
@@ -14,12 +14,14 @@ mod archive;
 mod catalog;
 mod choice;
 mod clients;
+mod confirming;
 mod crash_points;
 mod findings;
 mod gaps;
 mod job;
 mod log_lines;
 mod needs;
+mod novelty;
 mod observe;
 mod planner;
 mod record;
@@ -27,6 +29,7 @@ mod scenario;
 mod setup;
 mod sightings;
 mod smaller;
+mod stalls;
 mod state;
 mod subject;
 mod summary;
@@ -38,4 +41,4 @@ mod verdict;
 pub use archive::{Archive, is_search};
 pub use planner::Search;
 pub use subject::Subject;
-pub use summary::{Coverage, Finding, Note, Summary};
+pub use summary::{Coverage, Finding, Note, ScenarioResult, Summary};

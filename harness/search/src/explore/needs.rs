@@ -6,8 +6,8 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The keys under which a step lists faults.
-pub(super) const FAULT_KEYS: [&str; 3] = ["inject", "all_of", "one_of"];
+use crate::shrink::{FAULT_KEYS, list};
+
 /// What a power loss needs if it spares nothing of the first start.
 const NEW_CLUSTER: &str = "(new cluster)";
 
@@ -29,7 +29,7 @@ impl Needs {
         let mut needs = Self::of_steps(rules.into_iter().flat_map(steps));
         let system = &workload["system"];
         let spares_nothing = system["writeback"].is_string() && system["sync_after_start"] != true;
-        if spares_nothing && needs.kinds().any(|kind| kind == "power_loss") {
+        if spares_nothing && needs.has("power_loss") {
             needs.0.insert(NEW_CLUSTER.into());
         }
         needs.0.extend(system["version"].as_str().map(|version| format!("(version {version})")));
@@ -45,10 +45,24 @@ impl Needs {
             if let [Some(on), Some(files)] =
                 ["on", "files"].map(|key| step["on"]["file"][key].as_str())
             {
-                needs.insert(format!("(at {on} of {files})"));
+                let end = if step["on"]["file"]["after"] == true { "the end of " } else { "" };
+                needs.insert(format!("(at {end}{on} of {files})"));
             }
         }
         Self(needs)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(String::as_str)
+    }
+
+    pub(super) fn has(&self, kind: &str) -> bool {
+        self.kinds().any(|own| own == kind)
+    }
+
+    /// Returns which of the faults that take data away are among them.
+    pub(super) fn losses(&self) -> [bool; 3] {
+        ["power_loss", "disk", "damage"].map(|kind| self.has(kind))
     }
 
     /// Returns the kinds of faults, as workloads name them.
@@ -63,11 +77,6 @@ impl Needs {
     pub(super) fn crash_point(&self) -> Option<Self> {
         let point = self.0.iter().find(|need| need.starts_with("(at "))?;
         Some(Self([point.clone()].into()))
-    }
-
-    /// Returns what scenarios have in common that add little to each other.
-    pub(super) fn shape(&self) -> Self {
-        self.crash_point().unwrap_or_else(|| self.clone())
     }
 
     pub(super) fn is_subset(&self, other: &Self) -> bool {
@@ -89,6 +98,7 @@ fn describe((kind, fault): (&String, &Value)) -> String {
         "hook" => format!("hook {}", fault["name"].as_str().unwrap_or_default()),
         "disk" if fault["error"].is_string() => "disk error".into(),
         "disk" => "disk latency".into(),
+        "power_loss" if fault["torn"].is_object() => "power_loss with torn writes".into(),
         _ if fault["node"] == "all" => format!("{kind} of all nodes"),
         _ => kind.clone(),
     }
@@ -97,8 +107,4 @@ fn describe((kind, fault): (&String, &Value)) -> String {
 /// Returns the steps of a rule. One without a sequence is its own step.
 pub(super) fn steps(rule: &Value) -> &[Value] {
     rule["sequence"].as_array().map_or_else(|| std::slice::from_ref(rule), Vec::as_slice)
-}
-
-pub(super) fn list(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
 }

@@ -1,7 +1,6 @@
 //! Reduces a finished run to its record: which scenarios it played, and what went wrong in which.
 
 use std::collections::BTreeSet;
-use std::fmt::Display;
 use std::ops::Range;
 use std::path::Path;
 
@@ -10,18 +9,19 @@ use checker::nemesis::{FaultLine, Note};
 use checker::properties::{durable_copies, evidence, host, nodes_alive, recovery};
 use checker::verdict::{CheckReport, Judgement, Verdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
-use faultline_base::recorder::may_write;
+use faultline_base::recorder::{STALLED, may_write};
 use serde_json::Value;
 
 use super::job::Job;
 use super::needs::Needs;
-use super::record::{Outcome, Played, Purpose, Record, Suspicion};
+use super::record::{Outcome, Played, Purpose, Record, Sighting};
 use super::scenario::{Family, Scenario};
 use super::sightings::sightings;
+use super::stalls::{Stall, is_patient};
 use super::timing::Timing;
 use super::{crash_points, log_lines};
 use crate::runner::{Run, RunResult};
-use crate::shrink::as_rules;
+use crate::shrink::{as_rules, list};
 
 /// The error of a client adapter that lacks an operation.
 const NOT_SUPPORTED: &str = "error 10:";
@@ -65,6 +65,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
     if run.was_interrupted {
         (record.outcome, record.scenarios) = (Outcome::Interrupted, Vec::new());
         record.suspicions.clear();
+        record.violations.retain(|it| Stall::of(&it.fingerprint).is_none());
     } else if record.scenarios.is_empty() {
         record.scenarios = job.scenarios.iter().map(never_began).collect();
     }
@@ -104,6 +105,10 @@ impl Observed<'_> {
             if record.violations.is_empty() { self.outcome() } else { Outcome::Checked };
         record.timing = self.timing();
         record.scenarios = self.played(record.took);
+        // A crash often keeps the rest of its scenario from happening.
+        for sighting in record.violations.iter().filter(|it| it.rules.len() == 1) {
+            record.scenarios.get_mut(sighting.rules[0]).into_iter().for_each(|it| it.missed = None);
+        }
         record.copies = self.copies();
         let refusals =
             self.judgement.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
@@ -114,8 +119,8 @@ impl Observed<'_> {
                 let phases: Vec<_> = self.job.scenarios.iter().map(|it| it.name.as_str()).collect();
                 record.points = crash_points::observed(self.history.nemesis(), &phases);
             }
-            Purpose::Explore(_) => record.suspicions.extend(self.outages()),
-            Purpose::Baseline | Purpose::Failover | Purpose::Confirm => {}
+            Purpose::Explore(_) | Purpose::Confirm => record.violations.extend(self.stall()),
+            Purpose::Baseline | Purpose::Failover => {}
         }
         if self.is_swarm() && !record.violations.is_empty() {
             let text = read_text(&self.directory.join("schedule.jsonl"), RECORDED_MIB_MAX);
@@ -161,7 +166,10 @@ impl Observed<'_> {
         };
         let mut operations = self.judgement.operations.iter();
         if operations.any(|(name, counts)| may_write(name) && counts.ok > 0) {
-            return Outcome::Unknown(format!("{}: {}", check.name, check.detail));
+            return Outcome::Unknown(match self.gave_up() {
+                true => format!("{}: {STALLED}", recovery::NAME),
+                false => format!("{}: {}", check.name, check.detail),
+            });
         }
         let problem = self.lines(Note::Problem).find_map(|event| FaultLine::of(event).what());
         let error = self.judgement.failures.first().map(|failure| failure.reason.as_str());
@@ -175,6 +183,7 @@ impl Observed<'_> {
         let [drive, heal] =
             ["drive", "heal"].map(|name| self.history.phase(name).map(|it| it.time));
         let mut timing = Timing { start: seconds(drive.unwrap_or_default()), ..Timing::default() };
+        timing.longest_wait = self.longest_wait();
         match (self.job.purpose, drive.zip(heal)) {
             (Purpose::Baseline, Some((drive, heal))) => {
                 timing.rate = (self.successes() as f64 / seconds(heal - drive).max(0.1)).round();
@@ -199,6 +208,17 @@ impl Observed<'_> {
         timing
     }
 
+    /// Returns the seconds of the longest wait for the cluster that ended well.
+    fn longest_wait(&self) -> f64 {
+        let waits =
+            self.lines(Note::Waited).chain(self.lines(Note::RuleStarted)).map(FaultLine::of);
+        let waits = waits.filter(|it| it.missed().is_none() && it.event()["file"].is_null());
+        let [heal, end] = ["heal", "final-reads"].map(|name| self.history.phase(name));
+        let last = heal.zip(end).filter(|_| self.judgement.verdict == Verdict::Valid);
+        let last = last.map(|(heal, end)| end.time.saturating_sub(heal.time));
+        seconds(waits.filter_map(|wait| wait.waited_ns()).chain(last).max().unwrap_or_default())
+    }
+
     fn played(&self, took: f64) -> Vec<Played> {
         let scenarios = self.job.scenarios.iter();
         if self.job.purpose == Purpose::Explore(Family::Swarm) {
@@ -213,7 +233,7 @@ impl Observed<'_> {
                 needs: scenario.needs.clone(),
                 seconds: seconds(span.end - span.start).min(took),
                 missed: self.missed(rule, &scenario.needs),
-                stalled: has_operator || self.outage(rule).is_some() || self.never_recovered(rule),
+                stalled: has_operator || rule + 1 == self.spans.len() && self.stall().is_some(),
             }
         });
         played.collect()
@@ -223,51 +243,79 @@ impl Observed<'_> {
     fn missed(&self, rule: usize, needs: &Needs) -> Option<String> {
         let lines = self.history.nemesis().iter().filter(|event| rule_of(event) == rule);
         let ids: BTreeSet<_> = lines.filter_map(|event| event.fault.as_ref()).collect();
-        let mut faults = self.judgement.faults.iter().filter(|fault| ids.contains(&fault.id));
+        let faults = || self.judgement.faults.iter().filter(|fault| ids.contains(&fault.id));
         // A crash within a hook makes the hook fail.
         let is_cut_short = |kind: &str| kind == "hook" && needs.crash_point().is_some();
-        let fault = faults.find(|fault| !fault.effective && !is_cut_short(&fault.kind))?;
+        // A reset may come before the connections of the last one are back.
+        let was_reset = |kind: &str| {
+            kind == "connections" && faults().any(|it| it.kind == kind && it.effective)
+        };
+        let fault =
+            faults().find(|it| !it.effective && !is_cut_short(&it.kind) && !was_reset(&it.kind))?;
         Some(format!("{}: {}", fault.kind, fault.effect))
     }
 
-    /// Returns how long a rule waited in vain for writes, in seconds.
-    fn outage(&self, rule: usize) -> Option<f64> {
-        let is_outage = |wait: &&Event| {
-            let wait = FaultLine::of(wait);
-            wait.missed().is_some() && wait.event()["served"].is_object()
-        };
-        let wait = self.lines(Note::Waited).filter(is_outage).find(|wait| rule_of(wait) == rule)?;
-        FaultLine::of(wait).waited_ns().map(seconds)
+    /// Whether the run ended because the cluster had stopped serving.
+    fn gave_up(&self) -> bool {
+        self.lines(Note::Problem).any(|event| FaultLine::of(event).what() == Some(STALLED))
+            && self.check(recovery::NAME).is_some_and(|it| it.verdict != Verdict::Valid)
     }
 
-    /// Whether the cluster did not recover from a rule in time.
-    fn never_recovered(&self, rule: usize) -> bool {
-        let failed = self.is_violated(recovery::NAME);
-        rule + 1 == self.spans.len() && (failed || self.lines(Note::NoRecovery).next().is_some())
+    /// Returns the stall that ended the run, unless a violation covers it.
+    fn stall(&self) -> Option<Sighting> {
+        let is_covered = self.job.requires_recovery && self.is_violated(recovery::NAME);
+        if is_covered || self.is_violated(nodes_alive::NAME) || self.successes() == 0 {
+            return None;
+        }
+        let (stall, what) =
+            self.final_stall().or_else(|| Some((Stall::Other, self.missed_wait()?)))?;
+        let (workload, last) = (&self.job.workload, self.spans.len().checked_sub(1));
+        let all = list(&workload["faults"]);
+        let rules = Vec::from_iter(last.map_or(0..all.len(), |last| last..last + 1));
+        let stall = if self.may_stay_broken() { Stall::Other } else { stall };
+        Some(Sighting {
+            fingerprint: stall.fingerprint().into(),
+            summary: what,
+            is_timeout: true,
+            needs: Needs::of_rules(workload, rules.iter().filter_map(|rule| all.get(*rule))),
+            rules,
+        })
     }
 
-    fn outages(&self) -> Vec<Suspicion> {
-        let limit = self.job.workload["expect"]["recovers_within"].as_str().unwrap_or_default();
-        let is_finding = self.job.requires_recovery || self.is_violated(nodes_alive::NAME);
-        let no_recovery = |faults: &dyn Display, scenario: &str| Suspicion {
-            group: format!("no recovery: {faults}"),
-            text: format!("the healed cluster did not recover within {limit}: {scenario}"),
-        };
-        let mut found = Vec::new();
-        for (rule, scenario) in self.job.scenarios.iter().enumerate().take(self.spans.len()) {
-            let (name, needs) = (&scenario.name, &scenario.needs);
-            found.extend(self.outage(rule).map(|seconds| Suspicion {
-                group: format!("outage: {needs}"),
-                text: format!("a healthy majority served no writes for {seconds:.0} s: {name}"),
-            }));
-            found.extend(
-                (self.never_recovered(rule) && !is_finding).then(|| no_recovery(needs, name)),
-            );
+    /// Returns what did not work again after the last heal.
+    fn final_stall(&self) -> Option<(Stall, String)> {
+        let limit = self.job.workload["expect"]["stall_limit"].as_str().unwrap_or_default();
+        // In a confirming run, only a violation counts: the check may have an excuse.
+        let is_first_look = self.job.purpose != Purpose::Confirm || !is_patient(&self.job.workload);
+        if self.is_violated(recovery::NAME) || self.gave_up() && is_first_look {
+            return Some((
+                Stall::Outage,
+                format!("the healed cluster did not serve within {limit}"),
+            ));
         }
-        if self.is_swarm() && self.is_violated(recovery::NAME) && !is_finding {
-            found.push(no_recovery(&"swarm", &self.job.scenarios[0].name));
-        }
-        found
+        let alive = self.check(nodes_alive::NAME).filter(|it| it.verdict == Verdict::Unknown)?;
+        self.lines(Note::NotReady).next().map(|_| (Stall::Node, alive.detail.clone()))
+    }
+
+    /// Describes the wait of a rule for writes or for a node that was in vain, if any.
+    fn missed_wait(&self) -> Option<String> {
+        let waits = self.lines(Note::Waited).map(FaultLine::of);
+        let missed = waits.filter(|it| it.event()["file"].is_null()).find_map(|it| it.missed());
+        let between =
+            self.lines(Note::NoRecovery).next().map(|_| "the healed cluster was slow to recover");
+        missed.or(between).map(String::from)
+    }
+
+    /// Whether a correct system may need an operator after this run: a lock has lost its holder,
+    /// or a node has corrupt files, or was not restarted after a disk error.
+    fn may_stay_broken(&self) -> bool {
+        let workload = &self.job.workload;
+        let last = list(&workload["faults"]).get(self.spans.len().wrapping_sub(1));
+        let needs = Needs::of_rules(workload, last);
+        let is_restarted = needs.has("kill") || needs.has("terminate");
+        ["lock", "lease"].iter().any(|kind| workload["workload"]["kind"] == *kind)
+            || needs.has("damage")
+            || !is_restarted && !self.with_broken_disks().is_empty()
     }
 
     /// Returns the nodes that got errors from their disks, or corrupt data.

@@ -7,11 +7,11 @@ use anyhow::Context;
 use faultline_base::console::{counted, err};
 use faultline_base::random::stream;
 use faultline_base::sanitize;
-use serde_json::Value;
 
 use super::archive::Archive;
 use super::choice::{Chooser, Shuffled};
-use super::findings::{Group, Stage};
+use super::confirming::confirming;
+use super::findings::Group;
 use super::job::{Job, Jobs};
 use super::observe::observe;
 use super::record::{Ending, FORMAT, Header, Line, Outcome, Purpose};
@@ -24,10 +24,6 @@ use crate::runner::{Planner, Progress, Run, RunPlan, Runner};
 
 /// After so many clusters in a row have failed, the search gives up.
 const FAILURES_MAX: u32 = 10;
-/// The share of the time that shrinking and measuring may take while there is more to explore.
-const CONFIRMING_SHARE: f64 = 0.35;
-/// The last share of the time, in which confirming comes first.
-const CLOSING_SHARE: f64 = 0.2;
 /// The seconds that a run takes after its last fault.
 const AFTERMATH: f64 = 5.0;
 /// The seeds of two shards are so far apart.
@@ -63,12 +59,16 @@ impl Search {
     pub fn run(&self, archive: &mut Archive, runner: Runner) -> anyhow::Result<()> {
         let (out, stop) = (archive.runs_directory(), runner.stop.clone());
         let mut explorer = Explorer::new(self, archive)?;
-        explorer.list_scenarios()?;
+        if explorer.jobs().left > 0.0 {
+            explorer.list_scenarios()?;
+        }
         explorer.report();
         let end = Some(explorer.end);
         let ran =
             Runner { deadline: end, cutoff: end, ..runner }.run_processes(&mut explorer, &out);
         let has_given_up = explorer.failures >= FAILURES_MAX;
+        let catalog = Vec::from_iter(explorer.catalog.iter().map(|(scenario, _)| scenario));
+        let skipped = gaps::skipped(&self.subject, &explorer.archive.state, &catalog);
         let ran = explorer.error.map_or(ran, Err);
         let doubt = match &ran {
             Err(error) => Some(format!("the search failed: {error:#}")),
@@ -76,7 +76,7 @@ impl Search {
             Ok(()) if has_given_up => Some(format!("{FAILURES_MAX} clusters in a row failed")),
             Ok(()) => verdict::doubt(&archive.state),
         };
-        let ending = Ending { shard: self.shard, seconds: archive.state.clock, doubt };
+        let ending = Ending { shard: self.shard, seconds: archive.state.clock, doubt, skipped };
         archive.append(&Line::End(ending)).and(ran)
     }
 }
@@ -107,9 +107,9 @@ impl Planner for Explorer<'_> {
             true if self.failures >= FAILURES_MAX => None,
             true => jobs
                 .learning()
-                .or_else(|| self.confirming(&jobs, true))
+                .or_else(|| confirming(&jobs, &self.search.known, true))
                 .or_else(|| self.exploring(&jobs))
-                .or_else(|| self.confirming(&jobs, false)),
+                .or_else(|| confirming(&jobs, &self.search.known, false)),
         }?;
         self.start(job).map_err(|error| self.error = Some(error)).ok()
     }
@@ -119,8 +119,11 @@ impl Planner for Explorer<'_> {
         let record = observe(&job, &run, self.now());
         self.failures =
             if matches!(record.outcome, Outcome::Failed(_)) { self.failures + 1 } else { 0 };
+        let patience = self.archive.state.timing.patience();
         self.archive.add_run(record, &run)?;
-        if !matches!(job.purpose, Purpose::Explore(_) | Purpose::Confirm) {
+        if !matches!(job.purpose, Purpose::Explore(_) | Purpose::Confirm)
+            || patience != self.archive.state.timing.patience()
+        {
             self.list_scenarios()?;
         }
         self.progress.ended += 1;
@@ -187,6 +190,7 @@ impl<'a> Explorer<'a> {
         let plan = RunPlan { workload, seed, variant: self.search.subject.variant.clone() };
         self.running.insert(plan.clone(), job);
         self.number += 1;
+        self.report();
         Ok(plan)
     }
 
@@ -210,36 +214,8 @@ impl<'a> Explorer<'a> {
     }
 
     fn exploring(&self, jobs: &Jobs<'_>) -> Option<Job> {
-        // A long life amortizes the start, but a short search must still see many clusters.
-        let life = (12.0 * jobs.state.timing.start).max(40.0).min(jobs.time.as_secs_f64() / 10.0);
-        let (setup, scenarios) = Chooser { jobs, catalog: &self.catalog }.choose(life)?;
+        let (setup, scenarios) = Chooser { jobs, catalog: &self.catalog }.choose()?;
         Some(jobs.of_scenarios(Purpose::Explore(scenarios[0].family), setup, scenarios))
-    }
-
-    /// Returns the next run that a finding needs. With `displaces`, only one that is worth more
-    /// than exploring.
-    fn confirming(&self, jobs: &Jobs<'_>, displaces: bool) -> Option<Job> {
-        let (state, spent) = (jobs.state, jobs.state.spent(Purpose::Confirm));
-        let usual = spent.seconds / spent.runs.max(1) as f64 - state.timing.start - AFTERMATH;
-        if jobs.left < usual.max(state.timing.t(2.0).as_secs_f64()) {
-            return None;
-        }
-        let all: f64 = state.spent.values().map(|spent| spent.seconds).sum();
-        let has_budget = spent.seconds < CONFIRMING_SHARE * all
-            || jobs.left < CLOSING_SHARE * jobs.time.as_secs_f64();
-        let (groups, mut fingerprints) = (state.findings.groups(), BTreeSet::new());
-        let mut wanted: Vec<(_, &Value)> = Vec::new();
-        for group in groups.iter().filter(|it| !self.search.known.contains(&it.fingerprint)) {
-            let is_first = fingerprints.insert(&group.fingerprint);
-            let Some((stage, workload)) = &group.next else { continue };
-            let is_news = is_first && *stage == Stage::Reproduce && spent.seconds < all / 2.0;
-            let is_running = jobs.running.iter().any(|job| job.workload == *workload);
-            if !is_running && (!displaces || has_budget || is_news) {
-                wanted.push(((*stage == Stage::Measure, !is_first, *stage), workload));
-            }
-        }
-        let (_, workload) = wanted.into_iter().min_by_key(|(priority, _)| *priority)?;
-        Some(jobs.of_workload(Purpose::Confirm, workload.clone()))
     }
 
     /// Shows the progress, and what is new.
@@ -248,6 +224,7 @@ impl<'a> Explorer<'a> {
         let groups = state.findings.merged(&self.search.known);
         let learned = (!self.catalog.is_empty()).then(|| format!("the system {}", state.timing));
         let violation = |group: &Group| match group.is_reproduced() {
+            _ if group.stall().is_some() => format!("stalled: {}", group.example.summary),
             false => format!("seen: {}", group.fingerprint),
             true => format!("reproduced: {}", group.fingerprint),
         };
@@ -257,8 +234,11 @@ impl<'a> Explorer<'a> {
             }
         }
         let played = counted(state.scenarios.values().map(|plays| plays.tries).sum(), "scenario");
-        let found = counted(groups.len() as u64, "finding");
-        let suspected = counted(state.suspicions.len() as u64, "suspicion");
-        self.progress.show(&format!("{played}, {found}, {suspected}"));
+        let doubtful = groups.iter().filter(|group| verdict::is_suspicion(group)).count();
+        let found = counted((groups.len() - doubtful) as u64, "finding");
+        let suspected = counted((state.suspicions.len() + doubtful) as u64, "suspicion");
+        let running = self.running.values().map(|job| format!("; running {}", job.purpose.label()));
+        self.progress
+            .show(&format!("{played}, {found}, {suspected}{}", String::from_iter(running.take(1))));
     }
 }

@@ -33,6 +33,9 @@ pub(super) struct Ending {
     pub(super) seconds: f64,
     /// Why it proved too little, if so.
     pub(super) doubt: Option<String>,
+    /// What it has left out, each with the reason.
+    #[serde(default)]
+    pub(super) skipped: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -1,5 +1,6 @@
 //! A scenario: a sequence of faults that starts and ends with a healthy cluster.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use faultline_spec::workload::{Layout, duration_words};
@@ -27,6 +28,8 @@ pub(super) enum Family {
     Disk,
     Hook,
     CrashPoint,
+    Network,
+    Clock,
     Swarm,
     Message,
     Repair,
@@ -37,16 +40,18 @@ impl Family {
     /// Returns its name in reports, and its share of the time relative to the others.
     pub(super) fn row(self) -> (&'static str, f64) {
         match self {
-            Self::Return => ("returns", 20.0),
+            Self::Return => ("returns", 12.0),
             Self::NewCluster => ("new cluster", 1.0),
-            Self::Crash => ("crashes", 10.0),
-            Self::Disk => ("disks", 20.0),
-            Self::Hook => ("hooks", 8.0),
-            Self::CrashPoint => ("crash points", 15.0),
-            Self::Swarm => ("swarm", 15.0),
-            Self::Message => ("messages", 8.0),
-            Self::Repair => ("repairs", 8.0),
-            Self::OtherSize => ("other sizes", 10.0),
+            Self::Crash => ("crashes", 6.0),
+            Self::Disk => ("disks", 15.0),
+            Self::Hook => ("hooks", 5.0),
+            Self::CrashPoint => ("crash points", 30.0),
+            Self::Network => ("network", 12.0),
+            Self::Clock => ("clocks", 2.0),
+            Self::Swarm => ("swarm", 8.0),
+            Self::Message => ("messages", 5.0),
+            Self::Repair => ("repairs", 5.0),
+            Self::OtherSize => ("other sizes", 4.0),
         }
     }
 
@@ -64,13 +69,22 @@ pub(super) struct Scenario {
     pub(super) family: Family,
     /// The choices that it requires of its cluster.
     pub(super) setup: Setup,
-    /// Lower ranks come first.
-    pub(super) rank: u64,
+    /// Its faults, targets and moments. Scenarios with new pairs of these come first.
+    pub(super) choices: BTreeSet<String>,
+    /// How promising it is, relative to the others of its family.
+    pub(super) weight: f64,
+    /// Whether it may leave a correct node broken, so that nothing can follow it on its cluster.
+    pub(super) is_last: bool,
     pub(super) steps: Vec<Value>,
     pub(super) needs: Needs,
 }
 
 impl Scenario {
+    pub(super) fn choosing(mut self, choices: &[&str]) -> Self {
+        self.choices.extend(choices.iter().map(ToString::to_string));
+        self
+    }
+
     pub(super) fn rule(&self) -> Value {
         json!({ "after": "recovery", "sequence": self.steps })
     }
@@ -100,7 +114,10 @@ impl<'a> Writer<'a> {
         steps: Vec<Vec<Value>>,
     ) -> Scenario {
         let (steps, setup) = (steps.concat(), Setup::default().with(NODES, self.nodes));
-        Scenario { name, family, setup, rank: 0, needs: Needs::of_steps(&steps), steps }
+        let needs = Needs::of_steps(&steps);
+        let victim = steps.iter().filter_map(|step| step["name"]["victim"].as_str());
+        let choices = needs.iter().chain(victim).map(String::from).collect();
+        Scenario { name, family, setup, choices, weight: 1.0, is_last: false, needs, steps }
     }
 
     pub(super) fn voters(&self) -> usize {
@@ -115,8 +132,11 @@ impl<'a> Writer<'a> {
         }
     }
 
+    /// No target means any voter of several roles, so the largest one has to do.
     fn any_voter(&self) -> String {
-        let role = self.layout.roles.iter().find(|role| role.votes);
+        let voting = self.layout.roles.iter().filter(|role| role.votes);
+        let role = voting.max_by_key(|role| role.nodes.len());
+        let role = role.filter(|_| self.voters() < self.layout.nodes.len());
         role.map_or_else(|| "any".into(), |role| format!("any of {}", role.name))
     }
 
@@ -163,12 +183,39 @@ impl<'a> Writer<'a> {
     }
 
     pub(super) fn ready(&self) -> Vec<Value> {
-        await_event(json!({ "ready": VICTIM }), self.timing.recovery())
+        await_event(json!({ "ready": VICTIM }), self.subject.stall_limit(self.timing))
+    }
+
+    /// Lets the cluster serve for a moment, if it can. A node with a disk error need not.
+    pub(super) fn run_on(&self) -> Vec<Value> {
+        let mut step = self.wait(2.0);
+        step[0]["until"] = json!({ "served": { "writes": WRITES } });
+        [step, self.wait(0.3)].concat()
+    }
+
+    /// Makes the victim read its files again.
+    pub(super) fn restart(&self) -> Vec<Value> {
+        let how = ["kill", "terminate"].into_iter().find(|fault| self.subject.allows(fault));
+        how.map_or_else(Vec::new, |how| [inject(how, VICTIM), heal(VICTIM)].concat())
+    }
+
+    /// Exposes the damage in a victim that has survived: restarts it, and depends on it.
+    pub(super) fn expose(&self, victim: &str) -> Vec<Value> {
+        [self.restart(), self.ready(), self.depend_on(victim)].concat()
+    }
+
+    /// The same in a scenario that has named the `other` node already.
+    pub(super) fn expose_again(&self) -> Vec<Value> {
+        if !self.subject.allows("kill") {
+            return Vec::new();
+        }
+        let whole = await_event(json!({ "ready": "all" }), self.subject.stall_limit(self.timing));
+        [self.restart(), whole, inject("kill", "$other"), self.depend()].concat()
     }
 
     /// Kills another node, so that a majority needs the victim.
     pub(super) fn depend_on(&self, victim: &str) -> Vec<Value> {
-        if self.voters() < 3 {
+        if self.voters() < 3 || !self.subject.allows("kill") {
             return self.served();
         }
         [self.kill_other(victim), self.depend()].concat()
@@ -191,6 +238,11 @@ pub(super) fn name(name: &str, target: &str) -> Vec<Value> {
 /// Returns a fault that has no parameter but its node.
 pub(super) fn fault(kind: &str, node: &str) -> Value {
     json!({ kind: { if kind == "partition" { "isolate" } else { "node" }: node } })
+}
+
+/// Only pages are torn, because the other modes tear more than ext4 does.
+pub(super) fn torn_power_loss(node: &str) -> Value {
+    json!({ "power_loss": { "node": node, "torn": { "of": "pages" } } })
 }
 
 pub(super) fn inject(kind: &str, node: &str) -> Vec<Value> {

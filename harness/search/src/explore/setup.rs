@@ -17,6 +17,9 @@ use super::timing::Timing;
 use crate::shrink::workload_text;
 
 pub(super) const CLIENT: &str = "client";
+/// The choice of a nearly idle cluster, in which most messages are heartbeats.
+pub(super) const IDLE: &str = "idle";
+const IDLE_RATE: &str = "10/s";
 pub(super) const NODES: &str = "system.nodes";
 pub(super) const VERSION: &str = "system.version";
 /// How long a run without faults lasts.
@@ -77,6 +80,14 @@ impl Subject {
         let mut own = self.load_of(setup, timing, seed);
         own["duration"] = duration_words(Duration::from_secs(duration.as_secs())).into();
         own["faults"] = rules.into();
+        if setup.0.contains_key(IDLE) {
+            let routing = if self.has_leader() { "leader" } else { "any" };
+            let count = self.client_count(setup);
+            merge(
+                &mut own["clients"],
+                &json!({ "count": count, "rate": IDLE_RATE, "routing": routing }),
+            );
+        }
         self.workload(setup, self.client(setup), &own)
     }
 
@@ -119,7 +130,11 @@ impl Subject {
     fn load_of(&self, setup: &Setup, timing: &Timing, seed: u64) -> Value {
         let (client, mut random) = (self.client(setup), stream(seed, "search load"));
         let rate = timing.sustainable_rate().min(client.rate_max());
-        let rate = if random.chance(0.5) { rate } else { (rate / 2).max(20) };
+        let rate = match random.next_u64() % 6 {
+            0 => 3 * rate,
+            1 | 2 => rate,
+            _ => (rate / 2).max(20),
+        };
         // Pinned clients keep talking to a deposed leader. Each blocks on its first write there, so
         // only a crowd keeps reading.
         let is_pinned = random.chance(0.75) && !client.holds_locks();
@@ -137,6 +152,7 @@ impl Subject {
             "expect": {
                 "faults": 0,
                 "recovers_within": duration_words(timing.recovery()),
+                "stall_limit": duration_words(self.stall_limit(timing)),
                 "progress": progress,
             },
         })
@@ -165,13 +181,15 @@ impl Subject {
         }
         // As on Linux, files survive a power loss after half a minute. Those of the first start
         // survive anyway, or their loss would hide every other bug.
-        if self.file.is_some() && Needs::of(&workload).kinds().any(|kind| kind == "power_loss") {
+        if self.file.is_some() && Needs::of(&workload).has("power_loss") {
             merge(
                 &mut workload["system"],
                 &json!({ "writeback": "30s", "sync_after_start": true }),
             );
         }
-        for (key, value) in setup.0.iter().filter(|(key, _)| *key != CLIENT) {
+        for (key, value) in
+            setup.0.iter().filter(|(key, _)| ![CLIENT, IDLE].contains(&key.as_str()))
+        {
             let nested = key
                 .splitn(3, '.')
                 .collect::<Vec<_>>()

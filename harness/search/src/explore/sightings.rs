@@ -8,8 +8,9 @@ use checker::properties::{convergence, progress, recovery};
 use checker::verdict::{CheckReport, Judgement, Verdict, Violation};
 
 use super::job::Job;
-use super::needs::{Needs, list};
+use super::needs::Needs;
 use super::record::Sighting;
+use crate::shrink::list;
 
 /// Returns the violations, one for each fingerprint and set of faults. `spans` has the time of each
 /// rule that began.

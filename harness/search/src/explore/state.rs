@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use super::crash_points::CrashPoint;
 use super::findings::Findings;
-use super::needs::Needs;
 use super::record::{Ending, Header, Line, Outcome, Played, Purpose, Record, Suspicion};
 use super::scenario::Family;
 use super::setup::CLIENT;
@@ -13,8 +12,6 @@ use super::timing::Timing;
 
 /// The most groups of suspicions, and of runs without a verdict, that are listed.
 const GROUPS_MAX: usize = 30;
-/// A scenario that stalls or is not reached counts as so many, so similar ones come later.
-const STALL_WEIGHT: u64 = 4;
 /// A choice is given up after so many failures.
 const FAILURES_MAX: usize = 2;
 
@@ -41,8 +38,6 @@ pub(super) struct State {
     pub(super) starting: f64,
     pub(super) next_number: u64,
     pub(super) scenarios: BTreeMap<String, Plays>,
-    /// How often scenarios with the same faults were played.
-    pub(super) shapes: BTreeMap<Needs, u64>,
     /// How each choice of a setup has fared.
     pub(super) choices: BTreeMap<String, Uses>,
     pub(super) findings: Findings,
@@ -60,6 +55,8 @@ pub(super) struct Spent {
     pub(super) seconds: f64,
     pub(super) scenarios: u64,
     pub(super) scenario_seconds: f64,
+    /// The part of `seconds` for scenarios that had not begun before.
+    pub(super) new_seconds: f64,
 }
 
 #[derive(Debug)]
@@ -68,6 +65,10 @@ pub(super) struct Plays {
     /// How often it began, and how often all its faults took effect in a run with a verdict.
     pub(super) tries: u64,
     pub(super) complete: u64,
+    /// How often it stalled or was not reached.
+    pub(super) futile: u64,
+    /// Whether a violation may have happened in it.
+    pub(super) has_failed: bool,
     /// Why it was not complete the last time.
     pub(super) missed: Option<String>,
 }
@@ -103,7 +104,14 @@ impl State {
             Line::Search(header) => self.headers.push(header.clone()),
             Line::Scenarios(scenarios) => {
                 for (family, name) in scenarios {
-                    let plays = Plays { family: *family, tries: 0, complete: 0, missed: None };
+                    let plays = Plays {
+                        family: *family,
+                        tries: 0,
+                        complete: 0,
+                        futile: 0,
+                        has_failed: false,
+                        missed: None,
+                    };
                     self.scenarios.entry(name.clone()).or_insert(plays);
                 }
             }
@@ -144,6 +152,13 @@ impl State {
             spent.scenarios += 1;
             spent.scenario_seconds += played.seconds;
         }
+        let is_new = |played: &&Played| {
+            self.scenarios
+                .get(&played.name)
+                .is_some_and(|it| it.tries == 0 || it.family == Family::Swarm)
+        };
+        spent.new_seconds +=
+            record.scenarios.iter().filter(is_new).map(|it| it.seconds).sum::<f64>();
         for suspicion in self.suspicions_of(record) {
             tally(&mut self.suspicions, suspicion, record);
         }
@@ -152,11 +167,12 @@ impl State {
         }
         self.learn(record);
         if !self.add_choices(record) {
-            record.scenarios.iter().for_each(|played| self.add_played(played, &record.outcome));
+            (0..record.scenarios.len()).for_each(|rule| self.add_played(record, rule));
         }
     }
 
     fn learn(&mut self, record: &Record) {
+        self.timing.longest_wait = self.timing.longest_wait.max(record.timing.longest_wait);
         if let Some(client) = record.setup.0.get(CLIENT).and_then(|client| client.as_str()) {
             self.unsupported
                 .extend(record.unsupported.iter().map(|it| (it.clone(), client.into())));
@@ -174,15 +190,16 @@ impl State {
         }
     }
 
-    fn add_played(&mut self, played: &Played, outcome: &Outcome) {
+    fn add_played(&mut self, record: &Record, rule: usize) {
+        let (played, outcome) = (&record.scenarios[rule], &record.outcome);
         let Some(plays) = self.scenarios.get_mut(&played.name) else { return };
         let unchecked = (*outcome != Outcome::Checked).then(|| "its run had no verdict".into());
         plays.missed = played.missed.clone().or(unchecked);
         plays.tries += 1;
         plays.complete += u64::from(plays.missed.is_none());
-        let is_futile = played.stalled || played.missed.is_some();
-        *self.shapes.entry(played.needs.shape()).or_default() +=
-            if is_futile { STALL_WEIGHT } else { 1 };
+        plays.futile += u64::from(played.stalled || played.missed.is_some());
+        let mut violations = record.violations.iter().filter(|it| !it.is_timeout);
+        plays.has_failed |= violations.any(|it| it.rules.contains(&rule));
     }
 
     /// Counts the choices of a run. Returns whether it failed because of the one choice that has

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
 use faultline_os::processes::{fingerprint, sha256};
@@ -15,6 +16,7 @@ use serde_json::{Value, json};
 
 use super::clients::{self, Client};
 use super::setup::{CLIENT, NODES, Setup, VERSION, merge};
+use super::timing::Timing;
 use crate::runner::Variant;
 use crate::shrink::workload_text;
 
@@ -118,6 +120,14 @@ impl Subject {
 
     pub(super) fn has_leader(&self) -> bool {
         self.file.as_ref().is_none_or(SystemFile::tells_leader)
+    }
+
+    /// Returns how long to wait for a healed cluster. An operator needs time to notice an outage.
+    pub(super) fn stall_limit(&self, timing: &Timing) -> Duration {
+        let has_operator = self.file.as_ref().is_some_and(|file| file.recover_limit(1).is_some());
+        let own = if has_operator { timing.recovery() } else { timing.patience() };
+        let required = self.overrides["expect"]["recovers_within"].as_str();
+        own.max(required.and_then(|text| humantime::parse_duration(text).ok()).unwrap_or_default())
     }
 
     pub(super) fn allows(&self, name: &str) -> bool {

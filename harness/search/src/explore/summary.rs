@@ -48,6 +48,10 @@ pub struct Summary {
     pub unknown: Vec<Note>,
     /// What the search cannot do, each with what would enable it.
     pub gaps: Vec<String>,
+    /// What it has left out, each with the reason.
+    pub skipped: BTreeSet<String>,
+    /// The seconds of all runs, by what they were spent on.
+    pub time: BTreeMap<&'static str, f64>,
 }
 
 /// A violation, with the faults that it needs.
@@ -66,6 +70,8 @@ pub struct Finding {
     pub seen: u64,
     /// How often the workload showed it on a new cluster.
     pub reproduced: Rate,
+    /// The same for all workloads that were tried to repeat and shrink it.
+    pub confirming: Rate,
     /// Whether every smaller workload has been tried.
     pub shrunk: bool,
     /// The text of the smallest workload.
@@ -97,6 +103,18 @@ pub struct Coverage {
     pub not_reached: u64,
     /// How often any of them was played completely.
     pub plays: u64,
+    /// Those that began, by name.
+    pub results: BTreeMap<String, ScenarioResult>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ScenarioResult {
+    /// A violation happened during it, or in a part of its run that includes it.
+    Failed,
+    Passed,
+    /// A fault had no effect, or the run had no verdict.
+    NotReached,
 }
 
 fn number<S: serde::Serializer>(code: &ExitCode, serializer: S) -> Result<S::Ok, S::Error> {
@@ -109,12 +127,8 @@ impl Summary {
         let groups = state.findings.merged(known);
         let (exit_code, conclusion) = verdict::conclude(state, &groups, known);
         let (doubtful, groups): (Vec<_>, Vec<_>) =
-            groups.into_iter().partition(verdict::may_be_slow_host);
-        let doubtful = doubtful.into_iter().map(|group| Note {
-            text: format!("not reproduced: {}", group.example.summary),
-            count: group.count,
-            run: group.example.directory,
-        });
+            groups.into_iter().partition(verdict::is_suspicion);
+        let doubtful = doubtful.into_iter().map(suspicion);
         let findings = groups.into_iter().zip(1..).map(|(it, number)| finding(it, number, known));
         let busy: f64 = state.spent.values().map(|spent| spent.seconds).sum();
         Self {
@@ -135,6 +149,8 @@ impl Summary {
             not_reached: not_reached(state),
             unknown: state.reasons.values().map(note).collect(),
             gaps: header.map(|header| header.gaps.clone()).unwrap_or_default(),
+            skipped: skipped(state),
+            time: time(state),
         }
     }
 
@@ -160,6 +176,7 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
         first_seconds: group.first.round(),
         seen: group.count,
         reproduced: group.rate,
+        confirming: group.confirming,
         shrunk: group.is_shrunk,
         workload: file_text(&format!("finding-{number}"), &group.workload),
         run: group.example.directory,
@@ -171,19 +188,61 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
     }
 }
 
+/// Blames faults only if they have caused it again on a new cluster.
+fn suspicion(group: Group) -> Note {
+    let summary = group.example.summary;
+    let text = match group.confirming {
+        Rate { runs: 0, .. } => format!("not repeated yet: {summary}"),
+        Rate { hits: 0, .. } => format!("not reproduced: {summary}"),
+        _ => format!("reproduced by {}: {summary}", group.needs),
+    };
+    Note { text, count: group.count, run: group.example.directory }
+}
+
+/// Returns what every shard has left out.
+fn skipped(state: &State) -> BTreeSet<String> {
+    let each = state.endings.values().map(|ending| BTreeSet::from_iter(ending.skipped.clone()));
+    each.reduce(|all, next| &all & &next).unwrap_or_default()
+}
+
+fn time(state: &State) -> BTreeMap<&'static str, f64> {
+    let mut time = BTreeMap::new();
+    let mut add = |name, seconds: f64| *time.entry(name).or_default() += seconds.max(0.0).round();
+    for (purpose, spent) in &state.spent {
+        match purpose {
+            Purpose::Baseline | Purpose::Failover | Purpose::Files => {
+                add("learning", spent.seconds)
+            }
+            Purpose::Confirm => add("confirming", spent.seconds),
+            Purpose::Explore(_) => {
+                add("new scenarios", spent.new_seconds);
+                add("repeated scenarios", spent.scenario_seconds - spent.new_seconds);
+                add("starts and final checks", spent.seconds - spent.scenario_seconds);
+            }
+        }
+    }
+    time
+}
+
 fn note(tally: &Tally) -> Note {
     Note { text: tally.text.clone(), count: tally.count, run: tally.directory.clone() }
 }
 
 fn coverage(state: &State) -> Vec<Coverage> {
     let mut families: BTreeMap<Family, Coverage> = BTreeMap::new();
-    for plays in state.scenarios.values() {
+    for (name, plays) in &state.scenarios {
         let row = families.entry(plays.family).or_default();
         row.family = plays.family.row().0;
         row.scenarios += 1;
         row.played += u64::from(plays.complete > 0);
         row.not_reached += u64::from(plays.complete == 0 && plays.tries > 0);
         row.plays += plays.complete;
+        let result = match (plays.has_failed, plays.complete) {
+            (true, _) => ScenarioResult::Failed,
+            (false, 0) => ScenarioResult::NotReached,
+            (false, _) => ScenarioResult::Passed,
+        };
+        row.results.extend((plays.tries > 0).then(|| (name.clone(), result)));
     }
     families.into_values().collect()
 }

@@ -20,6 +20,8 @@ pub(super) struct Timing {
     /// The seconds from a fault on the leader until another node acknowledges a write, by kind of
     /// fault. None if none did.
     pub(super) failover: BTreeMap<String, Option<f64>>,
+    /// The seconds of the longest wait for writes or for a node that was not in vain.
+    pub(super) longest_wait: f64,
 }
 
 impl Timing {
@@ -37,12 +39,13 @@ impl Timing {
 
     /// Returns how long a healthy majority may serve no write before that is suspicious.
     pub(super) fn patience(&self) -> Duration {
-        self.t(5.0).max(rounded(3.0 * self.start)).max(Duration::from_secs(20))
+        let measured = (1.5 * self.longest_wait).clamp(10.0, 60.0);
+        self.t(5.0).max(rounded(measured.max(3.0 * self.start)))
     }
 
-    /// Returns how long a healed cluster may take to recover.
+    /// Returns how long a healed cluster may take to recover. A longer outage counts as endless.
     pub(super) fn recovery(&self) -> Duration {
-        2 * self.patience()
+        (2 * self.patience()).max(Duration::from_secs(45))
     }
 
     /// Returns a rate that leaves the nodes room for recovery.

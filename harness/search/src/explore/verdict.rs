@@ -8,6 +8,7 @@ use faultline_base::console::counted;
 
 use super::findings::Group;
 use super::record::Purpose;
+use super::stalls::Stall;
 use super::state::State;
 use crate::campaign::Known;
 
@@ -17,7 +18,7 @@ const FREQUENT: u64 = 3;
 /// Returns the exit code with its reason.
 pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitCode, String) {
     let (timeouts, findings): (Vec<_>, Vec<_>) =
-        groups.iter().filter(|it| !it.is_known(known)).partition(|it| may_be_slow_host(it));
+        groups.iter().filter(|it| !it.is_known(known)).partition(|it| is_suspicion(it));
     let played = state.scenarios.values().filter(|plays| plays.complete > 0).count();
     let played = format!("{played} of {}", counted(state.scenarios.len() as u64, "scenario"));
     if !findings.is_empty() {
@@ -29,10 +30,7 @@ pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
     if let Some(why) = &state.failure {
         return (ExitCode::RunFailed, format!("the system did not start: {why}"));
     }
-    let is_pending = timeouts.iter().any(|group| group.next.is_some());
-    let pending =
-        is_pending.then(|| "an outage is still to be repeated: resume with more --time".into());
-    match unfinished(state).or(pending) {
+    match unfinished(state).or_else(|| timeouts.into_iter().find_map(open_question)) {
         Some(doubt) => (ExitCode::Undecided, doubt),
         None if groups.iter().any(|it| it.is_known(known)) => {
             (ExitCode::Valid, format!("no new violation in {played}"))
@@ -41,9 +39,29 @@ pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
     }
 }
 
-/// Whether a group only exceeded a time limit, rarely, and never again.
-pub(super) fn may_be_slow_host(group: &Group) -> bool {
-    group.is_timeout && !group.is_reproduced() && group.count < FREQUENT
+/// Whether a group proves no violation, such as a time limit that was exceeded rarely.
+pub(super) fn is_suspicion(group: &Group) -> bool {
+    match group.stall() {
+        Some(Stall::Outage) => !group.is_reproduced(),
+        Some(Stall::Node | Stall::Other) => true,
+        None => group.is_timeout && !group.is_reproduced() && group.count < FREQUENT,
+    }
+}
+
+/// Returns why a suspicion keeps the search from passing, if it does.
+fn open_question(group: &Group) -> Option<String> {
+    let (summary, needs) = (&group.example.summary, &group.needs);
+    match group.stall() {
+        Some(Stall::Other) => None,
+        _ if group.next.is_some() => {
+            Some("an outage is still to be repeated: resume with more --time".into())
+        }
+        Some(_) if group.is_reproduced() => Some(format!("twice after {needs}: {summary}")),
+        Some(_) if !group.was_checked => {
+            Some(format!("{summary}, and no repetition had a verdict"))
+        }
+        Some(_) | None => None,
+    }
 }
 
 /// Returns why the runs of one shard prove too little, if so.

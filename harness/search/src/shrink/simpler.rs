@@ -6,6 +6,8 @@ use std::time::Duration;
 use faultline_spec::workload::{Part, Target, When, Workload, duration_words};
 use serde_json::{Value, json};
 
+use super::faults::fewer_faults;
+
 /// Keys whose numbers are sizes: smaller is simpler. Of others, such as the share of lost packets,
 /// nobody can say that.
 const SIZES: [&str; 11] = [
@@ -30,7 +32,7 @@ pub(super) fn simpler(file: &Value, workload: &Workload) -> Vec<Value> {
     let mut files = Vec::new();
     if let Some(rules) = file["faults"].as_array() {
         files.push(with("faults", "none".into()));
-        files.extend(shorter_lists(rules).into_iter().map(|rules| with("faults", rules)));
+        files.extend(fewer_faults(rules).into_iter().map(|rules| with("faults", rules.into())));
         // Faults can depend on each other in pairs, so that none can be left out alone.
         let single = rules.iter().filter(|_| rules.len() > 2);
         files.extend(single.map(|rule| with("faults", json!([rule]))));
@@ -106,7 +108,7 @@ fn parts(value: &Value) -> Vec<Value> {
 }
 
 /// Returns the list without a half of it, without a quarter, and so on to without a single item.
-pub(crate) fn shorter_lists(items: &[Value]) -> Vec<Value> {
+pub(super) fn shorter_lists(items: &[Value]) -> Vec<Value> {
     let mut lists = Vec::new();
     let mut length = items.len() / 2;
     while length > 0 {

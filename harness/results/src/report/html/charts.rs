@@ -145,7 +145,7 @@ fn bucket(time: u64, width: u64) -> usize {
 }
 
 /// How many operations ended how, per second.
-fn rate(recording: &Recording, judgement: &Judgement) -> String {
+pub(super) fn rate(recording: &Recording, judgement: &Judgement) -> String {
     let title = "Rate (operations per second): blue ok, yellow fail, red outcome unknown";
     let width = bucket_width(recording);
     let mut counts =

@@ -6,27 +6,35 @@ use serde_json::{Value, json};
 
 use crate::explore::scenario::{
     Family, Scenario, VICTIM, Writer, heal, inject, inject_fault, meanwhile, name, timed,
+    torn_power_loss,
 };
 
 pub(super) fn disks(writer: &Writer<'_>) -> Vec<Scenario> {
-    let blackout = vec![writer.wait(0.5), inject("power_loss", "all"), heal("all")];
-    let mut all = vec![("cut the power of all nodes".to_string(), blackout)];
-    for victim in writer.victims() {
-        all.extend(failing(writer, &victim));
-        let steps = vec![
-            name("victim", &victim),
-            inject("power_loss", VICTIM),
-            heal(VICTIM),
-            writer.ready(),
-            writer.depend_on(&victim),
-        ];
-        all.push((format!("cut the power of {victim}"), steps));
-    }
+    let mut all = power_losses(writer);
     let partitions = writer.absences().into_iter().filter(|(_, fault)| *fault == "partition");
     for (victim, _) in partitions.filter(|_| writer.voters() > 2) {
         all.extend(around_return(writer, &victim));
     }
-    all.into_iter().map(|(name, steps)| writer.scenario(Family::Disk, name, steps)).collect()
+    let all = all.into_iter().map(|(name, steps)| writer.scenario(Family::Disk, name, steps));
+    all.chain(writer.victims().iter().flat_map(|victim| failing(writer, victim))).collect()
+}
+
+fn power_losses(writer: &Writer<'_>) -> Vec<(String, Vec<Vec<Value>>)> {
+    let mut all = Vec::new();
+    for (words, is_torn) in [("", false), (", and tear a write", true)] {
+        let cut = |node| match is_torn {
+            false => inject("power_loss", node),
+            true => inject_fault(torn_power_loss(node)),
+        };
+        let blackout = vec![writer.wait(0.5), cut("all"), heal("all")];
+        all.push((format!("cut the power of all nodes{words}"), blackout));
+        for victim in writer.victims() {
+            let back = [heal(VICTIM), writer.ready(), writer.depend_on(&victim)].concat();
+            let steps = vec![name("victim", &victim), cut(VICTIM), back];
+            all.push((format!("cut the power of {victim}{words}"), steps));
+        }
+    }
+    all
 }
 
 /// The power fails before the files of the first start are written back.
@@ -39,7 +47,7 @@ pub(super) fn new_cluster(writer: &Writer<'_>) -> Vec<Scenario> {
 }
 
 /// A disk fails for a while. Its node goes on, or reads what it wrote meanwhile.
-fn failing(writer: &Writer<'_>, victim: &str) -> Vec<(String, Vec<Vec<Value>>)> {
+fn failing(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
     let time = writer.timing.t(1.0).max(Duration::from_secs(3));
     let failures = [
         (
@@ -51,17 +59,18 @@ fn failing(writer: &Writer<'_>, victim: &str) -> Vec<(String, Vec<Vec<Value>>)> 
     ];
     let mut all = Vec::new();
     for (what, disk) in failures {
-        let restart = [inject("kill", VICTIM), heal(VICTIM)].concat();
-        for (words, restart) in [("", vec![]), (", and restart it", restart)] {
-            let steps = vec![
-                name("victim", victim),
-                timed(time, json!({ "disk": disk })),
-                writer.wait(0.5),
-                restart,
-                writer.ready(),
-                writer.depend_on(victim),
-            ];
-            all.push((format!("fail {what} of {victim}{words}"), steps));
+        let fail = [name("victim", victim), timed(time, json!({ "disk": disk })), writer.run_on()];
+        // A restart repairs what is broken only in memory, so the final checks also get to see that.
+        for (words, ending) in [("", vec![]), (", and restart it", writer.expose(victim))] {
+            let (name, is_last) = (format!("fail {what} of {victim}{words}"), ending.is_empty());
+            let scenario = writer.scenario(Family::Disk, name, vec![fail.concat(), ending]);
+            // Only if later writes succeed can a failed one leave a hole, and a leader steps down.
+            let weight = match (disk["share"].is_null(), victim) {
+                (true, _) => 1.0,
+                (false, "leader") => 2.0,
+                (false, _) => 8.0,
+            };
+            all.push(Scenario { is_last, weight, ..scenario.choosing(&[what, words]) });
         }
     }
     all
@@ -81,17 +90,26 @@ fn around_return(writer: &Writer<'_>, victim: &str) -> Vec<(String, Vec<Vec<Valu
     let all = [
         (
             "all disks are slow",
-            vec![inject_fault(slow), away.clone(), heal(VICTIM), writer.wait(1.0)],
+            vec![
+                inject_fault(slow),
+                away.clone(),
+                heal(VICTIM),
+                writer.wait(1.0),
+                heal("all"),
+                writer.expose(victim),
+            ],
         ),
         (
             "its disk stalls as it returns, and a follower is partitioned",
             vec![
                 away.clone(),
-                name("third", &writer.follower()),
-                inject("partition", "$third"),
+                name("other", &writer.follower()),
+                inject("partition", "$other"),
                 meanwhile(writer.timing.t(1.5), stall),
                 heal(VICTIM),
                 writer.wait(1.5),
+                heal("$other"),
+                writer.expose_again(),
             ],
         ),
         (

@@ -33,6 +33,7 @@ fn late_message(writer: &Writer<'_>, kind: &str, victim: &str, dropped: &[&str])
         until(writer.wait(3.0), json!({ "type": "heartbeat", "to": VICTIM, "nth": 2 })),
         heal(VICTIM),
         writer.wait(0.3),
+        writer.expose("any"),
     ];
     writer.scenario(Family::Message, format!("delay {kind} to {victim} past an election"), steps)
 }

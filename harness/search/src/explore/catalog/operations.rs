@@ -29,6 +29,7 @@ pub(super) fn hooks(writer: &Writer<'_>) -> Vec<Scenario> {
                 ];
                 let mut steps = vec![name("victim", &victim)];
                 steps.extend(vec![round.concat(); HOOK_ROUNDS]);
+                steps.push(writer.depend_on(&victim));
                 all.push(writer.scenario(
                     Family::Hook,
                     format!("{action} on {victim}, then {crash}"),

@@ -97,11 +97,18 @@ fn one_return(
         second.name(writer),
         around,
         writer.depend(),
+        if first.fault == "kill" {
+            vec![]
+        } else {
+            [second.heal(), writer.expose_again()].concat()
+        },
     ];
-    writer.scenario(Family::Return, format!("{}; {} {when}", first.words(), second.words()), steps)
+    let (first, second) = (first.words(), second.words());
+    let scenario = writer.scenario(Family::Return, format!("{first}; {second} {when}"), steps);
+    scenario.choosing(&[&first, &format!("then {second}"), when])
 }
 
-/// One node, or all of them, is away. Nothing else fails.
+/// One node, or all of them, is away. Nothing else fails meanwhile.
 pub(super) fn crashes(writer: &Writer<'_>) -> Vec<Scenario> {
     let others = writer.layout.roles.iter().filter(|role| !role.votes);
     let victims =
@@ -113,16 +120,28 @@ pub(super) fn crashes(writer: &Writer<'_>) -> Vec<Scenario> {
             let away = [name("victim", &victim), inject(fault, VICTIM)].concat();
             // Leases and sessions expire only during a long absence.
             for (length, words) in [(0.3, "briefly"), (2.0, "for long")] {
-                let steps = vec![away.clone(), writer.wait(length), heal(VICTIM), writer.wait(1.0)];
-                all.push(writer.scenario(
-                    Family::Crash,
-                    format!("{fault} {victim} {words}"),
-                    steps,
-                ));
+                let steps = vec![
+                    away.clone(),
+                    writer.wait(length),
+                    heal(VICTIM),
+                    writer.wait(0.5),
+                    ending(writer, fault),
+                ];
+                let scenario =
+                    writer.scenario(Family::Crash, format!("{fault} {victim} {words}"), steps);
+                all.push(scenario.choosing(&[words]));
             }
         }
     }
     let steps = vec![inject("kill", "all"), writer.wait(0.2), heal("all")];
     all.push(writer.scenario(Family::Crash, "kill all".into(), steps));
     all
+}
+
+/// Depends on the restarted victim. It waits for no writes, so that clients may contend for locks.
+fn ending(writer: &Writer<'_>, fault: &str) -> Vec<Value> {
+    let restart = if ["kill", "terminate"].contains(&fault) { vec![] } else { writer.restart() };
+    let can_depend = writer.voters() > 2 && writer.subject.allows("kill");
+    let other = if can_depend { writer.kill_other("any") } else { vec![] };
+    [restart, writer.ready(), other, writer.wait(1.5)].concat()
 }

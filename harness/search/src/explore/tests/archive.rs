@@ -31,7 +31,8 @@ fn shard(folder: &Path, name: &str, violations: &[&str], doubt: Option<Option<&s
     let run = record(Purpose::Baseline, &workload(&[]), violations);
     archive.append(&Line::Run(Box::new(run))).unwrap();
     if let Some(doubt) = doubt {
-        let ending = Ending { shard, seconds: 1.0, doubt: doubt.map(String::from) };
+        let ending =
+            Ending { shard, seconds: 1.0, doubt: doubt.map(String::from), skipped: vec![] };
         archive.append(&Line::End(ending)).unwrap();
     }
 }

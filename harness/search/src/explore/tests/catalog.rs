@@ -46,7 +46,7 @@ pub(super) fn explore(
     ));
     let next = |_| {
         let jobs = jobs(subject, &state);
-        let (setup, chosen) = Chooser { jobs: &jobs, catalog: &catalog }.choose(60.0).unwrap();
+        let (setup, chosen) = Chooser { jobs: &jobs, catalog: &catalog }.choose().unwrap();
         let job = jobs.of_scenarios(Purpose::Explore(chosen[0].family), setup, chosen);
         let mut run = record(job.purpose, &job.workload, &[]);
         (run.number, run.setup, run.took) = (job.number, job.setup.clone(), 60.0);
@@ -91,10 +91,10 @@ fn shrinking_keeps_every_scenario_valid() {
         let setup = scenario.setup.clone();
         workload =
             jobs(&subject, &state).of_scenarios(Purpose::Confirm, setup, vec![scenario]).workload;
-        let smaller = smaller(&workload).into_iter().map(|mut it| it["faults"].take());
+        let smaller = smaller(&workload, 9.0).into_iter().map(|mut it| it["faults"].take());
         rules.extend(smaller.filter_map(|it| Some((it.get(0)?.to_string(), it[0].clone()))));
     }
-    subject.validate(&smaller(&workload)[0]).unwrap();
+    subject.validate(&smaller(&workload, 9.0)[0]).unwrap();
     workload["faults"] = rules.into_values().collect();
     subject.validate(&workload).unwrap();
 }
@@ -156,4 +156,38 @@ fn swarm_of_the_reference_node_covers_no_choice() {
     let jobs = explore(&subject("raft"), 20, |_| false);
     let swarm = jobs.iter().find(|job| job.purpose == Purpose::Explore(Family::Swarm)).unwrap();
     assert_eq!(swarm.setup.choices().count(), 0);
+}
+
+#[test]
+fn every_family_gets_a_cluster_before_any_gets_two() {
+    let subject = subject("etcd");
+    let families = BTreeSet::from_iter(catalog(&subject).iter().map(|it| it.family));
+    let jobs = explore(&subject, families.len(), |_| false);
+    assert_eq!(BTreeSet::from_iter(jobs.iter().map(|job| job.scenarios[0].family)), families);
+    assert!(families.contains(&Family::Network) && families.contains(&Family::Clock));
+}
+
+#[test]
+fn victim_is_restarted_unless_its_cluster_ends() {
+    for scenario in
+        catalog(&subject("etcd")).iter().filter(|it| !it.is_last && !it.family.runs_alone())
+    {
+        let stops = |step: &Value| {
+            let nodes =
+                ["kill", "terminate", "power_loss"].map(|kind| &step["inject"][0][kind]["node"]);
+            nodes.iter().any(|node| *node == "$victim" || *node == "all")
+        };
+        assert!(scenario.steps.iter().any(stops), "{}", scenario.name);
+    }
+}
+
+#[test]
+fn system_that_never_syncs_gets_no_fault_on_fsync() {
+    let fails_fsync = |on: &str| {
+        let point = json!({ "phase": "load", "on": on, "files": "log", "count": 3, "total": 9 });
+        let all =
+            scenarios(&subject("etcd"), &timing(), Some(&[serde_json::from_value(point).unwrap()]));
+        all.iter().any(|scenario| scenario.rule().to_string().contains("fsync"))
+    };
+    assert_eq!(["fsync", "write"].map(fails_fsync), [true, false]);
 }

@@ -10,6 +10,7 @@ use crate::campaign::Known;
 use crate::explore::needs::Needs;
 use crate::explore::record::{Line, Outcome, Purpose};
 use crate::explore::scenario::Family;
+use crate::explore::stalls::Stall;
 use crate::explore::state::State;
 use crate::explore::verdict::conclude;
 
@@ -133,4 +134,42 @@ fn sighting_that_did_not_reproduce_does_not_absorb_the_next() {
         Vec::from_iter(is_lost.then_some(LOST))
     });
     assert!(findings(&state).contains(&format!("{LOST}; kill + pause; 3 of 3 runs; seen 1")));
+}
+
+#[test]
+fn stall_counts_only_if_it_repeats() {
+    let code = |stall: Stall, times: u32| {
+        let runs = Cell::new(0);
+        let system = |_: &str| {
+            Vec::from_iter((runs.replace(runs.get() + 1) < times).then_some(stall.fingerprint()))
+        };
+        exit_code(&search(&[workload(&[&["kill"]])], system), "")
+    };
+    let stalls = [Stall::Outage, Stall::Node, Stall::Other];
+    assert_eq!(stalls.map(|stall| code(stall, 1)), [ExitCode::Valid; 3]);
+    let repeated = [ExitCode::Violation, ExitCode::Undecided, ExitCode::Valid];
+    assert_eq!(stalls.map(|stall| code(stall, 9)), repeated);
+}
+
+#[test]
+fn every_confirming_run_is_counted() {
+    let system = |needs: &str| Vec::from_iter(needs.contains("kill").then_some(LOST));
+    let state = search(&[workload(&[&["pause"], &["kill", "terminate"]])], system);
+    let group = state.findings.groups().remove(0);
+    assert_eq!(u64::from(group.confirming.runs), state.spent(Purpose::Confirm).runs);
+    assert!(group.confirming.runs > group.rate.runs);
+}
+
+#[test]
+fn fault_that_only_lets_time_pass_is_not_needed() {
+    let (mut state, mut next) = (State::default(), workload(&[&["pause"], &["kill"]]));
+    next["duration"] = "1m".into();
+    state.add(&Line::Run(Box::new(record(EXPLORE, &next, &[LOST]))));
+    while let Some((_, next)) = state.findings.groups().remove(0).next {
+        let has = |word| next.to_string().contains(word);
+        let is_lost = has("kill") && (has("pause") || has("wait"));
+        let run = record(Purpose::Confirm, &next, is_lost.then_some(LOST).as_slice());
+        state.add(&Line::Run(Box::new(run)));
+    }
+    assert_eq!(findings(&state), [format!("{LOST}; kill; 3 of 3 runs; seen 1")]);
 }

@@ -10,12 +10,14 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::needs::{Needs, list};
+use super::needs::Needs;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::setup::Setup;
+use super::stalls::Stall;
 use super::subject::Subject;
 use super::timing::Timing;
 use crate::runner::Variant;
+use crate::shrink::list;
 
 fn subject(name: &str) -> Subject {
     Subject::load(Path::new(name), &[], Variant::default(), BTreeMap::new()).unwrap()
@@ -23,7 +25,7 @@ fn subject(name: &str) -> Subject {
 
 fn timing() -> Timing {
     let failover = ["kill", "partition", "pause"].map(|fault| (fault.to_string(), Some(2.0)));
-    Timing { start: 1.0, rate: 400.0, failover: failover.into() }
+    Timing { start: 1.0, rate: 400.0, failover: failover.into(), longest_wait: 0.0 }
 }
 
 /// Returns the record of a run in which all rules together caused these violations.
@@ -31,7 +33,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
     let sighting = |fingerprint: &&str| Sighting {
         fingerprint: fingerprint.to_string(),
         summary: fingerprint.to_string(),
-        is_timeout: fingerprint.starts_with("progress"),
+        is_timeout: fingerprint.starts_with("progress") || Stall::of(fingerprint).is_some(),
         rules: (0..list(&workload["faults"]).len()).collect(),
         needs: Needs::of(workload),
     };

@@ -1,0 +1,63 @@
+//! Decides which finding gets the next run, within the time that confirming may take.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::findings::{Group, Stage};
+use super::job::{Job, Jobs};
+use super::record::Purpose;
+use super::stalls::Stall;
+use super::timing::Timing;
+use crate::campaign::Known;
+
+/// The largest share of the time for repeating, shrinking and measuring.
+const CONFIRMING_SHARE: f64 = 0.25;
+/// The last share of the time, in which confirming comes first.
+const CLOSING_SHARE: f64 = 0.2;
+
+/// Returns the next run that a finding needs. With `displaces`, only one that is worth more
+/// than exploring.
+pub(super) fn confirming(jobs: &Jobs<'_>, known: &Known, displaces: bool) -> Option<Job> {
+    let (state, spent) = (jobs.state, jobs.state.spent(Purpose::Confirm));
+    let usual = (state.timing.t(4.0).as_secs_f64() + spent.seconds) / (1 + spent.runs) as f64;
+    let running = jobs.running.iter().filter(|job| job.purpose == Purpose::Confirm).count();
+    let used = spent.seconds + usual * running as f64;
+    let (all, time) =
+        (state.spent.values().map(|it| it.seconds).sum::<f64>(), jobs.time.as_secs_f64());
+    let budget = CONFIRMING_SHARE * time * (all / state.clock.max(1.0)).max(1.0);
+    // Until the end is near, a part is saved for what is found later.
+    let is_due =
+        !displaces || jobs.left < CLOSING_SHARE * time || used < 0.6 * CONFIRMING_SHARE * all;
+    let fits = |group: &Group| {
+        let seconds = expected_seconds(group, usual, &state.timing);
+        used + seconds <= budget && seconds <= jobs.left + state.timing.start
+    };
+    let mut wanted = wanted(jobs, known).into_iter().filter(|group| is_due && fits(group));
+    let (_, workload) = wanted.next()?.next?;
+    Some(jobs.of_workload(Purpose::Confirm, workload))
+}
+
+/// Returns the groups that need a run, the most urgent first. Kinds of violation take turns, so
+/// that a frequent one cannot use up the time.
+fn wanted(jobs: &Jobs<'_>, known: &Known) -> Vec<Group> {
+    let kind = |group: &Group| (group.fingerprint.clone(), group.needs.losses());
+    let (mut groups, mut runs) = (jobs.state.findings.groups(), BTreeMap::<_, u32>::new());
+    groups.iter().for_each(|it| *runs.entry(kind(it)).or_default() += it.confirming.runs);
+    let is_open = |(_, next): &(Stage, Value)| jobs.running.iter().all(|job| job.workload != *next);
+    groups.retain(|it| it.next.as_ref().is_some_and(is_open) && !known.contains(&it.fingerprint));
+    groups.sort_by_cached_key(|group| {
+        let stage = group.next.as_ref().map(|(stage, _)| *stage);
+        let is_minor = stage == Some(Stage::Measure) || group.stall() == Some(Stall::Other);
+        (is_minor, runs[&kind(group)] + if group.is_reproduced() { 2 } else { 0 })
+    });
+    groups
+}
+
+/// Estimates the next run of a group, given what a confirming run usually takes.
+fn expected_seconds(group: &Group, usual: f64, timing: &Timing) -> f64 {
+    let has_many_rules = group.next.as_ref().is_some_and(|(_, it)| it["faults"][1].is_object());
+    let faults = if has_many_rules { usual.max(group.example.seconds) } else { usual };
+    let may_stall = group.stall().is_some_and(|stall| stall != Stall::Other);
+    faults + if may_stall { timing.recovery().as_secs_f64() } else { 0.0 }
+}

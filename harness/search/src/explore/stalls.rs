@@ -1,0 +1,43 @@
+//! Waits that were in vain. The search chose their limits, so each must repeat on a new cluster
+//! before it counts for anything.
+
+use serde_json::Value;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Stall {
+    /// The healed cluster serves nothing. A finding if it repeats and does not end.
+    Outage,
+    /// One node does not serve again. If it repeats, the search is unknown, as the run is.
+    Node,
+    /// Any other, which no guarantee may cover. Only ever a suspicion.
+    Other,
+}
+
+impl Stall {
+    pub(super) fn of(fingerprint: &str) -> Option<Self> {
+        [Self::Outage, Self::Node, Self::Other]
+            .into_iter()
+            .find(|it| it.fingerprint() == fingerprint)
+    }
+
+    pub(super) fn fingerprint(self) -> &'static str {
+        match self {
+            Self::Outage => "recovery: the healed cluster does not serve again",
+            Self::Node => "a node does not serve again",
+            Self::Other => "the cluster stalls",
+        }
+    }
+
+    /// Returns a workload that tells a slow recovery from none.
+    pub(super) fn confirming(self, mut workload: Value) -> Value {
+        if self != Self::Other {
+            workload["expect"]["stall_limit"] = workload["expect"]["recovers_within"].clone();
+        }
+        workload
+    }
+}
+
+/// Whether a workload gives its cluster all the time that it may take to recover.
+pub(super) fn is_patient(workload: &Value) -> bool {
+    workload["expect"]["stall_limit"] == workload["expect"]["recovers_within"]
+}

@@ -1,0 +1,91 @@
+//! Removes faults from the rules of a workload, for `faultline shrink` and for a search.
+
+use serde_json::{Value, json};
+
+use super::simpler::shorter_lists;
+
+/// The keys under which a step lists faults.
+pub(crate) const FAULT_KEYS: [&str; 3] = ["inject", "all_of", "one_of"];
+
+/// Returns the lists with fewer rules, and then those with one smaller rule.
+pub(crate) fn fewer_faults(rules: &[Value]) -> Vec<Vec<Value>> {
+    let mut all: Vec<_> = shorter_lists(rules).iter().map(|rules| list(rules).to_vec()).collect();
+    for (place, rule) in rules.iter().enumerate() {
+        let with = |rule| [&rules[..place], &[rule], &rules[place + 1..]].concat();
+        all.extend(smaller_rules(rule).into_iter().map(with));
+    }
+    all
+}
+
+/// Returns a sequence with a wait in the place of each fault of one kind, if a fault is left.
+pub(crate) fn with_waits(rule: &Value, kind: &str) -> Option<Value> {
+    let replace = |step: &Value| match FAULT_KEYS
+        .iter()
+        .flat_map(|key| list(&step[key]))
+        .any(|it| it[kind].is_object())
+    {
+        true => step.get("for").map(|time| json!({ "wait": time })),
+        false => Some(step.clone()),
+    };
+    let steps: Vec<_> = list(&rule["sequence"]).iter().filter_map(replace).collect();
+    steps.iter().any(has_faults).then(|| with(rule, "sequence", tidy(steps).into()))
+}
+
+pub(crate) fn list(value: &Value) -> &[Value] {
+    value.as_array().map_or(&[], Vec::as_slice)
+}
+
+fn with(rule: &Value, key: &str, value: Value) -> Value {
+    let mut rule = rule.clone();
+    rule[key] = value;
+    rule
+}
+
+/// Returns a rule without one kind of fault, without one fault, or without its crash point.
+fn smaller_rules(rule: &Value) -> Vec<Value> {
+    let Some(steps) = rule["sequence"].as_array() else {
+        let with_faults = |faults| with(rule, "all_of", faults);
+        return shorter_lists(list(&rule["all_of"])).into_iter().map(with_faults).collect();
+    };
+    let faulty: Vec<_> = (0..steps.len()).filter(|place| has_faults(&steps[*place])).collect();
+    let without = |is_removed: &dyn Fn(usize) -> bool| {
+        let kept = (0..steps.len()).filter(|place| !is_removed(*place));
+        kept.map(|place| steps[place].clone()).collect::<Vec<_>>()
+    };
+    let alike = faulty.iter().map(|one| without(&|other| steps[other] == steps[*one]));
+    let mut sequences: Vec<_> =
+        alike.chain(faulty.iter().map(|one| without(&|other| other == *one))).collect();
+    for place in faulty.into_iter().filter(|place| steps[*place]["on"]["file"].is_object()) {
+        let mut steps = steps.clone();
+        steps[place] = json!({ "inject": steps[place]["inject"] });
+        sequences.push(steps);
+    }
+    sequences.retain(|steps| steps.iter().any(has_faults));
+    sequences.into_iter().map(|steps| with(rule, "sequence", tidy(steps).into())).collect()
+}
+
+fn has_faults(step: &Value) -> bool {
+    FAULT_KEYS.iter().any(|key| step[key].is_array())
+}
+
+/// Removes each `heal` that has nothing to heal, and each name that no step uses.
+fn tidy(steps: Vec<Value>) -> Vec<Value> {
+    let mentions =
+        |value: &Value, variable: &str| value.to_string().contains(&format!("\"{variable}\""));
+    let (mut kept, mut active) = (Vec::new(), Vec::<Value>::new());
+    for step in steps {
+        if let Some(target) = step["heal"].as_str() {
+            let healed =
+                active.extract_if(.., |faults| target == "all" || mentions(faults, target));
+            if healed.count() == 0 {
+                continue;
+            }
+        }
+        active.extend(step.get("inject").cloned());
+        kept.push(step);
+    }
+    let all = Value::from(kept.clone());
+    let is_used = |name: &String| mentions(&all, &format!("${name}"));
+    kept.retain(|step| step["name"].as_object().is_none_or(|names| names.keys().any(is_used)));
+    kept
+}

@@ -12,7 +12,7 @@ use crate::yaml::suggest;
 
 /// Every name that templates and expressions can use somewhere, so that a misspelt one is an error
 /// of the file.
-pub(super) const NAMES: [&str; 47] = [
+pub(super) const NAMES: [&str; 48] = [
     // Everywhere.
     "node",
     "nodes",
@@ -33,6 +33,8 @@ pub(super) const NAMES: [&str; 47] = [
     // A change of members.
     "member",
     "id", //
+    // An invariant.
+    "peer", //
     // A partition.
     "others", //
     // The operation of a client.

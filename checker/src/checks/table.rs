@@ -9,10 +9,10 @@ use crate::models::{Family, Model};
 use crate::power;
 use crate::properties::{
     adapters, availability, bank, bounded_staleness, convergence, counter_bounds, disk_repairs,
-    durable_copies, echo, evidence, faults_effective, final_reads, follower_reads, host, lease,
-    long_fork, messages_per_operation, monotonic_ids, monotonic_reads, node_logs, nodes_alive,
-    operations, progress, raft, recovery, run_complete, session_guarantees, split_votes, stream,
-    total_queue, unique_ids, wire_leaders,
+    durable_copies, echo, evidence, faults_effective, final_reads, follower_reads, host,
+    invariants, lease, long_fork, messages_per_operation, monotonic_ids, monotonic_reads,
+    node_logs, nodes_alive, operations, progress, raft, recovery, run_complete, session_guarantees,
+    split_votes, stream, total_queue, unique_ids, wire_leaders,
 };
 
 /// When a check runs.
@@ -85,6 +85,7 @@ pub(super) static CHECKS: &[(When, &dyn Check)] = &[
     (When::Run(&raft::OF_MESSAGES), &WireRule),
     (When::Run(&[nodes_alive::NAME]), &OfRun(runs::nodes_alive)),
     (When::Run(&[node_logs::NAME]), &OfRun(|i, _| node_logs::check(i.history))),
+    (When::Run(&[invariants::NAME]), &OfRun(|i, _| invariants::check(i.history))),
     (When::Run(&[disk_repairs::NAME]), &OfRun(|i, _| disk_repairs::check(i.history, i.traces))),
     (When::Run(&[availability::NAME]), &OfRun(runs::availability)),
     (When::Run(&[progress::NAME]), &Progress),

@@ -150,6 +150,8 @@ lines! {
         what: text,
         pattern: text,
         line: text,
+        matched_ns: nanoseconds,
+        started_ns: nanoseconds,
     }
 }
 
@@ -204,6 +206,9 @@ notes! {
     NodeRestarted: "node-restarted",
     NotReady: "not-ready",
     LogMatch: "log-match",
+    CrashMessage: "crash-message",
+    InvariantViolated: "invariant-violated",
+    Invariants: "invariants",
 }
 
 impl Note {

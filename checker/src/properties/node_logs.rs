@@ -11,6 +11,9 @@ use crate::verdict::{CheckReport, Verdict, Violation};
 /// Name of the check.
 pub const NAME: &str = "node-logs";
 
+/// Separates the pattern from the signature of a crash, in summaries and fingerprints.
+const BEFORE_SIGNATURE: &str = " and reports ";
+
 /// Judges a history. Returns nothing if no line matched, because then there may be no patterns.
 pub fn check(history: &History) -> Option<CheckReport> {
     let matches: Vec<_> = Note::LogMatch.lines(history).collect();
@@ -22,7 +25,8 @@ pub fn check(history: &History) -> Option<CheckReport> {
     Some(match verdict {
         Verdict::Invalid => {
             let detail = format!("nodes printed {lines} matching a failure pattern");
-            CheckReport::invalid(NAME, detail, decisive.into_iter().map(violation).collect())
+            let violations = decisive.into_iter().map(|event| violation(event, history));
+            CheckReport::invalid(NAME, detail, violations.collect())
         }
         Verdict::Unknown => {
             let detail = format!("{lines} about timeouts of nodes whose disk a fault made slow");
@@ -36,15 +40,30 @@ pub fn check(history: &History) -> Option<CheckReport> {
     })
 }
 
-fn violation(event: &Event) -> Violation {
+/// Returns a fingerprint without the signature of its crash, which covers all matches of a pattern.
+/// Those of other checks are returned unchanged.
+pub fn without_signature(fingerprint: &str) -> &str {
+    let parts = fingerprint.split_once(BEFORE_SIGNATURE).filter(|_| fingerprint.starts_with(NAME));
+    parts.map_or(fingerprint, |(general, _)| general)
+}
+
+fn violation(event: &Event, history: &History) -> Violation {
     let node = event.node.as_deref().unwrap_or("a node");
     let line = NodeLine::of(event);
     let pattern = line.pattern().unwrap_or_default();
+    let mut summary = format!("{node} printed a line that matches `{pattern}`");
+    let first = line.line().unwrap_or_default();
+    let mut explanation = vec![first.to_string()];
+    let crashes = Note::CrashMessage.lines(history).filter(|crash| crash.node == event.node);
+    if let Some(crash) = crashes.map(NodeLine::of).find(|it| it.matched_ns() == Some(event.time)) {
+        summary.extend([BEFORE_SIGNATURE, crash.what().unwrap_or_default()]);
+        explanation.extend(crash.line().filter(|text| !first.contains(text)).map(String::from));
+    }
     Violation {
-        summary: format!("{node} printed a line that matches `{pattern}`"),
+        summary,
         time: Some(event.time),
         key: None,
-        explanation: vec![line.line().unwrap_or_default().into()],
+        explanation,
         operations: vec![],
         cycle: vec![],
     }

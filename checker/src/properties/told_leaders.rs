@@ -1,12 +1,13 @@
-//! Election safety for systems without traces: no two nodes said that they led the same term.
+//! Election safety for systems without traces: no two nodes said that they led the same term, and
+//! terms do not decrease.
 //!
 //! The harness asks nodes who leads, or reads it in their logs (lines `leader` of the history).
 //! That is weaker than a trace: a leader that nobody asked in time is not seen.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::counted;
 use super::raft::election_safety;
+use super::{counted, leader_terms};
 use crate::history::{Event, History};
 use crate::verdict::{CheckReport, Verdict, Violation};
 
@@ -19,8 +20,9 @@ pub fn check(history: &History) -> CheckReport {
         }
     }
     let pairs = terms.values().map(BTreeMap::len).sum();
-    let violations: Vec<_> =
+    let mut violations: Vec<_> =
         terms.iter().filter_map(|(term, leaders)| several(*term, leaders)).collect();
+    violations.extend(leader_terms::first_decrease(history));
     let name = election_safety::NAME;
     if let Some(first) = violations.first() {
         return CheckReport::invalid(name, first.summary.clone(), violations);

@@ -6,8 +6,8 @@ use checker::models::Model;
 use checker::power::{self, Lie, Mutation};
 use checker::properties::{
     convergence, disk_repairs, durable_copies, evidence, faults_effective, final_reads,
-    follower_reads, host, messages_per_operation, node_logs, nodes_alive, operations, progress,
-    recovery, run_complete, skipped_checks, split_votes, wire_leaders,
+    follower_reads, host, invariants, messages_per_operation, node_logs, nodes_alive, operations,
+    progress, recovery, run_complete, skipped_checks, split_votes, wire_leaders,
 };
 use checker::verdict::ExitCode;
 use faultline_spec::shipped::READY_MADE;
@@ -168,6 +168,7 @@ const STANDING_CHECKS: &[(&str, &str)] = &[
         "No node crashed on its own, and each one became ready again after its faults.",
     ),
     (node_logs::NAME, "No node logged a line that its system file defines as a violation."),
+    (invariants::NAME, "The values that nodes report satisfy the invariants of the system file."),
     (disk_repairs::NAME, "Nodes lost log entries only where a fault had damaged the disk."),
     (
         wire_leaders::NAME,

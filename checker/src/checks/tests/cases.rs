@@ -142,6 +142,7 @@ fn of_nodes() -> Vec<Case> {
             .before(damage)
             .unknown(),
         named("node-logs", &panic),
+        named("invariants", r#"! invariants {"a":{"evaluations":<1|0>}}"#).unknown(),
         named("disk-repairs", damage).traces("n1.2 1 repair 4 1@1 a n1"),
         named("convergence", &logs.replace('@', r#"{"last":9,"commit":<9|8>}"#)),
         named("durable-copies", &copies).expect("copies", json!(1)),

@@ -35,7 +35,7 @@ fn check_terms(wire: &[Trace], history: &History) -> CheckReport {
 }
 
 /// Returns the nodes that lost their disks, each with the time of the fault.
-fn disk_losses(history: &History) -> Vec<(&str, RangeInclusive<u64>)> {
+pub(crate) fn disk_losses(history: &History) -> Vec<(&str, RangeInclusive<u64>)> {
     let mut faults: BTreeMap<&str, Vec<&Event>> = BTreeMap::new();
     for event in history.nemesis() {
         if let Some(fault) = &event.fault {

@@ -7,11 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use faultline_base::recorder::Recorder;
 use faultline_net::MessageLinks;
 
 use super::client::Client;
-use super::described::Runbook;
 use super::described::fault_commands::FaultCommands;
+use super::described::{Runbook, Sampler};
 use super::launch::{Launch, NodeStart};
 use super::status::{Members, StateDigest, Status};
 
@@ -91,6 +92,11 @@ pub trait System: Debug + Send + Sync {
 
     /// Opens a connection that asks a node for its status.
     fn monitor(&self, node: &str) -> Box<dyn Monitor>;
+
+    /// Starts to check the invariants over the status of the nodes, if there are any.
+    fn sample_status(&self, _recorder: &Arc<Recorder>) -> Option<Sampler> {
+        None
+    }
 
     /// Whether nodes that run out of a resource exit as the node contract says.
     fn follows_node_contract(&self) -> bool {

@@ -31,6 +31,7 @@ pub(crate) use self::running::RunningNode;
 pub use self::search::SearchRules;
 use super::clients::{self, ClientSpec};
 use super::hooks::Hook;
+use super::invariants::StatusRules;
 use super::members::MemberRules;
 use super::request::{Asked, Request};
 use super::runbook::RecoverRules;
@@ -83,6 +84,7 @@ pub struct SystemFile {
     #[serde(default)]
     pub(super) leader: Leadership,
     pub(super) digest: Option<Asked<DigestRules>>,
+    pub(super) status: Option<Asked<StatusRules>>,
     /// Actions on a node, by name.
     #[serde(default)]
     pub hooks: BTreeMap<String, Hook>,

@@ -3,12 +3,15 @@
 pub mod clients;
 mod companions;
 mod container;
+mod crash_message;
 pub mod fault_commands;
 pub mod file;
 mod hooks;
 mod hosts;
 mod images;
 mod installation;
+mod invariants;
+mod log_matches;
 mod members;
 mod monitor;
 mod nodes;
@@ -31,18 +34,21 @@ use std::time::Duration;
 
 use anyhow::Context;
 use async_trait::async_trait;
+use faultline_base::recorder::Recorder;
 use faultline_net::{Links, MessageLinks};
 use faultline_spec::template::Scope;
 use faultline_spec::workload::SystemSection;
 use serde_json::Value;
 
 pub use self::clients::{ClientContext, ClientSpec};
+pub use self::crash_message::CrashMessage;
 pub use self::fault_commands::{Begun, FaultCommands, HookRun};
 use self::file::{Leadership, ReadyRules, SystemFile};
 pub use self::hooks::CommandHook;
 use self::hooks::Hook;
 pub use self::images::image_digests;
 use self::installation::data_folder;
+pub use self::invariants::Sampler;
 use self::monitor::DescribedMonitor;
 use self::nodes::Nodes;
 pub use self::nodes::program_of;
@@ -162,6 +168,7 @@ impl SystemFromFile {
 #[async_trait]
 impl System for SystemFromFile {
     async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch> {
+        self.output.starts(start.node, start.incarnation);
         self.nodes.launch(start).await
     }
 
@@ -194,7 +201,10 @@ impl System for SystemFromFile {
         loop {
             let answer = probe(&mut requester, &ready.request, scope).await;
             let told = match answer {
-                Ok(answer) if is_ready(ready, &answer) => return Ok(()),
+                Ok(answer) if is_ready(ready, &answer) => {
+                    self.output.set_ready(node, incarnation);
+                    return Ok(());
+                }
                 Ok(answer) => answer.answer(),
                 Err(error) => error.to_string(),
             };
@@ -283,6 +293,10 @@ impl System for SystemFromFile {
         })
     }
 
+    fn sample_status(&self, recorder: &Arc<Recorder>) -> Option<Sampler> {
+        Sampler::start(&self.file, &self.context, &self.output, recorder)
+    }
+
     fn has_leaders(&self) -> bool {
         self.file.tells_leader()
     }
@@ -353,7 +367,7 @@ fn is_ready(ready: &Asked<ReadyRules>, answer: &Scope) -> bool {
     response::is_ready(ready.rules.when.as_ref(), answer)
 }
 
-/// Asks a node whether it is ready.
+/// Sends the request of `ready` or `status`.
 async fn probe(
     requester: &mut Requester,
     request: &Request,

@@ -6,19 +6,14 @@ use std::time::Duration;
 
 use checker::nemesis::{NodeLine, Note};
 use faultline_base::recorder::{Line, Recorder};
-use faultline_base::sanitize;
-use serde_json::json;
 use tokio::sync::watch;
 
 use super::file::{Leadership, SystemFile};
+use super::log_matches::LogMatches;
 use super::request::{Pattern, Request};
 
-/// The most characters of a line that are kept as evidence.
-const LINE_CHARS_MAX: usize = 400;
 /// How many lines of a node about its leadership are considered. A sound one prints few.
 const LEADERS_MAX: u64 = 1_000;
-/// How many lines of a node may convict it. More of them say nothing new.
-const CONVICTIONS_MAX: u64 = 10;
 
 /// Reads the output of all nodes.
 #[derive(Clone, Debug)]
@@ -34,11 +29,13 @@ pub(super) struct Output {
 #[derive(Clone, Debug, Default)]
 struct NodeOutput {
     incarnation: u64,
+    /// A time before the process started. None after its end.
+    started: Option<Duration>,
     is_ready: bool,
     led: Option<Led>,
     /// How often it has said so.
     leads: u64,
-    convictions: u64,
+    matches: LogMatches,
 }
 
 /// A line by which a node said that it leads.
@@ -58,13 +55,13 @@ impl Output {
     pub(super) fn printed(&self, node: &str, incarnation: u64, line: &[u8]) {
         let line = String::from_utf8_lossy(line);
         let line = line.trim_end();
-        if let Some(pattern) = self.file.logs.convict.iter().find(|pattern| pattern.matches(line)) {
-            self.convict(node, incarnation, pattern, line);
+        if self.file.checks_logs() {
+            self.match_patterns(node, incarnation, line);
         }
         if let Request::Log(pattern) = &self.file.ready_of(node).request
             && pattern.matches(line)
         {
-            self.update(node, incarnation, |output| output.is_ready = true);
+            self.set_ready(node, incarnation);
         }
         let Leadership::Sources(sources) = &self.file.leader else { return };
         for source in sources.iter().filter(|_| self.file.may_lead(node)) {
@@ -75,18 +72,37 @@ impl Output {
                 let mut newest = self.newest();
                 *newest = newest.max(Some(led));
                 drop(newest);
-                let mut is_news = false;
+                let (mut is_news, mut started) = (false, None);
                 self.update(node, incarnation, |output| {
                     is_news = output.led.is_none_or(|before| before.term != led.term);
                     output.led = Some(led);
                     output.leads += 1;
+                    started = output.started;
                     is_news &= output.leads <= LEADERS_MAX;
                 });
                 if is_news {
-                    self.record_leader(node, led);
+                    self.record_leader(node, led, started);
                 }
             }
         }
+    }
+
+    /// Notes that a process is about to start. All earlier ones of its node have ended.
+    pub(super) fn starts(&self, node: &str, incarnation: u64) {
+        let started = Some(self.recorder.now());
+        self.update(node, incarnation, |output| {
+            *output = NodeOutput { incarnation, started, ..NodeOutput::default() };
+        });
+    }
+
+    pub(super) fn set_ready(&self, node: &str, incarnation: u64) {
+        self.update(node, incarnation, |output| output.is_ready = true);
+    }
+
+    /// Returns the incarnation of a node that runs, and has been ready since its start.
+    pub(super) fn ready_incarnation(&self, node: &str) -> Option<u64> {
+        let is_up = |output: &&NodeOutput| output.is_ready && output.started.is_some();
+        self.nodes.borrow().get(node).filter(is_up).map(|output| output.incarnation)
     }
 
     /// Waits until a node has printed the line that says that it is ready.
@@ -120,6 +136,10 @@ impl Output {
     fn update(&self, node: &str, incarnation: u64, change: impl FnOnce(&mut NodeOutput)) {
         self.nodes.send_modify(|nodes| {
             let output = nodes.entry(node.to_string()).or_default();
+            if incarnation < output.incarnation {
+                // A late line of an earlier process says nothing of the current one.
+                return change(&mut NodeOutput::default());
+            }
             if output.incarnation != incarnation {
                 *output = NodeOutput { incarnation, ..NodeOutput::default() };
             }
@@ -128,27 +148,27 @@ impl Output {
     }
 
     /// Records every leader, because polls miss those that lead for a moment.
-    fn record_leader(&self, node: &str, led: Led) {
-        let mut value = json!({ "source": "log" });
+    fn record_leader(&self, node: &str, led: Led, started: Option<Duration>) {
+        let mut value = NodeLine::default().detail("source", "log");
         if let Some(term) = led.term {
-            value["term"] = term.into();
+            value = value.detail("term", term);
         }
-        let line = Line::nemesis("leader", value);
+        if let Some(started) = started {
+            value = value.started_ns(started);
+        }
+        let line = Line::nemesis("leader", value.into());
         self.recorder.record(Line { node: Some(node.to_string()), ..line });
     }
 
-    fn convict(&self, node: &str, incarnation: u64, pattern: &Pattern, line: &str) {
-        let mut convictions = 0;
+    fn match_patterns(&self, node: &str, incarnation: u64, line: &str) {
+        let pattern = self.file.logs.convict.iter().find(|pattern| pattern.matches(line));
+        let record = |note: Note, value: NodeLine| {
+            let line = Line::note(note, value.incarnation(incarnation));
+            self.recorder.record(Line { node: Some(node.to_string()), ..line })
+        };
         self.update(node, incarnation, |output| {
-            output.convictions += 1;
-            convictions = output.convictions;
+            output.matches.read(line, pattern.map(Pattern::source), record);
         });
-        if convictions <= CONVICTIONS_MAX {
-            let line = sanitize::shortened(line, LINE_CHARS_MAX);
-            let value = NodeLine::default().incarnation(incarnation).pattern(pattern.source());
-            let record = Line::note(Note::LogMatch, value.line(&line));
-            self.recorder.record(Line { node: Some(node.to_string()), ..record });
-        }
     }
 }
 

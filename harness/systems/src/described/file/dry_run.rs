@@ -49,6 +49,8 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     tried.extend(file.setup.iter().map(|step| (vec!["setup"], step.try_out(&scope))));
     tried.extend(file.recover.iter().map(|rules| (vec!["recover"], rules.try_out(&scope))));
     tried.push((vec!["prepare"], file.try_prepare()));
+    let status = file.status.iter().flat_map(|it| it.errors(&scope, !file.runs_already()));
+    tried.extend(status.map(|(path, error)| (path, Err(error))));
     for (name, hook) in &file.hooks {
         tried.push((vec!["hooks", name], hook.try_out(&scope)));
     }

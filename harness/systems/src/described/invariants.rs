@@ -1,0 +1,13 @@
+//! Invariants over the values that nodes report (`docs/invariants.md`).
+//!
+//! Fifty samples a second of each node would outweigh the rest of a history. So they are compared
+//! during the run, and the history gets the counterexamples and the totals.
+
+mod rules;
+mod sampler;
+#[cfg(test)]
+mod tests;
+mod tracker;
+
+pub(super) use self::rules::StatusRules;
+pub use self::sampler::Sampler;

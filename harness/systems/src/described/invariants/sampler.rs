@@ -1,0 +1,111 @@
+//! Sends the request of `status` to each node, and records what the invariants make of it.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use checker::nemesis::Note;
+use faultline_base::recorder::{Line, Recorder};
+use faultline_spec::template::Scope;
+use serde_json::{Value, json};
+use tokio::task::JoinSet;
+
+use super::super::clients::ClientContext;
+use super::super::file::SystemFile;
+use super::super::output::Output;
+use super::super::probe;
+use super::super::request::Asked;
+use super::super::requester::Requester;
+use super::rules::StatusRules;
+use super::tracker::{Response, Tracker};
+
+/// Samples the status of all nodes.
+#[derive(Debug)]
+pub struct Sampler {
+    shared: Arc<Shared>,
+    polls: JoinSet<()>,
+}
+
+#[derive(Debug)]
+struct Shared {
+    status: Asked<StatusRules>,
+    trackers: Mutex<Vec<Tracker>>,
+    /// Knows which process of a node runs. None for an existing cluster.
+    output: Option<Output>,
+    recorder: Arc<Recorder>,
+}
+
+impl Sampler {
+    /// Starts sampling, if the file has invariants.
+    pub(in super::super) fn start(
+        file: &SystemFile,
+        context: &ClientContext,
+        output: &Output,
+        recorder: &Arc<Recorder>,
+    ) -> Option<Self> {
+        let status = file.status.clone()?;
+        let trackers = status.rules.invariants.iter().map(|(name, it)| Tracker::new(name, it));
+        let trackers = Mutex::new(trackers.collect());
+        let output = (!file.runs_already()).then(|| output.clone());
+        let shared = Arc::new(Shared { status, trackers, output, recorder: recorder.clone() });
+        let nodes = || context.scopes.iter().filter(|(node, _)| file.may_lead(node));
+        let polls = nodes().map(|(node, scope)| {
+            let peers = nodes().filter(|(peer, _)| *peer != node);
+            let peers = peers.filter_map(|(_, scope)| scope.value("node")).collect();
+            let requester = Requester::new(context.launcher.clone());
+            shared.clone().poll(node.clone(), scope.clone(), peers, requester)
+        });
+        Some(Self { polls: polls.collect(), shared })
+    }
+
+    /// Stops sampling, and records how often each invariant was evaluated.
+    pub async fn finish(mut self) {
+        self.polls.shutdown().await;
+        let trackers = self.shared.trackers();
+        let totals: BTreeMap<_, _> = trackers.iter().map(|it| (&it.name, &it.totals)).collect();
+        self.shared.recorder.record(Line::note(Note::Invariants, json!(totals)));
+    }
+}
+
+impl Shared {
+    /// Has one request in flight, whose connection a timeout closes, so samples cannot overtake
+    /// each other.
+    async fn poll(
+        self: Arc<Self>,
+        node: String,
+        scope: Scope,
+        peers: Vec<Value>,
+        mut requester: Requester,
+    ) {
+        let running = || self.output.as_ref().map_or(Some(1), |it| it.ready_incarnation(&node));
+        loop {
+            if let Some(incarnation) = running() {
+                match probe(&mut requester, &self.status.request, &scope).await {
+                    // Either process may have responded.
+                    _ if running() != Some(incarnation) => requester.disconnect(),
+                    Ok(scope) => {
+                        let (node, peers) = (&node, &peers);
+                        let time = self.recorder.now().as_nanos() as u64;
+                        self.observe(&Response { node, incarnation, time, scope, peers });
+                    }
+                    Err(error) => {
+                        self.trackers().iter_mut().for_each(|it| it.unanswered(&error.to_string()));
+                    }
+                }
+            }
+            tokio::time::sleep(self.status.pause()).await;
+        }
+    }
+
+    fn observe(&self, response: &Response<'_>) {
+        let found: Vec<_> =
+            self.trackers().iter_mut().flat_map(|it| it.observe(response)).collect();
+        for counterexample in found {
+            let line = Line::note(Note::InvariantViolated, json!(counterexample));
+            self.recorder.record(Line { node: Some(response.node.into()), ..line });
+        }
+    }
+
+    fn trackers(&self) -> MutexGuard<'_, Vec<Tracker>> {
+        self.trackers.lock().expect("an evaluation does not panic")
+    }
+}

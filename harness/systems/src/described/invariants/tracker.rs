@@ -1,0 +1,189 @@
+//! Evaluates one invariant on a sequence of responses.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use checker::properties::invariants::{Counterexample, Sample, Totals};
+use faultline_base::sanitize::shortened;
+use faultline_spec::template::{Expression, Scope};
+use serde_json::{Number, Value};
+
+use super::super::response;
+use super::rules::{Invariant, Rule};
+
+/// How many values of `per` an `agree` remembers, and how long a value may be as JSON.
+const GROUPS_MAX: usize = 50_000;
+const VALUE_BYTES_MAX: usize = 1_000;
+/// How much of a response or an error is recorded.
+const TEXT_CHARS_MAX: usize = 2_000;
+
+/// A response that certainly comes from one process.
+pub(super) struct Response<'a> {
+    pub(super) node: &'a str,
+    pub(super) incarnation: u64,
+    pub(super) time: u64,
+    pub(super) scope: Scope,
+    pub(super) peers: &'a [Value],
+}
+
+/// The name of the peer that a sample is about, if the invariant uses `peer`.
+type Peer = Option<String>;
+
+/// An invariant, with the samples that later ones are compared with.
+#[derive(Debug)]
+pub(super) struct Tracker {
+    pub(super) name: String,
+    pub(super) totals: Totals,
+    invariant: Invariant,
+    uses_peer: bool,
+    /// For `never_decreases`: the last sample of each node.
+    last: BTreeMap<(String, Peer), Sample>,
+    /// For `agree`: the first sample of each value of `per`, and those values, oldest first.
+    first: BTreeMap<(String, Peer), Sample>,
+    groups: VecDeque<(String, Peer)>,
+    /// A fault may excuse the counterexample of one peer, so each gets its own.
+    violated: BTreeSet<Peer>,
+}
+
+impl Tracker {
+    pub(super) fn new(name: &str, invariant: &Invariant) -> Self {
+        let uses_peer = invariant.expressions().any(|it| it.uses("peer"));
+        let (totals, last, first, groups, violated) = Default::default();
+        let (name, invariant) = (name.into(), invariant.clone());
+        Self { name, totals, invariant, uses_peer, last, first, groups, violated }
+    }
+
+    /// Returns the new counterexamples. The responses of a node must come in the order in which it
+    /// produced them.
+    pub(super) fn observe(&mut self, response: &Response<'_>) -> Vec<Counterexample> {
+        let is_expected = |when| !response::is_unexpected_error(when, &response.scope);
+        if response::is_error(&response.scope) && !self.invariant.when.iter().any(is_expected) {
+            self.unanswered(&response.scope.answer());
+            return Vec::new();
+        }
+        self.totals.nodes.insert(response.node.into());
+        let with_peer = |peer: &Value| {
+            (peer["name"].as_str().map(String::from), response.scope.clone().with("peer", peer))
+        };
+        let cases = match self.uses_peer {
+            true => response.peers.iter().map(with_peer).collect(),
+            false => vec![(None, response.scope.clone())],
+        };
+        let evaluate = |(peer, scope)| {
+            self.evaluate(response, peer, &scope).unwrap_or_else(|error| {
+                self.totals.errors += 1;
+                self.totals.error = Some(shortened(&error, TEXT_CHARS_MAX));
+                None
+            })
+        };
+        cases.into_iter().filter_map(evaluate).collect()
+    }
+
+    /// Notes why a request failed. Faults cause that, so it matters only if none succeeds.
+    pub(super) fn unanswered(&mut self, error: &str) {
+        self.totals.unanswered = Some(shortened(error, TEXT_CHARS_MAX));
+    }
+
+    fn evaluate(
+        &mut self,
+        response: &Response<'_>,
+        peer: Peer,
+        scope: &Scope,
+    ) -> Result<Option<Counterexample>, String> {
+        let Some((rule, sample)) = self.sample(response, scope)? else {
+            self.totals.excluded += 1;
+            self.last.remove(&(response.node.into(), peer));
+            return Ok(None);
+        };
+        let earlier = match rule {
+            Rule::Holds => None,
+            Rule::NeverDecreases => self.replace_last(&sample, &peer),
+            Rule::Agree => self.first_of_group(&sample, &peer),
+        };
+        let is_violated = match (rule, &earlier) {
+            (Rule::Holds, _) => sample.value == false,
+            (_, None) => return Ok(None),
+            (Rule::NeverDecreases, Some(earlier)) => is_less(&sample.value, &earlier.value),
+            (Rule::Agree, Some(earlier)) => sample.value != earlier.value,
+        };
+        self.totals.evaluations += 1;
+        if !is_violated || !self.violated.insert(peer.clone()) {
+            return Ok(None);
+        }
+        let text = scope.text("text").or_else(|| scope.text("output")).unwrap_or_default();
+        let mut found = Counterexample::default();
+        (found.name, found.peer) = (self.name.clone(), peer);
+        (found.earlier, found.sample) = (earlier, sample);
+        found.expression = self.invariant.rule()?.1.source().into();
+        found.response = shortened(text, TEXT_CHARS_MAX);
+        Ok(Some(found))
+    }
+
+    /// Evaluates the expressions, unless `when` is false.
+    fn sample(
+        &self,
+        response: &Response<'_>,
+        scope: &Scope,
+    ) -> Result<Option<(Rule, Sample)>, String> {
+        if let Some(when) = &self.invariant.when
+            && !when.holds(scope)
+        {
+            return when.evaluate(scope).map(|_| None);
+        }
+        let (rule, expression) = self.invariant.rule()?;
+        let mut sample = Sample::default();
+        (sample.node, sample.incarnation) = (response.node.into(), response.incarnation);
+        (sample.time, sample.value) = (response.time, operand(rule, expression, scope)?);
+        let per = self.invariant.per.as_ref();
+        sample.per = per.map(|per| operand(Rule::Agree, per, scope)).transpose()?;
+        Ok(Some((rule, sample)))
+    }
+
+    fn replace_last(&mut self, sample: &Sample, peer: &Peer) -> Option<Sample> {
+        let last = self.last.insert((sample.node.clone(), peer.clone()), sample.clone());
+        last.filter(|last| last.incarnation == sample.incarnation && last.per == sample.per)
+    }
+
+    fn first_of_group(&mut self, sample: &Sample, peer: &Peer) -> Option<Sample> {
+        let group = (sample.per.as_ref().map(Value::to_string).unwrap_or_default(), peer.clone());
+        if let Some(first) = self.first.get(&group) {
+            return Some(first.clone());
+        }
+        self.first.insert(group.clone(), sample.clone());
+        self.groups.push_back(group);
+        if self.groups.len() > GROUPS_MAX {
+            self.first.remove(&self.groups.pop_front()?);
+        }
+        None
+    }
+}
+
+/// Evaluates an expression to a value of the type that a rule compares.
+fn operand(rule: Rule, expression: &Expression, scope: &Scope) -> Result<Value, String> {
+    let value = expression.evaluate(scope)?;
+    let error = match (rule, &value) {
+        _ if value.to_string().len() > VALUE_BYTES_MAX => {
+            format!("is longer than {VALUE_BYTES_MAX} bytes")
+        }
+        _ if is_incomplete(&value) => format!("lacks a value: {value}"),
+        (Rule::NeverDecreases, Value::String(text)) if let Ok(number) = text.parse::<Number>() => {
+            return Ok(number.into());
+        }
+        (Rule::NeverDecreases, _) if !value.is_number() => format!("is {value}, not a number"),
+        (Rule::Holds, _) if !value.is_boolean() => format!("is {value}, not true or false"),
+        _ => return Ok(value),
+    };
+    Err(format!("`{}` {error}", expression.source()))
+}
+
+/// A missing field within a list evaluates to none, which would merge different groups.
+fn is_incomplete(value: &Value) -> bool {
+    value.is_null() || value.as_array().is_some_and(|items| items.iter().any(is_incomplete))
+}
+
+fn is_less(one: &Value, other: &Value) -> bool {
+    let integer = |value: &Value| value.as_number().and_then(Number::as_i128);
+    match (integer(one), integer(other)) {
+        (Some(one), Some(other)) => one < other,
+        _ => one.as_f64() < other.as_f64(),
+    }
+}

@@ -12,6 +12,7 @@ mod evidence;
 mod images;
 #[path = "../installed/mod.rs"]
 mod installed;
+mod invariants;
 mod left_behind;
 mod machines;
 mod maelstrom;

@@ -322,7 +322,11 @@ async fn record(
     let bed = TestBed::start(workload, seed, options, directory, &recorder, &schedule, &stop).await;
     let mut bed = bed.map_err(|error| with_unsupported(error, &recorder))?;
     let progress = options.progress.then(|| bed.show_progress(workload));
+    let sampler = bed.system.sample_status(&recorder);
     let ran = run_phases(&mut bed, workload, seed, schedule, &stop).await;
+    if let Some(sampler) = sampler {
+        sampler.finish().await;
+    }
     let interrupted = ran.map(|()| stop.is_cancelled());
     bed.injector.shut_down().await;
     if let Some(noise) = noise {

@@ -2,26 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::LazyLock;
 
 use faultline_base::sanitize;
-use regex::bytes::Regex;
+use faultline_systems::described::CrashMessage;
 
 use super::record::Suspicion;
 
 /// The most different lines of one run.
 const LINES_MAX: usize = 5;
-/// How much of a line is shown, and how many of its words distinguish it.
+/// How much of a line is shown.
 const CHARS_MAX: usize = 200;
-const WORDS_MAX: usize = 8;
-
-/// Neither `fatal` nor `crash` is among these: healthy databases log both after every kill.
-static CRASH: LazyLock<Regex> = LazyLock::new(|| {
-    let words = "panic|panicked|segmentation fault|sigsegv|sigabrt|core dumped|assertion|\
-                 fatal error|exception exit|unhandled exception|uncaught|stack overflow|data race|\
-                 NullPointerException";
-    Regex::new(&format!(r"(?i-u)\b({words})\b.*")).expect("the pattern is valid")
-});
+/// Parts of the names of exceptions that healthy servers log when a peer is gone, or on shutdown.
+const EXPECTED: [&str; 8] = [
+    "Connect",
+    "Disconnected",
+    "BrokenPipe",
+    "Timeout",
+    "MaxRetry",
+    "IncompleteRead",
+    "Cancelled",
+    "Interrupt",
+];
 
 /// Returns such lines of a run, except those of nodes that had a reason to crash.
 pub(super) fn crash_messages(run: &Path, excused: &BTreeSet<&str>) -> Vec<Suspicion> {
@@ -35,22 +36,22 @@ pub(super) fn crash_messages(run: &Path, excused: &BTreeSet<&str>) -> Vec<Suspic
             continue;
         }
         let text = std::fs::read(log.path()).unwrap_or_default();
-        for line in CRASH.find_iter(&text).map(|line| String::from_utf8_lossy(line.as_bytes())) {
+        let text = String::from_utf8_lossy(&text);
+        for message in CrashMessage::all(&text).filter(|message| !is_expected(message)) {
             if found.len() < LINES_MAX {
-                let text = || format!("logs/{name} has: {}", sanitize::shortened(&line, CHARS_MAX));
-                found.entry(class(&line)).or_insert_with(text);
+                let line = sanitize::shortened(&message.text, CHARS_MAX);
+                found
+                    .entry(message.signature)
+                    .or_insert_with(|| format!("logs/{name} has: {line}"));
             }
         }
     }
     found.into_iter().map(|(group, text)| Suspicion { group, text }).collect()
 }
 
-/// Returns the first words of a line, without those that have digits.
-fn class(line: &str) -> String {
-    let words = line.split(|c: char| !c.is_alphanumeric() && c != '_');
-    let words =
-        words.filter(|word| !word.is_empty() && !word.contains(|c: char| c.is_ascii_digit()));
-    words.take(WORDS_MAX).collect::<Vec<_>>().join(" ")
+fn is_expected(message: &CrashMessage) -> bool {
+    let class = message.signature.split(' ').next().unwrap_or_default();
+    EXPECTED.iter().any(|part| class.contains(part))
 }
 
 #[cfg(test)]
@@ -64,6 +65,10 @@ mod tests {
         for (log, text) in [
             ("n1.1.log", "FATAL: starting up\ncrash recovery\n12:01 panic: index 7 out of range\n"),
             ("n1.2.log", "12:09 panic: index 9 out of range\n"),
+            (
+                "n1.3.log",
+                "Traceback (most recent call last):\n File \"a\", line 1, in f\nBrokenPipeError",
+            ),
             ("n2.1.log", "panic: no space left on device\n"),
         ] {
             std::fs::write(run.path().join("logs").join(log), text).unwrap();

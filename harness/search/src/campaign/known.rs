@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use checker::properties::node_logs::without_signature;
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
 
@@ -45,7 +46,8 @@ impl Known {
 
     /// Returns a warning for each line that is none of these fingerprints.
     pub fn not_among(&self, seen: &BTreeSet<&str>) -> Vec<String> {
-        let lines = self.lines.iter().filter(|(line, _)| !seen.contains(line.as_str()));
+        let matched: BTreeSet<_> = seen.iter().flat_map(|it| spellings(it)).collect();
+        let lines = self.lines.iter().filter(|(line, _)| !matched.contains(line.as_str()));
         let seen: Vec<_> = seen.iter().copied().collect();
         let warning = |(line, at): (&String, &usize)| {
             let hint = suggest(line, &seen);
@@ -55,13 +57,18 @@ impl Known {
     }
 
     pub(crate) fn contains(&self, fingerprint: &str) -> bool {
-        self.lines.contains_key(fingerprint)
+        spellings(fingerprint).iter().any(|line| self.lines.contains_key(*line))
     }
 
     /// Whether every violation of a trial is known. One new violation makes the trial new.
     pub fn covers(&self, record: &Record) -> bool {
         !record.violations.is_empty() && record.violations.iter().all(|one| self.contains(one))
     }
+}
+
+/// Returns the lines that accept a violation. That of a log pattern accepts all its crashes.
+fn spellings(fingerprint: &str) -> [&str; 2] {
+    [fingerprint, without_signature(fingerprint).trim_end_matches(['`', '"', '\''])]
 }
 
 /// Returns the fingerprint on a line, without comment, bullet and quotes.
@@ -93,6 +100,14 @@ mod tests {
         assert!(covers(&["linearizable: stale read", "recovery: never"]));
         assert!(!covers(&["linearizable: stale read", "linearizable: lost write"]));
         assert!(!covers(&[]));
+    }
+
+    #[test]
+    fn log_pattern_covers_all_its_crashes_and_a_crash_only_itself() {
+        let pattern = "node-logs: … printed a line that matches `^Traceback`";
+        let [one, other] = ["KeyError", "OSError"].map(|it| format!("{pattern} and reports {it}"));
+        assert!(list(pattern).contains(&one) && list(&one).contains(&one));
+        assert!(!list(&one).contains(&other));
     }
 
     #[test]

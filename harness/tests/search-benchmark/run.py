@@ -42,12 +42,13 @@ def report(out: Path) -> None:
     reached = sum(family["played"] > 0 for family in result["coverage"])
     print(
         f"{out.name}: exit code {result['exit_code']}, {result['scenarios']} scenarios,",
-        f"{reached} of {len(result['coverage'])} families",
+        f"{reached} of {len(result['coverage'])} families,",
+        f"{result['time'].get('new scenarios', 0) / result['seconds']:.0%} in new scenarios",
     )
     for finding in result["findings"]:
         fingerprints = " + ".join([finding["fingerprint"], *finding["also"]])
         print(f"  finding after {finding['first_seconds']:.0f} s: {fingerprints}")
-        rate = finding["reproduced"]
+        rate = finding["confirming"]
         print(f"    {finding['needs']}; reproduced in {rate['hits']} of {rate['runs']} runs")
     for suspicion in result["suspicions"]:
         print(f"  suspicion: {suspicion['text']}")

@@ -112,15 +112,18 @@ pub(super) fn lists(summary: &Summary, figures: bool) -> Vec<Section<'_>> {
 pub(super) fn finding((finding, number): (&Finding, u64)) -> Section<'_> {
     let Finding { fingerprint, needs, reproduced, confirming, .. } = finding;
     let first = humantime::format_duration(Duration::from_secs(finding.first_seconds as u64));
+    let repeats = match confirming.runs {
+        0 => "not repeated yet".into(),
+        _ if confirming == reproduced || confirming.hits == 0 => {
+            format!("reproduced in {confirming}")
+        }
+        _ => format!("reproduced in {confirming}, {reproduced} of this workload"),
+    };
     let mut items = vec![plain(finding.summary.clone())];
     items.extend(finding.also.iter().map(|also| plain(format!("also: {also}"))));
     items.extend([
         plain(format!("{}: {needs}", if finding.shrunk { "needs" } else { "seen with" })),
-plain(match confirming.runs {
-0 => format!("first seen after {first}; not repeated yet"),
-_ if confirming == reproduced || confirming.hits == 0 => format!("first seen after {first}; reproduced in {confirming}"),
-_ => format!("first seen after {first}; reproduced in {confirming}, {reproduced} of this workload"),
-        }),
+        plain(format!("first seen after {first}; {repeats}")),
     ]);
     items.extend(finding.command.as_ref().map(|command| plain(format!("again: {command}"))));
     for (text, path) in [("run:", &finding.run), ("bundle:", &finding.bundle)] {

@@ -44,6 +44,7 @@ impl TestBed {
     ) {
         let deadline = self.recorder.slow.deadline(catch_up_limit(workload));
         let mut stall = workload.expect.stall_limit.map(|limit| self.recorder.slow.deadline(limit));
+        let is_impatient = workload.expect.stall_limit < Some(catch_up_limit(workload));
         let mut digests = self.digests(file).await;
         // Others may differ for as long as a fault touches them.
         let untouched = self.injector.untouched_majority();
@@ -51,7 +52,7 @@ impl TestBed {
             if stall.take_if(|stall| stall.has_passed() && !deadline.has_passed()).is_some() {
                 self.record_lagging_nodes().await;
             }
-            if stop.is_cancelled() || self.has_stalled_node(workload) {
+            if stop.is_cancelled() || is_impatient && self.has_stalled_node(workload) {
                 return; // Nodes have not had their time, so a difference proves nothing.
             }
             if deadline.has_passed() {

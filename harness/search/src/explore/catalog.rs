@@ -71,7 +71,7 @@ pub(super) fn scenarios(
 fn supported(writer: &Writer<'_>, mut all: Vec<Scenario>) -> Vec<Scenario> {
     let Writer { subject, timing, .. } = writer;
     all.retain(|scenario| {
-        let limits = (*timing, 10 * timing.recovery());
+        let limits = (*timing, 10 * subject.recovery(timing));
         subject
             .validate(&subject.with_rules(&scenario.setup, vec![scenario.rule()], limits, 0))
             .is_ok()

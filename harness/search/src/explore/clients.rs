@@ -30,7 +30,11 @@ impl Client {
 
     /// Returns the highest rate at which the final reads stay short.
     pub(super) fn rate_max(&self) -> u32 {
-        if GROWING.contains(&self.name.as_str()) { 60 } else { 300 }
+        if self.grows() { 60 } else { 300 }
+    }
+
+    pub(super) fn grows(&self) -> bool {
+        GROWING.contains(&self.name.as_str())
     }
 
     /// Whether a client that loses its node would block the others.

@@ -8,7 +8,7 @@ use super::findings::{Group, Stage};
 use super::job::{Job, Jobs};
 use super::record::Purpose;
 use super::stalls::Stall;
-use super::timing::Timing;
+use super::verdict::is_suspicion;
 use crate::campaign::Known;
 
 /// The largest share of the time for repeating, shrinking and measuring.
@@ -29,12 +29,14 @@ pub(super) fn confirming(jobs: &Jobs<'_>, known: &Known, displaces: bool) -> Opt
     // Until the end is near, a part is saved for what is found later.
     let is_due =
         !displaces || jobs.left < CLOSING_SHARE * time || used < 0.6 * CONFIRMING_SHARE * all;
+    // Without a finding, the exit code depends on each open outage, whatever that costs.
+    let is_open = state.findings.groups().iter().all(|it| is_suspicion(it) || it.is_known(known));
     let fits = |group: &Group| {
-        let seconds = expected_seconds(group, usual, &state.timing);
-        used + seconds <= budget && seconds <= jobs.left + state.timing.start
+        let seconds = expected_seconds(jobs, group, usual);
+        is_open && group.stall().is_some_and(Stall::is_decisive) && jobs.left > 0.0
+            || is_due && used + seconds <= budget && seconds <= jobs.left + state.timing.start
     };
-    let mut wanted = wanted(jobs, known).into_iter().filter(|group| is_due && fits(group));
-    let (_, workload) = wanted.next()?.next?;
+    let (_, workload) = wanted(jobs, known).into_iter().find(fits)?.next?;
     Some(jobs.of_workload(Purpose::Confirm, workload))
 }
 
@@ -55,9 +57,9 @@ fn wanted(jobs: &Jobs<'_>, known: &Known) -> Vec<Group> {
 }
 
 /// Estimates the next run of a group, given what a confirming run usually takes.
-fn expected_seconds(group: &Group, usual: f64, timing: &Timing) -> f64 {
+fn expected_seconds(jobs: &Jobs<'_>, group: &Group, usual: f64) -> f64 {
     let has_many_rules = group.next.as_ref().is_some_and(|(_, it)| it["faults"][1].is_object());
     let faults = if has_many_rules { usual.max(group.example.seconds) } else { usual };
-    let may_stall = group.stall().is_some_and(|stall| stall != Stall::Other);
-    faults + if may_stall { timing.recovery().as_secs_f64() } else { 0.0 }
+    let may_stall = group.stall().is_some_and(Stall::is_decisive);
+    faults + if may_stall { jobs.subject.recovery(&jobs.state.timing).as_secs_f64() } else { 0.0 }
 }

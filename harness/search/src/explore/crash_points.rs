@@ -21,6 +21,8 @@ const POINTS_MAX: usize = 100;
 const FEW: u64 = 50;
 /// How long each phase is observed.
 const OBSERVED: Duration = Duration::from_secs(2);
+/// The shortest wait for a point.
+const REACHED: Duration = Duration::from_secs(5);
 /// The phase in which nothing but clients keep a node busy.
 const LOAD: &str = "load";
 const ELECTION: &str = "an election";
@@ -213,7 +215,7 @@ impl Crash<'_> {
         let CrashPoint { on, files, .. } = self.point;
         let mut file = json!({ "node": VICTIM, "on": on, "files": files });
         merge(&mut file, &json!({ "nth": self.nth, "after": self.is_after.then_some(true) }));
-        let mut step = await_event(json!({ "file": file }), writer.timing.patience() / 2);
+        let mut step = await_event(json!({ "file": file }), writer.timing.t(2.0).max(REACHED));
         let error = if on == "write" { "ENOSPC" } else { "EIO" };
         let fault = match self.how {
             "fail" => {

@@ -121,7 +121,13 @@ impl Findings {
         for sighting in &record.violations {
             let count = u64::from(record.purpose != Purpose::Confirm);
             match self.seen.iter_mut().find(|seen| seen.is(sighting)) {
-                Some(seen) => seen.count += count,
+                Some(seen) => {
+                    seen.count += count;
+                    // That an earlier outage ended says nothing about this one.
+                    if count > 0 && Stall::of(&seen.fingerprint).is_some_and(Stall::is_decisive) {
+                        seen.workloads.extend(reproducers(record, sighting));
+                    }
+                }
                 None => self.seen.push(Seen {
                     fingerprint: sighting.fingerprint.clone(),
                     is_timeout: sighting.is_timeout,

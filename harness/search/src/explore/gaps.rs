@@ -1,7 +1,9 @@
 //! What a search cannot see or do, and which line would change that.
 
-use super::crash_points::never_syncs;
-use super::scenario::Scenario;
+use super::catalog;
+use super::crash_points::{never_syncs, tour};
+use super::record::Purpose;
+use super::scenario::Writer;
 use super::setup::{CLIENT, choice};
 use super::state::State;
 use super::subject::Subject;
@@ -61,17 +63,25 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
         .collect()
 }
 
-/// Returns a sentence for each thing that a search with this catalog has left out.
-pub(super) fn skipped(subject: &Subject, state: &State, catalog: &[&Scenario]) -> Vec<String> {
+/// Returns a sentence for each thing that a search has left out.
+pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     let mut all = Vec::new();
-    if state.points.as_deref().is_some_and(never_syncs) {
-        all.push("this system never syncs while it is observed: no `fsync` fails, and power losses come last".into());
+    let (points, writer) = (state.points.as_deref(), Writer::all(subject, &state.timing)[0]);
+    if points.is_some_and(never_syncs) {
+        all.push("faults on `fsync`: this system never syncs, as far as was observed".into());
     }
-    let is_cluster = subject.sizes[0].1.voters().len() > 1;
-    for kind in ["packets", "connections"].into_iter().filter(|it| is_cluster && subject.allows(it))
-    {
-        if !catalog.is_empty() && !catalog.iter().any(|scenario| scenario.needs.has(kind)) {
-            all.push(format!("no `{kind}` faults: the links of this system do not support them"));
+    for phase in tour(&writer).iter().skip(state.spent(Purpose::Files).scenarios as usize) {
+        all.push(format!("crash points during {}: no run has observed that phase", phase.name));
+    }
+    let catalog = catalog::scenarios(subject, &state.timing, points);
+    for kind in ["packets", "connections", "clock"].into_iter().filter(|it| subject.allows(it)) {
+        if !catalog.iter().any(|scenario| scenario.needs.has(kind)) {
+            let why = match (kind, writer.voters()) {
+                ("clock", _) => "they do not apply to its nodes or clients",
+                (_, 1) => "it has one voter",
+                _ => "its links do not support them",
+            };
+            all.push(format!("`{kind}` faults: {why}"));
         }
     }
     for name in subject.clients.iter().map(|client| client.name.as_str()) {

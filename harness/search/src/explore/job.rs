@@ -10,6 +10,7 @@ use super::scenario::{
     ABSENCES, Family, Scenario, VICTIM, Writer, await_event, inject, name, wait,
 };
 use super::setup::Setup;
+use super::stalls::patient;
 use super::state::State;
 use super::subject::Subject;
 
@@ -111,12 +112,16 @@ impl Jobs<'_> {
         } else {
             // The run ends with its last rule. This limit only has to exceed what that may take.
             let duration =
-                (timing.recovery() + 2 * timing.patience()) * (scenarios.len() as u32 + 1);
+                (subject.recovery(timing) + 2 * timing.patience()) * (scenarios.len() as u32 + 1);
             let left = Duration::try_from_secs_f64(self.left).unwrap_or_default();
             let duration = duration.min(left).max(timing.t(15.0) + timing.patience());
             let rules = scenarios.iter().map(Scenario::rule).collect();
             subject.with_rules(&setup, rules, (timing, duration), self.seed)
         };
+        // No time would be left to tell a slow recovery from none.
+        if self.left < 1.5 * subject.recovery(timing).as_secs_f64() {
+            workload = patient(workload);
+        }
         if let Some(Value::Object(mix)) = workload.pointer_mut("/workload/mix") {
             let client = &subject.client(&setup).name;
             mix.retain(|name, _| !self.state.unsupported.contains(&(name.clone(), client.clone())));

@@ -183,7 +183,9 @@ impl Observed<'_> {
         let [drive, heal] =
             ["drive", "heal"].map(|name| self.history.phase(name).map(|it| it.time));
         let mut timing = Timing { start: seconds(drive.unwrap_or_default()), ..Timing::default() };
-        timing.longest_wait = self.longest_wait();
+        if self.lines(Note::Operator).next().is_none() {
+            timing.longest_wait = self.longest_wait();
+        }
         match (self.job.purpose, drive.zip(heal)) {
             (Purpose::Baseline, Some((drive, heal))) => {
                 timing.rate = (self.successes() as f64 / seconds(heal - drive).max(0.1)).round();
@@ -272,7 +274,7 @@ impl Observed<'_> {
         let (workload, last) = (&self.job.workload, self.spans.len().checked_sub(1));
         let all = list(&workload["faults"]);
         let rules = Vec::from_iter(last.map_or(0..all.len(), |last| last..last + 1));
-        let stall = if self.may_stay_broken() { Stall::Other } else { stall };
+        let stall = if self.may_stay_broken(stall) { Stall::Other } else { stall };
         Some(Sighting {
             fingerprint: stall.fingerprint().into(),
             summary: what,
@@ -308,12 +310,13 @@ impl Observed<'_> {
 
     /// Whether a correct system may need an operator after this run: a lock has lost its holder,
     /// or a node has corrupt files, or was not restarted after a disk error.
-    fn may_stay_broken(&self) -> bool {
+    fn may_stay_broken(&self, stall: Stall) -> bool {
         let workload = &self.job.workload;
         let last = list(&workload["faults"]).get(self.spans.len().wrapping_sub(1));
         let needs = Needs::of_rules(workload, last);
         let is_restarted = needs.has("kill") || needs.has("terminate");
-        ["lock", "lease"].iter().any(|kind| workload["workload"]["kind"] == *kind)
+        stall == Stall::Outage
+            && ["lock", "lease"].iter().any(|kind| workload["workload"]["kind"] == *kind)
             || needs.has("damage")
             || !is_restarted && !self.with_broken_disks().is_empty()
     }

@@ -7,6 +7,7 @@ use anyhow::Context;
 use faultline_base::console::{counted, err};
 use faultline_base::random::stream;
 use faultline_base::sanitize;
+use faultline_spec::workload::duration_words;
 
 use super::archive::Archive;
 use super::choice::{Chooser, Shuffled};
@@ -62,13 +63,11 @@ impl Search {
         if explorer.jobs().left > 0.0 {
             explorer.list_scenarios()?;
         }
-        explorer.report();
         let end = Some(explorer.end);
         let ran =
             Runner { deadline: end, cutoff: end, ..runner }.run_processes(&mut explorer, &out);
         let has_given_up = explorer.failures >= FAILURES_MAX;
-        let catalog = Vec::from_iter(explorer.catalog.iter().map(|(scenario, _)| scenario));
-        let skipped = gaps::skipped(&self.subject, &explorer.archive.state, &catalog);
+        let skipped = gaps::skipped(&self.subject, &explorer.archive.state);
         let ran = explorer.error.map_or(ran, Err);
         let doubt = match &ran {
             Err(error) => Some(format!("the search failed: {error:#}")),
@@ -127,7 +126,6 @@ impl Planner for Explorer<'_> {
             self.list_scenarios()?;
         }
         self.progress.ended += 1;
-        self.report();
         Ok(())
     }
 
@@ -237,8 +235,11 @@ impl<'a> Explorer<'a> {
         let doubtful = groups.iter().filter(|group| verdict::is_suspicion(group)).count();
         let found = counted((groups.len() - doubtful) as u64, "finding");
         let suspected = counted((state.suspicions.len() + doubtful) as u64, "suspicion");
-        let running = self.running.values().map(|job| format!("; running {}", job.purpose.label()));
-        self.progress
-            .show(&format!("{played}, {found}, {suspected}{}", String::from_iter(running.take(1))));
+        let limit = duration_words(self.search.subject.stall_limit(&state.timing));
+        let running = self.running.values().next().map_or_else(String::new, |job| {
+            let limit = job.workload["expect"]["stall_limit"].as_str().unwrap_or(&limit);
+            format!("; {}: waits up to {limit} for writes and nodes", job.purpose.label())
+        });
+        self.progress.show(&format!("{played}, {found}, {suspected}{running}"));
     }
 }

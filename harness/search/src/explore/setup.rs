@@ -131,8 +131,8 @@ impl Subject {
         let (client, mut random) = (self.client(setup), stream(seed, "search load"));
         let rate = timing.sustainable_rate().min(client.rate_max());
         let rate = match random.next_u64() % 6 {
-            0 => 3 * rate,
-            1 | 2 => rate,
+            0 if !client.grows() => (3 * rate).min((0.75 * timing.rate) as u32).max(rate),
+            0..=2 => rate,
             _ => (rate / 2).max(20),
         };
         // Pinned clients keep talking to a deposed leader. Each blocks on its first write there, so
@@ -151,7 +151,7 @@ impl Subject {
             "workload": if is_contended { json!({ "keys": 5 }) } else { json!({}) },
             "expect": {
                 "faults": 0,
-                "recovers_within": duration_words(timing.recovery()),
+                "recovers_within": duration_words(self.recovery(timing)),
                 "stall_limit": duration_words(self.stall_limit(timing)),
                 "progress": progress,
             },

@@ -35,6 +35,10 @@ pub(super) fn smaller(workload: &Value, seconds: f64) -> Vec<Value> {
     let synced = with_system("sync_after_start", true.into());
     all.extend((Needs::of(&synced) != Needs::of(workload)).then_some(synced));
     all.extend((system["nodes"].as_u64() > Some(3)).then(|| with_system("nodes", 3.into())));
+    // A search that was stored without this key has tried no waits, and keeps its results.
+    if workload["expect"]["stall_limit"].is_null() {
+        return all;
+    }
     let needs = Needs::of(workload);
     let kinds = BTreeSet::from_iter(needs.kinds()).into_iter();
     all.extend(kinds.filter_map(|kind| waiting_instead(workload, kind, seconds.ceil() as u64)));

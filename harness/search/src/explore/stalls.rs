@@ -28,16 +28,26 @@ impl Stall {
         }
     }
 
+    /// Whether it can change the exit code.
+    pub(super) fn is_decisive(self) -> bool {
+        self != Self::Other
+    }
+
     /// Returns a workload that tells a slow recovery from none.
-    pub(super) fn confirming(self, mut workload: Value) -> Value {
-        if self != Self::Other {
-            workload["expect"]["stall_limit"] = workload["expect"]["recovers_within"].clone();
-        }
-        workload
+    pub(super) fn confirming(self, workload: Value) -> Value {
+        if self.is_decisive() { patient(workload) } else { workload }
     }
 }
 
-/// Whether a workload gives its cluster all the time that it may take to recover.
+/// Gives a cluster all the time that it may take to recover.
+pub(super) fn patient(mut workload: Value) -> Value {
+    if !is_patient(&workload) {
+        workload["expect"]["stall_limit"] = workload["expect"]["recovers_within"].clone();
+    }
+    workload
+}
+
 pub(super) fn is_patient(workload: &Value) -> bool {
-    workload["expect"]["stall_limit"] == workload["expect"]["recovers_within"]
+    let limit = |key: &str| humantime::parse_duration(workload["expect"][key].as_str()?).ok();
+    limit("stall_limit").is_none_or(|stall| Some(stall) >= limit("recovers_within"))
 }

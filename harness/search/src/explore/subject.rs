@@ -22,6 +22,8 @@ use crate::shrink::workload_text;
 
 /// The name of the reference node.
 const REFERENCE: &str = "raft";
+/// The bounds on `ready.within` as a limit for recovery. Converted Compose files allow minutes.
+const RECOVERY: (Duration, Duration) = (Duration::from_secs(45), Duration::from_secs(120));
 
 /// The system under test.
 #[derive(Debug)]
@@ -122,12 +124,21 @@ impl Subject {
         self.file.as_ref().is_none_or(SystemFile::tells_leader)
     }
 
-    /// Returns how long to wait for a healed cluster. An operator needs time to notice an outage.
+    /// Returns how long a healed cluster may take to recover. A longer outage counts as endless.
+    pub(super) fn recovery(&self, timing: &Timing) -> Duration {
+        let declared = self.file.as_ref().map_or(Duration::ZERO, SystemFile::ready_limit);
+        (2 * timing.patience()).max(declared.clamp(RECOVERY.0, RECOVERY.1))
+    }
+
+    /// Returns how long to wait for a healed cluster before taking a new one. An operator needs
+    /// time to notice an outage, and a user's limit has to be checked.
     pub(super) fn stall_limit(&self, timing: &Timing) -> Duration {
         let has_operator = self.file.as_ref().is_some_and(|file| file.recover_limit(1).is_some());
-        let own = if has_operator { timing.recovery() } else { timing.patience() };
         let required = self.overrides["expect"]["recovers_within"].as_str();
-        own.max(required.and_then(|text| humantime::parse_duration(text).ok()).unwrap_or_default())
+        match required.and_then(|text| humantime::parse_duration(text).ok()) {
+            None if !has_operator => timing.patience(),
+            required => self.recovery(timing).max(required.unwrap_or_default()),
+        }
     }
 
     pub(super) fn allows(&self, name: &str) -> bool {

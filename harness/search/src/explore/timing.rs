@@ -43,11 +43,6 @@ impl Timing {
         self.t(5.0).max(rounded(measured.max(3.0 * self.start)))
     }
 
-    /// Returns how long a healed cluster may take to recover. A longer outage counts as endless.
-    pub(super) fn recovery(&self) -> Duration {
-        (2 * self.patience()).max(Duration::from_secs(45))
-    }
-
     /// Returns a rate that leaves the nodes room for recovery.
     pub(super) fn sustainable_rate(&self) -> u32 {
         (self.rate / 4.0).clamp(20.0, 300.0) as u32

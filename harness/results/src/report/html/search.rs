@@ -54,7 +54,11 @@ fn finding(directory: &Path, finding: &Finding, number: u64) -> String {
 
 fn timeline(run: &Path) -> Option<String> {
     let history = Recording::read(run, &ReadOptions::default()).ok()?;
-    Some(charts::rate(&history, &read_judgement(run).ok()??))
+    let results = read_judgement(run).ok()??;
+    let faults =
+        Vec::from_iter(results.faults.iter().map(|it| format!("{}: {}", it.id, it.action)));
+    let faults = listing("The faults, which are shaded", faults.iter().map(String::as_str), false);
+    Some(charts::rate(&history, &results) + &faults)
 }
 
 /// Quotes the end of each node's last log. Those of the nodes in `summary` are expanded.

@@ -60,7 +60,7 @@ fn failing(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
     let mut all = Vec::new();
     for (what, disk) in failures {
         let fail = [name("victim", victim), timed(time, json!({ "disk": disk })), writer.run_on()];
-        // A restart repairs what is broken only in memory, so the final checks also get to see that.
+        // A restart repairs what is broken only in memory, so one variant has none.
         for (words, ending) in [("", vec![]), (", and restart it", writer.expose(victim))] {
             let (name, is_last) = (format!("fail {what} of {victim}{words}"), ending.is_empty());
             let scenario = writer.scenario(Family::Disk, name, vec![fail.concat(), ending]);

@@ -5,6 +5,7 @@ use std::time::Duration;
 use faultline_spec::workload::duration_words;
 use serde_json::{Value, json};
 
+use crate::explore::clients::Client;
 use crate::explore::scenario::{
     Family, Scenario, VICTIM, Writer, heal, inject, inject_fault, name, timed,
 };
@@ -69,7 +70,9 @@ fn events(writer: &Writer<'_>) -> [(&'static str, String, Vec<Value>); 2] {
 pub(super) fn clocks(writer: &Writer<'_>) -> Vec<Scenario> {
     let mut all = Vec::new();
     let can_partition = writer.voters() > 2 && writer.subject.allows("partition");
-    for victim in writer.victims() {
+    // Leases promise their time only under a small drift.
+    let has_client = !writer.subject.clients.iter().all(Client::holds_locks);
+    for victim in writer.victims().into_iter().filter(|_| has_client) {
         // An outage that lasts as long as the skew must not look endless.
         for jump in ["+5s", "-5s"] {
             let steps = vec![

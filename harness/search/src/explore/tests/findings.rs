@@ -164,6 +164,7 @@ fn every_confirming_run_is_counted() {
 fn fault_that_only_lets_time_pass_is_not_needed() {
     let (mut state, mut next) = (State::default(), workload(&[&["pause"], &["kill"]]));
     next["duration"] = "1m".into();
+    next["expect"]["stall_limit"] = "10s".into();
     state.add(&Line::Run(Box::new(record(EXPLORE, &next, &[LOST]))));
     while let Some((_, next)) = state.findings.groups().remove(0).next {
         let has = |word| next.to_string().contains(word);
@@ -172,4 +173,13 @@ fn fault_that_only_lets_time_pass_is_not_needed() {
         state.add(&Line::Run(Box::new(run)));
     }
     assert_eq!(findings(&state), [format!("{LOST}; kill; 3 of 3 runs; seen 1")]);
+}
+
+#[test]
+fn outage_that_ended_does_not_hide_another_with_the_same_faults() {
+    let runs = Cell::new(0);
+    let state = search(&[workload(&[&["kill"]]), workload(&[&["kill n2"]])], |_| {
+        Vec::from_iter((runs.replace(runs.get() + 1) != 1).then_some(Stall::Outage.fingerprint()))
+    });
+    assert_eq!(exit_code(&state, ""), ExitCode::Violation);
 }

@@ -76,7 +76,7 @@ impl SystemFile {
     }
 
     /// Returns how long the slowest node may take until it is ready.
-    pub(in super::super) fn ready_limit(&self) -> Duration {
+    pub fn ready_limit(&self) -> Duration {
         self.ready_sections().map(|ready| ready.rules.within).max().unwrap_or_default()
     }
 

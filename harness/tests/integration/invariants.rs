@@ -8,13 +8,14 @@ use crate::systems::toy;
 /// Each process logs two exceptions, and counts the requests for its status. A restarted one leads
 /// a lower term than the other node did.
 const PROLOGUE: &str = r#"
-import itertools, os, socket, threading, traceback
+import itertools, os, socket, sys, threading, traceback
 for code in ("{}[1]", "assert 0"):
     try:
         exec(code)
     except Exception:
         traceback.print_exc()
-print({"n2.1": "leads 5", "n1.2": "leads 1"}.get(os.environ["PROCESS"]), flush=True)
+sys.stderr = open(os.devnull, "w")
+print({"n2.1": "leads 5", "n1.2": "leads 1"}.get(os.environ["PROCESS"], "follows"), flush=True)
 def report(listener):
     for count in itertools.count():
         with listener.accept()[0] as link:
@@ -25,7 +26,6 @@ threading.Thread(target=report, args=[socket.create_server(("", 8001))], daemon=
 
 const KEYS: &str = r#"leader: { log: 'leads (\d+)' }
 logs: { convict: [^Traceback] }
-digest: { command: [sh, -c, 'echo no-such-table >&2; exit 1'], value: output }
 status:
   tcp: { port: 8001, send: x }
   invariants:
@@ -48,7 +48,7 @@ fn each_invariant_and_exception_has_a_fingerprint_and_a_restart_is_no_decrease()
     place.file("system.yaml", &system);
     place.file("mended.py", &format!("{PROLOGUE}{}", place.read("mended.py")));
     place.file("toy.yaml", WORKLOAD);
-    check(&place, &["run", "toy.yaml"], 1, &["no-such-table"]);
+    check(&place, &["run", "toy.yaml"], 1, &["the term decreased"]);
     check(&place, &["check", "runs/latest"], 1, &["falls was violated"]);
     let verdict = serde_json::from_str(&place.read("runs/latest/verdict.json")).unwrap();
     let logged = "node-logs: … printed a line that matches `^Traceback` and reports";

@@ -32,9 +32,9 @@ static FRAME: LazyLock<Regex> = LazyLock::new(|| pattern(r"^(panic\(|\[signal |\
 static JAVA_FRAME: LazyLock<Regex> = LazyLock::new(|| pattern(r"^\s+at \S*?([^./]+\.[^.(]+)\("));
 static PYTHON_FRAME: LazyLock<Regex> =
     LazyLock::new(|| pattern(r#"File ".*", line \d+, in (\S+)"#));
-/// It needs a lower-case letter, unlike the `INFO:` of another thread.
+/// A class has a module or mixed case, unlike the `INFO:` or `info:` of another thread.
 static PYTHON_EXCEPTION: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"^(?:[\w<>]+\.)*(\w*[a-z]\w*)(?:: |:?$)"));
+    LazyLock::new(|| pattern(r"^((?:[\w<>]+\.)+[A-Za-z_]\w*|[A-Z]\w*[a-z]\w*)(?:: |:?$)"));
 
 /// A crash message, which may span several lines.
 #[derive(Clone, Debug)]
@@ -140,7 +140,8 @@ mod tests {
         for (log, expected) in [
             (
                 "Traceback (most recent call last):\r\n  File \"a.py\", line 9, in run\n    step()\n\
-                 INFO: tick\n  File \"a.py\", line 3, in step\n    panic[key]\nKeyError: 'abc'",
+                 INFO: tick\ninfo: tock\n\
+                 File \"a.py\", line 3, in step\n    panic[key]\nKeyError: 'abc'",
                 "KeyError in step",
             ),
             ("Traceback (most recent call last):\n  File \"a.py\", li", "Traceback"),

@@ -92,7 +92,7 @@ mod tests {
     #[tokio::test(flavor = "multi_thread")]
     async fn output_of_a_failed_probe_is_no_digest_and_no_leadership() {
         for (exit, counts) in [(0, true), (1, false)] {
-            let probe = format!("command: [sh, -c, 'echo leader; exit {exit}']");
+            let probe = format!("command: [sh, -c, 'echo leader; echo why >&2; exit {exit}']");
             let yaml = format!(
                 "{{ node: {{ program: x }}, ready: {{ {probe} }}, clients: {{}},
                     leader: {{ {probe}, leads: '\"leader\" in output', term: 1 }},
@@ -106,7 +106,8 @@ mod tests {
                 ("n1".into(), Scope::default(), Requester::new(launcher));
             let mut monitor = DescribedMonitor { file, node, scope, requester, output };
             let limit = Duration::from_secs(20);
-            assert_eq!(monitor.digest(limit).await.is_ok(), counts);
+            let error = monitor.digest(limit).await.err();
+            assert_eq!(error.map(|it| it.contains("errors why")), (!counts).then_some(true));
             let status = monitor.status(limit).await.unwrap();
             assert_eq!((status.leads, status.term.is_some()), (counts, counts));
         }

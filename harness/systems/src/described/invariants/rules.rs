@@ -64,7 +64,8 @@ impl Asked<StatusRules> {
     ) -> Vec<(Vec<&str>, String)> {
         let own = self.validate(scope).err().map(|error| (vec!["status"], error));
         let invariants = self.rules.invariants.iter().filter_map(|(name, invariant)| {
-            let result = validate_name(name).and(invariant.validate(scope, sees_restarts));
+            let result =
+                validate_name(name).and_then(|()| invariant.validate(scope, sees_restarts));
             Some((vec!["status", "invariants", name], result.err()?))
         });
         own.into_iter().chain(invariants).collect()

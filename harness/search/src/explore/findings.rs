@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::path::PathBuf;
 
+use checker::properties::node_logs::without_signature;
 use serde_json::Value;
 
 use super::needs::Needs;
@@ -305,8 +306,10 @@ impl Group {
 
     /// Whether the user accepts its fingerprint, or does so with the faults that it needs.
     pub(super) fn is_known(&self, known: &Known) -> bool {
+        let spellings = [&self.fingerprint, without_signature(&self.fingerprint)];
         known.contains(&self.fingerprint)
-            || self.is_shrunk && known.contains(&with_needs(&self.fingerprint, &self.needs))
+            || self.is_shrunk
+                && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
     }
 
     /// Returns the next run that measures how often it reproduces, if one is needed.

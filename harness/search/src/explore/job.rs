@@ -83,6 +83,9 @@ impl Jobs<'_> {
             return Vec::new();
         }
         let limit = Duration::from_secs((self.time.as_secs() / 20).clamp(10, 90));
+        // A cluster that has stalled once would use up the whole limit each time.
+        let has_stalled = state.findings.groups().iter().any(|group| group.stall().is_some());
+        let limit = if has_stalled { limit.min(state.timing.patience()) } else { limit };
         let served = await_event(json!({ "served": { "writes": 1, "without": VICTIM } }), limit);
         let scenario = |fault: &str| {
             // The old leader may still serve reads meanwhile.

@@ -120,7 +120,11 @@ impl Observed<'_> {
                 record.points = crash_points::observed(self.history.nemesis(), &phases);
             }
             Purpose::Explore(_) | Purpose::Confirm => record.violations.extend(self.stall()),
-            Purpose::Baseline | Purpose::Failover => {}
+            // A system need not fail over, but it has to recover.
+            Purpose::Failover => {
+                record.violations.extend(self.final_stall().and_then(|_| self.stall()))
+            }
+            Purpose::Baseline => {}
         }
         if self.is_swarm() && !record.violations.is_empty() {
             let text = read_text(&self.directory.join("schedule.jsonl"), RECORDED_MIB_MAX);

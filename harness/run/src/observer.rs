@@ -244,6 +244,7 @@ struct Poll {
 
 impl Poll {
     async fn run(mut self) {
+        let mut last_term = None;
         loop {
             let asked = self.recorder.now();
             let status = self.monitor.status(POLL_LIMIT).await;
@@ -256,20 +257,21 @@ impl Poll {
                     None => before,
                 };
                 board.insert(self.node.clone(), Seen { asked, leads_since, status });
-                self.note_leaders(board);
+                self.note_leaders(board, &mut last_term);
             });
             tokio::time::sleep(POLL_PAUSE).await;
         }
     }
 
-    /// Records a leader that was not seen before in the history.
-    fn note_leaders(&self, board: &Board) {
+    /// Records a leader that was not seen before in the history, or whose term has decreased.
+    fn note_leaders(&self, board: &Board, last_term: &mut Option<u64>) {
         // What a log says is recorded when it is printed.
         let source = board[&self.node].status.as_ref().and_then(|status| status.source);
         if let Some(own) = board[&self.node].leader(&self.node)
             && source != Some("log")
-            && self.elections.is_first_sight(&own)
+            && (self.elections.is_first_sight(&own) || own.term.is_some() && own.term < *last_term)
         {
+            *last_term = own.term;
             let mut value = own.term.map_or_else(|| json!({}), |term| json!({ "term": term }));
             if let Some(source) = source {
                 value["source"] = source.into();

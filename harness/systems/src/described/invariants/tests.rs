@@ -91,3 +91,11 @@ fn errors_of_the_section_name_their_cause() {
         assert!(errors.len() == 1 && errors[0].1.contains(expected), "{yaml}: {errors:?}");
     }
 }
+
+#[test]
+fn type_of_a_value_causes_no_violation() {
+    let responses = "n1 1 a: null, b: 0; n1 1 a: '10', b: '9'; n1 1 a: 1, b: 2, c: null";
+    let (found, totals) = track("holds: body.a > body.b", responses);
+    assert_eq!((found, totals.errors), (vec![2], 2));
+    assert_eq!(track("agree: body.a", "n1 1 a: 1; n2 1 a: 1.0; n3 1 a: 1.5").0, [2]);
+}

@@ -103,7 +103,7 @@ impl Tracker {
             (Rule::Holds, _) => sample.value == false,
             (_, None) => return Ok(None),
             (Rule::NeverDecreases, Some(earlier)) => is_less(&sample.value, &earlier.value),
-            (Rule::Agree, Some(earlier)) => sample.value != earlier.value,
+            (Rule::Agree, Some(earlier)) => !is_same(&sample.value, &earlier.value),
         };
         self.totals.evaluations += 1;
         if !is_violated || !self.violated.insert(peer.clone()) {
@@ -170,6 +170,9 @@ fn operand(rule: Rule, expression: &Expression, scope: &Scope) -> Result<Value, 
         }
         (Rule::NeverDecreases, _) if !value.is_number() => format!("is {value}, not a number"),
         (Rule::Holds, _) if !value.is_boolean() => format!("is {value}, not true or false"),
+        (Rule::Holds, Value::Bool(false)) if orders_other_types(expression, scope) => {
+            "compares a string or none: convert it with `int`".into()
+        }
         _ => return Ok(value),
     };
     Err(format!("`{}` {error}", expression.source()))
@@ -178,6 +181,36 @@ fn operand(rule: Rule, expression: &Expression, scope: &Scope) -> Result<Value, 
 /// A missing field within a list evaluates to none, which would merge different groups.
 fn is_incomplete(value: &Value) -> bool {
     value.is_null() || value.as_array().is_some_and(|items| items.iter().any(is_incomplete))
+}
+
+/// Whether a condition is false only because "10" is less than "9", and none less than anything.
+fn orders_other_types(condition: &Expression, scope: &Scope) -> bool {
+    let Ok(body) = Expression::parse("body").and_then(|it| it.evaluate(scope)) else {
+        return false;
+    };
+    let is_false = |none: i64| {
+        condition.evaluate(&scope.clone().with("body", as_numbers(&body, none))) == Ok(false.into())
+    };
+    condition.source().contains(['<', '>'])
+        && !condition.source().contains("none")
+        && !(is_false(i64::MIN) && is_false(i64::MAX))
+}
+
+fn as_numbers(value: &Value, none: i64) -> Value {
+    match value {
+        Value::Null => none.into(),
+        Value::String(text) if let Ok(number) = text.parse::<Number>() => number.into(),
+        Value::Array(items) => items.iter().map(|it| as_numbers(it, none)).collect(),
+        Value::Object(fields) => {
+            fields.iter().map(|(key, it)| (key, as_numbers(it, none))).collect()
+        }
+        other => other.clone(),
+    }
+}
+
+fn is_same(one: &Value, other: &Value) -> bool {
+    one == other
+        || one.is_number() && other.is_number() && !is_less(one, other) && !is_less(other, one)
 }
 
 fn is_less(one: &Value, other: &Value) -> bool {

@@ -40,7 +40,13 @@ pub(crate) fn tear(
     let write = match which {
         TornWrite::Last => writes.back(),
         _ if writes.is_empty() => None,
-        TornWrite::Random | TornWrite::Pages => writes.get(draw(writes.len() as u64) as usize),
+        TornWrite::Pages => {
+            // The kernel splits writes at pages, so a boundary may be at the end of one.
+            let has_boundary = |it: &&Range<u64>| it.start / PAGE < it.end.min(sizes.now) / PAGE;
+            let count = writes.iter().filter(has_boundary).count().max(1);
+            writes.iter().filter(has_boundary).nth(draw(count as u64) as usize)
+        }
+        TornWrite::Random => writes.get(draw(writes.len() as u64) as usize),
     }?;
     // What was truncated since cannot reach the disk any more.
     let write = Some(write.start..write.end.min(sizes.now)).filter(|write| !write.is_empty())?;
@@ -54,7 +60,7 @@ pub(crate) fn tear(
 /// Returns the pages up to a boundary within a write, if it has one. A file with `size` bytes on
 /// the disk grows without a gap.
 fn first_pages(write: &Range<u64>, size: u64, draw: Draw<'_>) -> Option<Range<u64>> {
-    let (first, last) = (write.start / PAGE, (write.end - 1) / PAGE);
+    let (first, last) = (write.start / PAGE, write.end / PAGE);
     (first < last).then(|| size.min(first * PAGE)..(first + 1 + draw(last - first)) * PAGE)
 }
 
@@ -122,7 +128,7 @@ mod tests {
 
     #[test]
     fn pages_survive_whole_and_without_a_gap() {
-        assert_eq!(first_pages(&(100..4096), 100, &mut |_| 0), None);
+        assert_eq!(first_pages(&(100..4095), 100, &mut |_| 0), None);
         assert_eq!(first_pages(&(8000..13000), 20000, &mut |_| 0), Some(4096..8192));
         assert_eq!(first_pages(&(8000..13000), 10, &mut |bound| bound - 1), Some(10..12288));
     }
@@ -135,5 +141,8 @@ mod tests {
         assert_eq!(torn(TornWrite::Last, &writes), Some(9..12));
         assert_eq!(torn(TornWrite::Random, &writes), Some(0..9));
         assert_eq!(torn(TornWrite::Last, &VecDeque::new()), None);
+        let (split, sizes) =
+            (VecDeque::from([0..4000, 4000..4096, 4096..4100]), Sizes { durable: 0, now: 4100 });
+        assert_eq!(tear(TornWrite::Pages, &split, sizes, &mut |_| 0).unwrap().1[0], 0..4096);
     }
 }

@@ -19,7 +19,13 @@ pub fn check_files(history: &History, missing: Vec<String>) -> CheckReport {
         CheckReport::new(NAME, Verdict::Unknown, format!("the history is incomplete: {missing}"))
     };
     if history.is_interrupted() && history.cut_off().is_none() {
-        return CheckReport::new(NAME, Verdict::Unknown, "the run was interrupted");
+        let problem = Note::Problem.lines(history).find_map(|event| FaultLine::of(event).what());
+        let problem = problem.map(|what| format!(": {what}")).unwrap_or_default();
+        return CheckReport::new(
+            NAME,
+            Verdict::Unknown,
+            format!("the run was interrupted{problem}"),
+        );
     }
     if let Some(missing) = history.missing_end() {
         return unfinished(&missing);

@@ -5,9 +5,11 @@ use std::path::PathBuf;
 
 use super::crash_points::CrashPoint;
 use super::findings::Findings;
-use super::record::{Ending, Header, Line, Outcome, Played, Purpose, Record, Suspicion};
+use super::needs::Needs;
+use super::record::{Ending, Header, Line, Outcome, Played, Purpose, Record, Sighting, Suspicion};
 use super::scenario::Family;
 use super::setup::CLIENT;
+use super::stalls::Stall;
 use super::timing::Timing;
 
 /// The most groups of suspicions, and of runs without a verdict, that are listed.
@@ -69,6 +71,8 @@ pub(super) struct Plays {
     pub(super) futile: u64,
     /// Whether a violation may have happened in it.
     pub(super) has_failed: bool,
+    /// The faults with which its cluster did not recover.
+    pub(super) outage: Option<Needs>,
     /// Why it was not complete the last time.
     pub(super) missed: Option<String>,
 }
@@ -110,6 +114,7 @@ impl State {
                         complete: 0,
                         futile: 0,
                         has_failed: false,
+                        outage: None,
                         missed: None,
                     };
                     self.scenarios.entry(name.clone()).or_insert(plays);
@@ -169,6 +174,24 @@ impl State {
         if !self.add_choices(record) {
             (0..record.scenarios.len()).for_each(|rule| self.add_played(record, rule));
         }
+        if record.violations.iter().any(|it| it.is_timeout) {
+            self.blame_outages();
+        }
+    }
+
+    /// Counts a scenario as played and failed once its outage has become a finding.
+    fn blame_outages(&mut self) {
+        let mut groups = self.findings.groups();
+        groups.retain(|it| it.stall() == Some(Stall::Outage) && it.is_reproduced());
+        for plays in self.scenarios.values_mut() {
+            if plays
+                .outage
+                .take_if(|needs| groups.iter().any(|it| it.needs.is_subset(needs)))
+                .is_some()
+            {
+                (plays.has_failed, plays.complete) = (true, plays.complete.max(1));
+            }
+        }
     }
 
     fn learn(&mut self, record: &Record) {
@@ -198,6 +221,12 @@ impl State {
         plays.tries += 1;
         plays.complete += u64::from(plays.missed.is_none());
         plays.futile += u64::from(played.stalled || played.missed.is_some());
+        let is_outage = |it: &&Sighting| {
+            Stall::of(&it.fingerprint) == Some(Stall::Outage) && it.rules == [rule]
+        };
+        if let Some(outage) = record.violations.iter().find(is_outage) {
+            plays.outage = Some(outage.needs.clone());
+        }
         let mut violations = record.violations.iter().filter(|it| !it.is_timeout);
         plays.has_failed |= violations.any(|it| it.rules.contains(&rule));
     }

@@ -30,6 +30,7 @@ pub use self::service::{Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
 pub use self::writes::{WriteCount, may_write};
 use crate::sabotage::Sabotage;
+use crate::sanitize::secrets;
 
 /// The problem of a run that gave up on its cluster.
 pub const STALLED: &str = "the healed cluster did not serve within `stall_limit`";
@@ -180,7 +181,8 @@ impl Recorder {
 
     /// Appends an event and returns its time. The time is read under the lock, so lines are in the
     /// order of their times.
-    pub fn record(&self, line: Line) -> Duration {
+    pub fn record(&self, mut line: Line) -> Duration {
+        secrets::mask_json(&mut line.value);
         let mut state = self.lock();
         let time = state.recorded_time(self.now());
         let (is_client, kind) = (line.process != Process::Nemesis, line.event_type);

@@ -4,6 +4,8 @@
 //! Characters that do not print are shown as JSON writes them (`\n`, `\u001b`), so text that is
 //! JSON already stays the same JSON.
 
+pub mod secrets;
+
 use std::fmt::{Display, Write};
 
 use serde::Serialize;
@@ -17,11 +19,16 @@ const COLOURS: [&str; 4] = ["\x1b[1;31m", "\x1b[1;32m", "\x1b[1;33m", "\x1b[0m"]
 
 /// Shows a foreign text on one line, shortened to [`CHARS_MAX`] characters.
 pub fn line(text: &dyn Display) -> String {
-    shortened(&text.to_string(), CHARS_MAX)
+    escaped(&text.to_string(), CHARS_MAX)
 }
 
-/// Shows a foreign text on one line. Characters beyond `chars_max` are only counted.
+/// Shows a foreign text on one line. Characters beyond `chars_max` are only counted. Secrets are
+/// masked first, because half of one could no longer be recognised.
 pub fn shortened(text: &str, chars_max: usize) -> String {
+    escaped(&secrets::masked(text), chars_max)
+}
+
+fn escaped(text: &str, chars_max: usize) -> String {
     let mut shown = String::new();
     let mut rest = text.chars();
     rest.by_ref().take(chars_max).for_each(|c| push(&mut shown, c));
@@ -37,9 +44,10 @@ pub fn shortened(text: &str, chars_max: usize) -> String {
 /// Shows a foreign text on one line. Of one that is too long, the middle is left out: a traceback
 /// ends with its reason.
 pub fn shortened_within(text: &str, chars_max: usize) -> String {
+    let text = &*secrets::masked(text);
     let count = text.chars().count();
     if count <= chars_max {
-        return shortened(text, chars_max);
+        return escaped(text, chars_max);
     }
     let first = chars_max / 4;
     let (mut beginning, mut end) = (String::new(), String::new());

@@ -1,0 +1,129 @@
+//! The secrets that this process knows, which are masked in what it records.
+//!
+//! They belong to the process like its environment: any thread may quote the output of a node.
+
+mod literals;
+mod pattern;
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+use checker::properties::evidence::NOT_UNDERSTOOD;
+use serde_json::Value;
+
+pub use self::literals::{has_private_key, literals, looks_secret, without_literals};
+pub use self::pattern::{BYTES_MAX, Pattern};
+
+/// What is shown in place of a secret.
+pub const MASK: &str = "***";
+/// Shorter values occur in any text.
+const CHARS_MIN: usize = 4;
+/// Shorter values may occur by chance.
+const DISTINCTIVE_CHARS_MIN: usize = 10;
+/// The longest name or number in a history that checks interpret.
+const NAME_CHARS_MAX: usize = 24;
+
+static KNOWN: RwLock<Known> = RwLock::new(Known { hidden: Vec::new(), variables: BTreeMap::new() });
+
+struct Known {
+    /// The longest value is first, because it may contain another.
+    hidden: Vec<(String, Pattern)>,
+    /// Overrides the environment, which a process with threads cannot change.
+    variables: BTreeMap<String, String>,
+}
+
+/// Masks a value from now on. Returns false if that could change a verdict: the value is very
+/// short, or a word of `configuration`, whose patterns must still match the logs.
+pub fn hide(value: &str, configuration: &str) -> bool {
+    let is_word = [configuration, NOT_UNDERSTOOD, "mismatch"].iter().any(|it| it.contains(value));
+    let Some(pattern) = Pattern::new(value).filter(|_| is_distinctive(value) || !is_word) else {
+        return false;
+    };
+    let hidden = &mut write().hidden;
+    if hidden.iter().all(|(known, _)| known != value) {
+        hidden.push((value.into(), pattern));
+        hidden.sort_by_key(|(value, _)| std::cmp::Reverse(value.len()));
+    }
+    true
+}
+
+/// Whether a text that contains the value does not do so by chance.
+pub fn is_distinctive(value: &str) -> bool {
+    value.len() >= DISTINCTIVE_CHARS_MIN
+}
+
+/// Replaces every hidden value by [`MASK`].
+pub fn masked(text: &str) -> Cow<'_, str> {
+    match masked_bytes(text.as_bytes()) {
+        Cow::Borrowed(_) => text.into(),
+        Cow::Owned(bytes) => String::from_utf8_lossy(&bytes).into_owned().into(),
+    }
+}
+
+/// The same for bytes. They stay borrowed if they contain no secret.
+pub fn masked_bytes(bytes: &[u8]) -> Cow<'_, [u8]> {
+    let mut bytes = Cow::Borrowed(bytes);
+    for (_, pattern) in &read().hidden {
+        if pattern.is_in(&bytes) {
+            bytes = pattern.replace(&bytes, MASK).into();
+        }
+    }
+    bytes
+}
+
+/// Masks the strings in a value of the history, except for names and numbers, which checks read.
+pub(crate) fn mask_json(value: &mut Value) {
+    let in_name = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
+    match value {
+        Value::String(text) if text.len() > NAME_CHARS_MAX || !text.chars().all(in_name) => {
+            if let Cow::Owned(masked) = masked(text) {
+                *text = masked;
+            }
+        }
+        Value::Array(items) => items.iter_mut().for_each(mask_json),
+        Value::Object(fields) => fields.values_mut().for_each(mask_json),
+        _ => {}
+    }
+}
+
+/// Sets the variable of a secret for this process and the runs that it starts.
+pub fn set_variable(name: &str, value: &str) {
+    write().variables.insert(name.into(), value.into());
+}
+
+/// Returns what [`set_variable`] has set.
+pub fn variables() -> BTreeMap<String, String> {
+    read().variables.clone()
+}
+
+fn read() -> RwLockReadGuard<'static, Known> {
+    KNOWN.read().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn write() -> RwLockWriteGuard<'static, Known> {
+    KNOWN.write().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::super::shortened;
+    use super::*;
+
+    #[test]
+    fn secret_is_masked_before_a_text_is_shortened() {
+        assert!(hide("Zebra-42", "") && hide("Zebra-42-and-more", "Zebra-42-and-more"));
+        assert_eq!(shortened("a Zebra-42-and-more", 6), "a ***");
+    }
+
+    #[test]
+    fn masking_leaves_what_checks_read() {
+        assert!(!hide("pw", "") && !hide("quorum", "exits: no quorum") && !hide("match", ""));
+        assert!(hide("starve", ""));
+        let mut value = json!({ "kind": "starve", "output": ["AUTH starve"] });
+        mask_json(&mut value);
+        assert_eq!(value, json!({ "kind": "starve", "output": ["AUTH ***"] }));
+    }
+}

@@ -102,7 +102,7 @@ pub struct HttpRequest {
     pub(super) auth: Option<BasicAuth>,
 }
 
-/// The settings for an https:// URL. Files are in PEM format, and relative to the system file.
+/// The settings for TLS. Files are in PEM format, and relative to the system file.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TlsSpec {
@@ -112,7 +112,7 @@ pub(super) struct TlsSpec {
     pub(super) certificate: Option<Template>,
     /// The private key of `certificate`.
     pub(super) key: Option<Template>,
-    /// The name that the server's certificate must have. Default: the host of the URL.
+    /// The name that the server's certificate must have. Default: the host that is contacted.
     pub(super) server_name: Option<Template>,
     /// `false` accepts any certificate of the server.
     pub(super) verify: Option<bool>,
@@ -203,7 +203,7 @@ impl HookRules {
 const REQUESTS: [&str; 5] = ["http", "command", "exec", "tcp", "log"];
 
 /// A part of a request that can be well-formed and still make no sense.
-trait Check: Sized {
+pub(super) trait Check: Sized {
     fn check(self) -> Result<Self, &'static str>;
 }
 

@@ -2,7 +2,7 @@
 //! answer.
 
 mod http;
-mod tls;
+pub(super) mod tls;
 
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -65,9 +65,21 @@ impl Requester {
         scope: &Scope,
         limit: Duration,
     ) -> Result<Scope, Unanswered> {
+        self.ask_for(request, scope, limit, false).await
+    }
+
+    /// The same, but if the caller `needs_body`, a response that may be truncated is none. One
+    /// that ends with its connection is complete only if the server has outlived that connection.
+    pub(crate) async fn ask_for(
+        &mut self,
+        request: &Request,
+        scope: &Scope,
+        limit: Duration,
+        needs_body: bool,
+    ) -> Result<Scope, Unanswered> {
         let deadline = Instant::now() + limit;
         match request {
-            Request::Http(http) => self.http.ask(http, scope, deadline).await,
+            Request::Http(http) => self.http.ask(http, scope, deadline, needs_body).await,
             Request::Command(command) => {
                 let command = arguments(command, scope).map_err(NotSent)?;
                 let running = self.launcher.start(&command, scope.text("here"));
@@ -76,7 +88,7 @@ impl Requester {
             Request::Exec(command) => {
                 outcome(self.launcher.exec(command, scope).map_err(NotSent)?, scope, deadline).await
             }
-            Request::Tcp(tcp) => exchange(tcp, scope, deadline).await,
+            Request::Tcp(tcp) => exchange(tcp, scope, deadline, needs_body).await,
             Request::Log(_) => Err(NotSent("a log answers no requests".into())),
         }
     }
@@ -157,19 +169,33 @@ async fn exchange(
     request: &TcpRequest,
     scope: &Scope,
     deadline: Instant,
+    needs_body: bool,
 ) -> Result<Scope, Unanswered> {
     let address = NODE_ADDRESS.render(scope).map_err(NotSent)?;
     let port = request.port.render(scope).map_err(NotSent)?;
     let send = request.send.as_ref().map(|send| send.render(scope)).transpose().map_err(NotSent)?;
-    let connected = within(deadline, TcpStream::connect(format!("{address}:{port}"))).await?;
+    let address = format!("{address}:{port}");
+    let connected = within(deadline, TcpStream::connect(&address)).await?;
     let mut stream = connected.map_err(|error| NotSent(error.to_string()))?;
     let Some(send) = send else { return Ok(scope.clone().with("output", "")) };
     let answer = async {
         stream.write_all(send.as_bytes()).await.map_err(|error| error.to_string())?;
-        read(Some(stream)).await
+        let output = read(Some(stream)).await?;
+        if needs_body && output.is_empty() && ping(&address).await.is_err() {
+            return Err("the server ended without a response".to_string());
+        }
+        Ok(output)
     };
     let answer = timeout_at(deadline, answer).await.map_err(|_| timed_out())?;
     Ok(scope.clone().with("output", answer.map_err(NoAnswer)?.trim()))
+}
+
+/// Waits until the server closes an empty connection. The kernel still completes connections while
+/// a process exits, but then resets them.
+async fn ping(address: &str) -> std::io::Result<()> {
+    let mut stream = TcpStream::connect(address).await?;
+    stream.shutdown().await?;
+    stream.read(&mut [0]).await.map(drop)
 }
 
 /// Reads to the end. More than [`ANSWER_BYTES_MAX`] is an error.

@@ -172,8 +172,8 @@ impl ClientSpec {
     /// Checks the settings that depend on the values of a workload.
     pub fn check(&self, scope: &Scope) -> Result<(), String> {
         match self {
-            Self::Redis(spec) => spec.settings(scope).map(drop),
-            Self::Postgres(spec) => spec.port(scope).and_then(|_| spec.isolation(scope)).map(drop),
+            Self::Redis(spec) => spec.check(scope),
+            Self::Postgres(spec) => spec.check(scope),
             Self::Mysql(spec) => spec.check(scope),
             Self::Requests(_) | Self::Bridge(_) => Ok(()),
         }

@@ -9,15 +9,16 @@ use async_trait::async_trait;
 use bytes::BytesMut;
 use checker::history::EventType;
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
-use faultline_spec::template::{Scope, Template};
+use faultline_spec::template::{Scope, Template, arguments};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use self::resp::{Command, Parser, Reply};
-use super::super::request::port;
+use super::super::request::{TlsSpec, port};
 use super::super::requester::NODE_ADDRESS;
+use super::super::requester::tls::Tls;
 use super::answer::{forbidden, succeeded};
 use super::session::Session;
 use super::wire::Wire;
@@ -31,6 +32,11 @@ pub struct RedisSpec {
     port: Option<Template>,
     /// How many replicas must have a change before it counts as done (`WAIT`).
     wait: Option<Template>,
+    /// The ACL user. Default: the default user.
+    user: Option<Template>,
+    /// Default empty, for a server without authentication.
+    password: Option<Template>,
+    tls: Option<Box<TlsSpec>>,
 }
 
 impl RedisSpec {
@@ -38,8 +44,22 @@ impl RedisSpec {
         self.port.as_ref().map_or(Ok(6379), |template| port(template, scope))
     }
 
+    pub(super) fn check(&self, scope: &Scope) -> Result<(), String> {
+        self.settings(scope)?;
+        self.login(scope)?;
+        Tls::to_node(self.tls.as_deref(), scope).map(drop)
+    }
+
+    /// Returns the command that authenticates a connection, if it needs one.
+    fn login(&self, scope: &Scope) -> Result<Option<Command>, String> {
+        let user = arguments(self.user.as_slice(), scope)?;
+        let password = arguments(self.password.as_slice(), scope)?.concat();
+        let is_needed = !user.is_empty() || !password.is_empty();
+        Ok(is_needed.then(|| Command::new("AUTH").args(user).arg(password)))
+    }
+
     /// Returns the address of a node, and for how many replicas to wait.
-    pub(super) fn settings(&self, scope: &Scope) -> Result<(String, u32), String> {
+    fn settings(&self, scope: &Scope) -> Result<(String, u32), String> {
         let render = |template: &Option<Template>, default: &str| {
             template.as_ref().map_or_else(|| Ok(default.to_string()), |text| text.render(scope))
         };
@@ -117,7 +137,17 @@ impl Session for RedisSession {
 
     async fn open(spec: &RedisSpec, scope: &Scope) -> Result<Self, String> {
         let (address, wait) = spec.settings(scope)?;
-        Ok(Self { wire: Wire::connect(&address).await?, wait })
+        let mut wire = Wire::connect(&address).await?;
+        if let Some(tls) = Tls::to_node(spec.tls.as_deref(), scope)? {
+            wire = wire.start_tls(&tls).await?;
+        }
+        let mut session = Self { wire, wait };
+        let Some(login) = spec.login(scope)? else { return Ok(session) };
+        match session.call(&login).await? {
+            Reply::Okay => Ok(session),
+            Reply::Error(error) => Err(format!("AUTH: {error}")),
+            other => Err(format!("AUTH: an unexpected reply: {other:?}")),
+        }
     }
 
     fn is_usable(&self) -> bool {
@@ -263,7 +293,7 @@ fn transaction(steps: &[Micro]) -> Command {
 
 fn classify(operation: &Operation, reply: Reply) -> Outcome {
     if let Reply::Error(error) = reply {
-        let is_refused = REFUSALS.contains(&error.split(' ').next().unwrap_or_default());
+        let is_refused = is_refusal(&operation.action, &error);
         let event_type = if is_refused { EventType::Fail } else { EventType::Info };
         return Outcome::unanswered(event_type, operation, error);
     }
@@ -312,6 +342,17 @@ fn classify(operation: &Operation, reply: Reply) -> Outcome {
         }
         _ => succeeded(operation, reply),
     }
+}
+
+/// Whether an error precedes every effect. A server may check memory and permissions at each write
+/// of a script, and undoes none.
+fn is_refusal(action: &Action, error: &str) -> bool {
+    let code = error.split(' ').next().unwrap_or_default();
+    let has_several_writes = matches!(
+        action,
+        Action::Transaction(_) | Action::Transfer { .. } | Action::Acquire(_) | Action::Receive(_)
+    );
+    REFUSALS.contains(&code) && !(has_several_writes && ["OOM", "NOPERM"].contains(&code))
 }
 
 /// Whether a reply has the type that Redis documents for the command. Other servers and proxies

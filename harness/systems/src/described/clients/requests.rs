@@ -1,7 +1,7 @@
 //! A client that performs each operation by one request, and a `cas` by revision by two.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -37,6 +37,9 @@ pub struct Rules {
     fail: Option<Expression>,
     /// The error message to record if the operation did not succeed.
     error: Option<Expression>,
+    /// Cached, because finding it out parses the expressions.
+    #[serde(skip)]
+    needs_body: OnceLock<bool>,
 }
 
 impl Rules {
@@ -57,6 +60,15 @@ impl Rules {
             true => Err(format!("`{operation}` needs `value`, its result")),
             false => Ok(()),
         }
+    }
+
+    /// Whether the outcome depends on the body of the response.
+    fn needs_body(&self) -> bool {
+        let rules = [&self.value, &self.revision, &self.mismatch, &self.fail];
+        let mut rules = rules.into_iter().flatten().chain([&self.ok]);
+        let uses_body =
+            |rule: &Expression| ["text", "body", "output"].iter().any(|it| rule.uses(it));
+        *self.needs_body.get_or_init(|| rules.any(uses_body))
     }
 
     fn classify(&self, operation: &Operation, scope: &Scope) -> Outcome {
@@ -137,7 +149,8 @@ impl<'a> RevisionRead<'a> {
         let not_sent = |why: String| {
             Outcome::unanswered(EventType::Fail, self.cas, format!("no revision: {why}"))
         };
-        let answer = requester.ask(&self.read.request, scope, limit).await;
+        let Asked { request, rules } = self.read;
+        let answer = requester.ask_for(request, scope, limit, rules.needs_body()).await;
         let answer = answer.map_err(|error| not_sent(error.to_string()))?;
         let action = Action::Read { missing: Value::Null };
         let read = Operation { key: self.cas.key.clone(), action };
@@ -181,7 +194,8 @@ impl RequestClient {
         deadline: Instant,
     ) -> Outcome {
         let limit = deadline.saturating_duration_since(Instant::now());
-        let (event_type, error) = match self.requester.ask(&asked.request, scope, limit).await {
+        let answer = self.requester.ask_for(&asked.request, scope, limit, asked.rules.needs_body());
+        let (event_type, error) = match answer.await {
             Ok(scope) => return asked.rules.classify(operation, &scope),
             Err(error @ Unanswered::NotSent(_)) => (EventType::Fail, error),
             Err(error @ Unanswered::NoAnswer(_)) => (EventType::Info, error),

@@ -1,6 +1,7 @@
 //! Performs operations on small servers and bridges that misbehave, and compares the outcomes.
 
 mod bridges;
+mod framing;
 mod https;
 mod ready_made;
 pub(super) mod real_server;
@@ -109,6 +110,8 @@ enum Reply {
     Garbage,
     /// An answer that breaks off.
     Half,
+    /// A body without a length.
+    Unframed(&'static str),
     Reset,
     Close,
     Silence,
@@ -147,6 +150,7 @@ async fn serve(
             Reply::AnswerAndClose(body) => (answer(200, body.len(), body), false),
             Reply::Garbage => ("what?\r\n\r\n".into(), true),
             Reply::Half => (answer(200, 100, "{"), false),
+            Reply::Unframed(body) => (format!("HTTP/1.0 200 X\r\n\r\n{body}"), false),
             Reply::Reset => return stream.set_zero_linger().unwrap(),
             Reply::Close => return,
             Reply::Silence => return std::future::pending().await,

@@ -3,13 +3,16 @@
 use bytes::BytesMut;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio_rustls::client::TlsStream;
+use tokio_util::either::Either;
 
 use super::super::requester::ANSWER_BYTES_MAX;
+use super::super::requester::tls::{Connector, Tls};
 
 /// A connection, and what was received over it and not yet parsed.
 #[derive(Debug)]
 pub(super) struct Wire {
-    stream: TcpStream,
+    stream: Either<TcpStream, Box<TlsStream<TcpStream>>>,
     received: BytesMut,
 }
 
@@ -18,17 +21,31 @@ impl Wire {
     pub(super) async fn connect(address: &str) -> Result<Self, String> {
         let stream = TcpStream::connect(address).await.map_err(|error| error.to_string())?;
         stream.set_nodelay(true).map_err(|error| error.to_string())?;
-        Ok(Self { stream, received: BytesMut::new() })
+        Ok(Self { stream: Either::Left(stream), received: BytesMut::new() })
+    }
+
+    /// Continues with TLS.
+    pub(super) async fn start_tls(self, tls: &Tls) -> Result<Self, String> {
+        let (Either::Left(stream), true) = (self.stream, self.received.is_empty()) else {
+            return Err("the server sent unexpected data before the TLS handshake".into());
+        };
+        let stream = Connector::default().handshake(stream, tls).await?;
+        Ok(Self { stream: Either::Right(Box::new(stream)), received: self.received })
     }
 
     /// Whether the next request can use the connection: it is open, and nothing arrived unasked.
     pub(super) fn is_usable(&self) -> bool {
         let is_silent = |error: std::io::Error| error.kind() == std::io::ErrorKind::WouldBlock;
-        self.received.is_empty() && self.stream.try_read(&mut [0]).is_err_and(is_silent)
+        let socket = match &self.stream {
+            Either::Left(socket) => socket,
+            Either::Right(tls) => tls.get_ref().0,
+        };
+        self.received.is_empty() && socket.try_read(&mut [0]).is_err_and(is_silent)
     }
 
     pub(super) async fn send(&mut self, request: &[u8]) -> Result<(), String> {
-        self.stream.write_all(request).await.map_err(|error| error.to_string())
+        self.stream.write_all(request).await.map_err(|error| error.to_string())?;
+        self.stream.flush().await.map_err(|error| error.to_string())
     }
 
     /// Reads until `parse` returns a whole answer, which it removes from the buffer.

@@ -5,13 +5,16 @@ use std::collections::BTreeMap;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use faultline_spec::template::{Scope, Template};
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::{Bytes, Incoming};
+use hyper::body::{Body, Bytes, Incoming};
 use hyper::client::conn::TrySendError;
 use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HOST, HeaderName, HeaderValue};
+use hyper::header::{
+    AUTHORIZATION, CONTENT_LENGTH, CONTENT_TYPE, HOST, HeaderName, HeaderValue, TRANSFER_ENCODING,
+};
 use hyper::http::uri::Authority;
-use hyper::{Response, Uri};
+use hyper::{Method, Response, Uri};
 use hyper_util::rt::TokioIo;
+use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
@@ -24,6 +27,11 @@ use super::tls::{Connector, Tls, rejection};
 use super::{ANSWER_BYTES_MAX, timed_out, within};
 
 type HttpMessage = hyper::Request<Full<Bytes>>;
+
+const TRUNCATED: &str = "the response may be truncated: it has no Content-Length, and the server \
+    then did not respond to `OPTIONS *`";
+const NO_CLOSE_NOTIFY: &str = "the response may be truncated: the server must send Content-Length, \
+    or end TLS with close_notify";
 
 /// Keeps one connection open to each server.
 #[derive(Debug, Default)]
@@ -58,13 +66,36 @@ impl HttpClient {
         request: &HttpRequest,
         scope: &Scope,
         deadline: Instant,
+        needs_body: bool,
     ) -> Result<Scope, Unanswered> {
         let (server, message) = rendered(request, scope).map_err(NotSent)?;
         let (connection, response) = self.send(&server, message, deadline).await?;
+        let (is_unframed, has_tls) = (is_unframed(&response), server.tls.is_some());
         let answer = timeout_at(deadline, received(response, scope)).await;
-        let answer = answer.map_err(|_| timed_out())?.map_err(NoAnswer)?;
-        self.idle.insert(server, connection);
+        let answer = answer.map_err(|_| timed_out())?.map_err(|error| {
+            NoAnswer(if is_unframed && has_tls {
+                format!("{NO_CLOSE_NOTIFY}: {error}")
+            } else {
+                error
+            })
+        })?;
+        if !is_unframed {
+            self.idle.insert(server, connection);
+        } else if needs_body && !has_tls && !is_json_document(&answer) {
+            self.ping(&server, deadline).await.map_err(|_| NoAnswer(TRUNCATED.into()))?;
+        }
         Ok(answer)
+    }
+
+    /// Waits for any response to the request that has no effect (RFC 9110, 9.3.7). A connection
+    /// alone proves nothing: proxies accept it, as does the kernel while a process exits.
+    async fn ping(&mut self, server: &Server, deadline: Instant) -> Result<(), Unanswered> {
+        let message = hyper::Request::options("*").header(HOST, &server.address);
+        let message = message.body(Full::default()).map_err(|error| NotSent(error.to_string()))?;
+        let (_connection, response) = self.send(server, message, deadline).await?;
+        // Otherwise the server would write to a closed connection.
+        let _ = timeout_at(deadline, received(response, &Scope::default())).await;
+        Ok(())
     }
 
     /// Sends a message once, and waits for the head of the response.
@@ -183,14 +214,25 @@ fn message(
 ) -> Result<HttpMessage, String> {
     let (body, content_type) = body(request, scope)?;
     let path = uri.path_and_query().map_or("/", |path| path.as_str());
+    let (user_info, host) = authority.as_str().rsplit_once('@').unzip();
+    let is_empty = body.is_empty();
     let mut message = hyper::Request::builder()
         .method(request.method.clone())
         .uri(path)
-        .header(HOST, authority.as_str())
+        .header(HOST, host.unwrap_or_else(|| authority.as_str()))
         .body(Full::new(Bytes::from(body)))
         .map_err(|error| error.to_string())?;
     if let Some(content_type) = content_type {
         message.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
+    }
+    // Hyper omits it, and some servers then respond with 411.
+    if is_empty && [Method::POST, Method::PUT, Method::PATCH].contains(&request.method) {
+        message.headers_mut().insert(CONTENT_LENGTH, 0.into());
+    }
+    if let Some(user_info) = user_info {
+        let (user, password) = user_info.split_once(':').unwrap_or((user_info, ""));
+        let decoded: Vec<_> = percent_decode_str(&format!("{user}:{password}")).collect();
+        message.headers_mut().insert(AUTHORIZATION, basic(&decoded));
     }
     if let Some(auth) = &request.auth {
         message.headers_mut().insert(AUTHORIZATION, credentials(auth, scope)?);
@@ -216,8 +258,12 @@ fn credentials(auth: &BasicAuth, scope: &Scope) -> Result<HeaderValue, String> {
         return Err("the `user` of `auth` cannot contain a colon".into());
     }
     let password = auth.password.as_ref().map(|password| password.render(scope)).transpose()?;
-    let encoded = BASE64_STANDARD.encode(format!("{user}:{}", password.unwrap_or_default()));
-    Ok(HeaderValue::from_str(&format!("Basic {encoded}")).expect("Base64 is printable"))
+    Ok(basic(format!("{user}:{}", password.unwrap_or_default()).as_bytes()))
+}
+
+fn basic(credentials: &[u8]) -> HeaderValue {
+    let encoded = BASE64_STANDARD.encode(credentials);
+    HeaderValue::from_str(&format!("Basic {encoded}")).expect("Base64 is printable")
 }
 
 /// Returns the body with its content type.
@@ -244,6 +290,18 @@ fn encoded(text: &str) -> String {
         byte => format!("%{byte:02X}"),
     };
     text.bytes().map(byte).collect()
+}
+
+/// Whether only the end of the connection ends the body (RFC 9112, 6.3).
+fn is_unframed(response: &Response<Incoming>) -> bool {
+    let coding = response.headers().get(TRANSFER_ENCODING).map(HeaderValue::as_bytes);
+    let is_chunked = coding.is_some_and(|it| it.to_ascii_lowercase().ends_with(b"chunked"));
+    response.body().size_hint().exact().is_none() && !is_chunked
+}
+
+/// Whether the body shows its own end.
+fn is_json_document(response: &Scope) -> bool {
+    response.value("body").is_some_and(|body| body.is_object() || body.is_array())
 }
 
 /// Reads the whole answer, so that the connection can be used again.

@@ -1,4 +1,4 @@
-//! TLS for HTTP requests.
+//! TLS for HTTP requests and the built-in clients.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -21,7 +21,8 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::super::request::TlsSpec;
+use super::super::request::{Check, TlsSpec};
+use super::NODE_ADDRESS;
 
 /// The largest file of certificates. Those of all public CAs take a quarter of a MiB.
 const FILE_MIB_MAX: u64 = 4;
@@ -39,7 +40,7 @@ static HOST_ROOTS: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
 
 /// A [`TlsSpec`] with its values filled in.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Tls {
+pub(in super::super) struct Tls {
     /// The name or address that the server's certificate must have.
     server_name: String,
     trust: Trust,
@@ -57,7 +58,7 @@ enum Trust {
 
 /// Makes handshakes, and keeps what it has read from files.
 #[derive(Debug, Default)]
-pub(super) struct Connector {
+pub(in super::super) struct Connector {
     configs: BTreeMap<Tls, Arc<ClientConfig>>,
 }
 
@@ -80,6 +81,15 @@ impl Tls {
         let identity = path(&spec.certificate)?.zip(path(&spec.key)?);
         let tls = Self { server_name, trust, identity };
         tls.name().map(|_| tls)
+    }
+
+    /// Fills in the values for a connection to the node of a scope, if it uses TLS.
+    pub(in super::super) fn to_node(
+        spec: Option<&TlsSpec>,
+        scope: &Scope,
+    ) -> Result<Option<Self>, String> {
+        let Some(spec) = spec else { return Ok(None) };
+        Self::new(&spec.clone().check()?, &NODE_ADDRESS.render(scope)?, scope).map(Some)
     }
 
     fn name(&self) -> Result<ServerName<'static>, String> {
@@ -107,7 +117,7 @@ impl Tls {
 }
 
 impl Connector {
-    pub(super) async fn handshake(
+    pub(in super::super) async fn handshake(
         &mut self,
         stream: TcpStream,
         tls: &Tls,

@@ -11,6 +11,7 @@ use mysql_common::packets::{
 use mysql_common::proto::codec::PacketCodec;
 
 use super::super::super::requester::ANSWER_BYTES_MAX;
+use super::super::super::requester::tls::Tls;
 use super::super::sql::{Failure, Row};
 use super::super::wire::Wire;
 
@@ -50,6 +51,10 @@ impl Connection {
         let mut codec = PacketCodec::default();
         codec.max_allowed_packet = ANSWER_BYTES_MAX;
         Ok(Self { wire, codec })
+    }
+
+    pub(super) async fn start_tls(self, tls: &Tls) -> Result<Self, Failure> {
+        Ok(Self { wire: self.wire.start_tls(tls).await.map_err(Failure::Lost)?, ..self })
     }
 
     /// Executes one statement.

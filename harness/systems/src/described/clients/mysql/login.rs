@@ -1,11 +1,13 @@
-//! The handshake and authentication of MySQL, without TLS.
+//! The handshake and authentication of MySQL.
 
 use mysql_common::auth::plugins::{AuthProc, ChallengeResponsePlugin, Context, Response};
+use mysql_common::constants::CapabilityFlags;
 use mysql_common::io::ParseBuf;
 use mysql_common::packets::{AuthPlugin, AuthSwitchRequest, HandshakePacket, HandshakeResponse};
 use mysql_common::proto::MySerialize;
 
 use super::super::super::requester::ANSWER_BYTES_MAX;
+use super::super::super::requester::tls::Tls;
 use super::super::sql::Failure;
 use super::connection::{CAPABILITIES, Connection, OK, malformed};
 
@@ -14,22 +16,25 @@ const MORE_DATA: u8 = 0x01;
 const SWITCH: u8 = 0xfe;
 /// The longest exchange has a switch, a cache miss, the public key and the result.
 const ROUNDS_MAX: usize = 4;
+/// The request for TLS is the beginning of the response to the greeting, up to the user name.
+const TLS_REQUEST_BYTES: usize = 32;
 
 pub(super) struct Account {
     pub(super) user: String,
     pub(super) password: String,
+    pub(super) tls: Option<Tls>,
 }
 
 /// An authentication by one plugin.
 struct Exchange<'a> {
     plugin: AuthProc,
-    password: &'a str,
+    account: &'a Account,
     nonce: Vec<u8>,
 }
 
 /// What a plugin needs to know.
 struct Secrets<'a> {
-    password: &'a str,
+    account: &'a Account,
     nonce: &'a [u8],
 }
 
@@ -37,6 +42,10 @@ struct Secrets<'a> {
 pub(super) async fn log_in(address: &str, account: &Account) -> Result<Connection, Failure> {
     let mut connection = Connection::connect(address).await?;
     let (mut exchange, response) = greet(&connection.receive().await?, account)?;
+    if let Some(tls) = &account.tls {
+        connection.send(&response[..TLS_REQUEST_BYTES]).await?;
+        connection = connection.start_tls(tls).await?;
+    }
     connection.send(&response).await?;
     for _ in 0..ROUNDS_MAX {
         let packet = connection.receive().await?;
@@ -71,13 +80,24 @@ fn greet<'a>(greeting: &[u8], account: &'a Account) -> Result<(Exchange<'a>, Vec
         Some(account.user.as_bytes()),
         None::<&[u8]>,
         Some(plugin),
-        CAPABILITIES,
+        capabilities(&greeting, account)?,
         None,
         ANSWER_BYTES_MAX as u32,
     );
     let mut packet = Vec::new();
     response.serialize(&mut packet);
     Ok((exchange, packet))
+}
+
+fn capabilities(
+    greeting: &HandshakePacket<'_>,
+    account: &Account,
+) -> Result<CapabilityFlags, Failure> {
+    match (&account.tls, greeting.capabilities().contains(CapabilityFlags::CLIENT_SSL)) {
+        (None, _) => Ok(CAPABILITIES),
+        (Some(_), true) => Ok(CAPABILITIES | CapabilityFlags::CLIENT_SSL),
+        (Some(_), false) => Err(Failure::Lost("the server does not offer TLS".into())),
+    }
 }
 
 fn is_supported(plugin: &AuthPlugin<'_>) -> bool {
@@ -87,7 +107,7 @@ fn is_supported(plugin: &AuthPlugin<'_>) -> bool {
 impl<'a> Exchange<'a> {
     fn new(plugin: &AuthPlugin<'_>, account: &'a Account, nonce: Vec<u8>) -> Result<Self, Failure> {
         match plugin.init().ok().filter(|_| is_supported(plugin)) {
-            Some(plugin) => Ok(Self { plugin, password: &account.password, nonce }),
+            Some(plugin) => Ok(Self { plugin, account, nonce }),
             None => Err(Failure::Lost(format!(
                 "the server wants the authentication plugin {}; give the user \
                  mysql_native_password or caching_sha2_password",
@@ -97,14 +117,14 @@ impl<'a> Exchange<'a> {
     }
 
     fn respond(&mut self, challenge: &[u8]) -> Result<Response, Failure> {
-        let secrets = Secrets { password: self.password, nonce: &self.nonce };
+        let secrets = Secrets { account: self.account, nonce: &self.nonce };
         self.plugin.run(secrets, challenge).map_err(malformed)
     }
 }
 
 impl Context for Secrets<'_> {
     fn pass(&self) -> &[u8] {
-        self.password.as_bytes()
+        self.account.password.as_bytes()
     }
 
     fn scramble(&self) -> &[u8] {
@@ -116,7 +136,7 @@ impl Context for Secrets<'_> {
     }
 
     fn is_tls_transport(&self) -> bool {
-        false
+        self.account.tls.is_some()
     }
 
     // The plugin then asks the server for it.

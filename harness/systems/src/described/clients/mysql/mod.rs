@@ -24,8 +24,9 @@ use tokio::time::Instant;
 
 use self::connection::Connection;
 use self::login::{Account, log_in};
-use super::super::request::port;
+use super::super::request::{TlsSpec, port};
 use super::super::requester::NODE_ADDRESS;
+use super::super::requester::tls::Tls;
 use super::answer::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::{self, Done, Failure, Transaction};
@@ -43,6 +44,7 @@ pub struct MysqlSpec {
     user: Option<Template>,
     /// Default empty.
     password: Option<Template>,
+    tls: Option<TlsSpec>,
     /// Default `faultline`. It is created if it is missing.
     database: Option<Template>,
     /// Statements for each new connection, such as `SET wsrep_sync_wait = 1`.
@@ -68,9 +70,8 @@ const ISOLATION_LEVELS: [&str; 4] =
 const MODES: &str = "set autocommit = 0, \
     sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_BACKSLASH_ESCAPES'";
 
-/// The only error of COMMIT that promises a rollback: a deadlock, or a failed certification in
-/// Galera. A node that loses its quorum or is interrupted reports others, such as 1047, 1180, 1205,
-/// 1317 and 1927, and the transaction may have reached its peers by then.
+/// The only error of COMMIT after which the connection is kept. Not even this one promises a
+/// rollback: Galera also reports it for a transaction that its peers commit during a partition.
 const DEADLOCK: &str = "1213";
 
 impl MysqlSpec {
@@ -95,7 +96,7 @@ impl MysqlSpec {
         Ok(Settings {
             port: self.port(scope)?,
             isolation: isolation.replace('-', " "),
-            account: Account { user, password },
+            account: Account { user, password, tls: Tls::to_node(self.tls.as_ref(), scope)? },
             database: text(&self.database, "faultline")?,
             session: arguments(&self.session, scope)?,
         })
@@ -107,7 +108,7 @@ pub(super) struct MysqlSession {
     connection: Connection,
     /// Whether transactions read lists, and not registers.
     has_lists: bool,
-    /// Whether a COMMIT was sent and its outcome is unknown.
+    /// Whether the COMMIT of the current operation was sent.
     is_committing: bool,
 }
 
@@ -132,11 +133,14 @@ impl Session for MysqlSession {
     }
 
     async fn perform(&mut self, operation: &Operation, _: Instant) -> Result<Outcome, String> {
+        self.is_committing = false;
         let outcome = match self.execute(operation).await {
             Ok(Done::Returned(value)) => match self.commit().await {
                 Ok(()) => return Ok(succeeded(operation, value)),
-                Err(failure) if self.is_committing => return Err(format!("COMMIT: {failure}")),
-                Err(failure) => aborted(operation, format!("COMMIT: {failure}")),
+                Err(failure) if failure.has_code(DEADLOCK) => {
+                    Outcome::unanswered(EventType::Info, operation, format!("COMMIT: {failure}"))
+                }
+                Err(failure) => return Err(format!("COMMIT: {failure}")),
             },
             Ok(Done::Forbidden(why)) => forbidden(operation, why),
             Err(Failure::Lost(error)) => return Err(error),
@@ -161,9 +165,7 @@ impl MysqlSession {
 
     async fn commit(&mut self) -> Result<(), Failure> {
         self.is_committing = true;
-        let committed = self.connection.query("commit").await.map(drop);
-        self.is_committing = committed.as_ref().is_err_and(|failure| !failure.has_code(DEADLOCK));
-        committed
+        self.connection.query("commit").await.map(drop)
     }
 }
 

@@ -9,6 +9,7 @@ use postgres_protocol::message::backend::{DataRowBody, ErrorFields, Header, Mess
 use postgres_protocol::message::frontend;
 
 use super::super::super::requester::ANSWER_BYTES_MAX;
+use super::super::super::requester::tls::Tls;
 use super::super::sql::{Failure, Row};
 use super::super::wire::Wire;
 
@@ -29,20 +30,30 @@ pub(super) struct Answer {
 }
 
 impl Connection {
-    pub(super) async fn open(address: &str, user: &str, database: &str) -> Result<Self, Failure> {
-        let wire = Wire::connect(address).await.map_err(Failure::Lost)?;
-        let mut connection = Self { wire };
-        let parameters = [
-            ("user", user),
-            ("database", database),
-            ("application_name", "faultline"),
-            // In a small table, a scan would make every transaction depend on every other. And
-            // only a warning tells that a commit has not reached its synchronous standby.
-            ("options", "-c enable_seqscan=off -c client_min_messages=warning"),
-        ];
-        connection.send(|buffer| frontend::startup_message(parameters, buffer)).await?;
-        connection.answer().await?;
-        Ok(connection)
+    pub(super) async fn connect(address: &str, tls: Option<&Tls>) -> Result<Self, String> {
+        let mut wire = Wire::connect(address).await?;
+        let Some(tls) = tls else { return Ok(Self { wire }) };
+        let mut request = BytesMut::new();
+        frontend::ssl_request(&mut request);
+        wire.send(&request).await?;
+        match wire.receive(|received| Ok(Some(received.split_to(1)[0]))).await? {
+            b'S' => Ok(Self { wire: wire.start_tls(tls).await? }),
+            _ => Err("the server does not offer TLS".into()),
+        }
+    }
+
+    /// Reads a message of the authentication, which any error ends.
+    pub(super) async fn challenge(&mut self) -> Result<Message, Failure> {
+        loop {
+            match self.wire.receive(parse).await.map_err(Failure::Lost)? {
+                Message::NoticeResponse(_) => {}
+                Message::ErrorResponse(error) => {
+                    let Report { code, message, .. } = Report::of(error.fields())?;
+                    return Err(Failure::Lost(format!("{message} ({code})")));
+                }
+                message => return Ok(message),
+            }
+        }
     }
 
     pub(super) fn is_usable(&self) -> bool {
@@ -55,7 +66,7 @@ impl Connection {
         self.answer().await
     }
 
-    async fn send(
+    pub(super) async fn send(
         &mut self,
         write: impl FnOnce(&mut BytesMut) -> std::io::Result<()>,
     ) -> Result<(), Failure> {
@@ -65,7 +76,7 @@ impl Connection {
     }
 
     /// Reads messages until the server is ready for the next query.
-    async fn answer(&mut self) -> Result<Answer, Failure> {
+    pub(super) async fn answer(&mut self) -> Result<Answer, Failure> {
         let (mut answer, mut refused) = (Answer::default(), None);
         loop {
             let message = self.wire.receive(parse).await;
@@ -92,12 +103,6 @@ impl Connection {
                     if severity == "WARNING" {
                         answer.warning = Some(format!("{code}: {message}"));
                     }
-                }
-                Message::AuthenticationCleartextPassword
-                | Message::AuthenticationMd5Password(_)
-                | Message::AuthenticationSasl(_) => {
-                    let what = "the server wants a password; let pg_hba.conf trust the clients";
-                    return Err(Failure::Lost(what.into()));
                 }
                 _ => {}
             }

@@ -6,13 +6,14 @@
 
 mod connection;
 mod dialect;
+mod login;
 #[cfg(test)]
 mod tests;
 
 use async_trait::async_trait;
 use checker::history::EventType;
 use faultline_spec::plan::Operation;
-use faultline_spec::template::{Scope, Template};
+use faultline_spec::template::{Scope, Template, arguments};
 use faultline_spec::workload::ObjectKind;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -20,8 +21,10 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use self::connection::{Answer, Connection};
-use super::super::request::port;
+use self::login::{Account, log_in};
+use super::super::request::{TlsSpec, port};
 use super::super::requester::NODE_ADDRESS;
+use super::super::requester::tls::Tls;
 use super::answer::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::Done::{self, Forbidden, Returned};
@@ -39,6 +42,9 @@ pub struct PostgresSpec {
     user: Template,
     #[serde(default = "postgres")]
     database: Template,
+    /// Default empty, for a server that trusts its clients.
+    password: Option<Template>,
+    tls: Option<Box<TlsSpec>>,
 }
 
 fn postgres() -> Template {
@@ -50,8 +56,23 @@ impl PostgresSpec {
         self.port.as_ref().map_or(Ok(5432), |template| port(template, scope))
     }
 
+    pub(super) fn check(&self, scope: &Scope) -> Result<(), String> {
+        self.port(scope)?;
+        self.isolation(scope)?;
+        self.account(scope).map(drop)
+    }
+
+    fn account(&self, scope: &Scope) -> Result<Account, String> {
+        Ok(Account {
+            user: self.user.render(scope)?,
+            password: arguments(self.password.as_slice(), scope)?.concat(),
+            database: self.database.render(scope)?,
+            tls: Tls::to_node(self.tls.as_deref(), scope)?,
+        })
+    }
+
     /// Returns the isolation level in SQL.
-    pub(super) fn isolation(&self, scope: &Scope) -> Result<&'static str, String> {
+    fn isolation(&self, scope: &Scope) -> Result<&'static str, String> {
         match self.isolation.render(scope)?.as_str() {
             "read-committed" => Ok("read committed"),
             "repeatable-read" => Ok("repeatable read"),
@@ -94,10 +115,10 @@ impl Session for PostgresSession {
 
     async fn open((spec, kind): &Self::Spec, scope: &Scope) -> Result<Self, String> {
         let address = format!("{}:{}", NODE_ADDRESS.render(scope)?, spec.port(scope)?);
-        let (user, database) = (spec.user.render(scope)?, spec.database.render(scope)?);
+        let account = spec.account(scope)?;
         let isolation = spec.isolation(scope)?;
         let opened = async {
-            let mut connection = Connection::open(&address, &user, &database).await?;
+            let mut connection = log_in(&address, &account).await?;
             // A standby refuses to create what is there already.
             let last = connection.query("select to_regclass('faultline_messages')").await?;
             if text(&last).is_none() {

@@ -8,7 +8,7 @@ use checker::history::EventType::{Fail, Info, Ok as Success};
 use faultline_spec::plan::Action;
 use serde_json::json;
 
-use super::super::tests::real_server::RealServer;
+use super::super::tests::real_server::{Certificate, RealServer};
 use super::super::tests::sql::expect_every_operation;
 use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 use super::*;
@@ -20,10 +20,12 @@ fn client(port: u16, kind: ObjectKind, isolation: &str) -> Bed {
 
 /// Opens a connection for an operator.
 async fn operator(server: &RealServer) -> Connection {
+    let (user, database) = ("postgres".into(), "postgres".into());
+    let account = Account { user, database, password: String::new(), tls: None };
     loop {
         // The server listens before it lets anybody in.
         let address = format!("127.0.0.1:{}", server.port);
-        match Connection::open(&address, "postgres", "postgres").await {
+        match log_in(&address, &account).await {
             Ok(connection) => return connection,
             Err(_) => tokio::time::sleep(Duration::from_millis(20)).await,
         }
@@ -141,4 +143,33 @@ async fn commit_that_answers_rollback_is_a_failure() {
     let operation = Operation::on("k", Action::Write(1));
     let outcome = session.commit(&operation, Value::Null).await.unwrap();
     check(&outcome, Fail, "COMMIT answered ROLLBACK");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn client_logs_in_by_each_password_method_and_over_tls() {
+    let Some((server, pem)) = RealServer::postgres().zip(Certificate::new()) else { return };
+    let mut operator = operator(&server).await;
+    let accounts = format!(
+        "create user scram superuser password 'sesame'; create user plain superuser \
+         password 'sesame'; set password_encryption = md5; create user old superuser \
+         password 'sesame'; copy (values ('hostssl all plain all password'), \
+         ('host all scram,old all md5')) to program \
+         'cat >pg_hba.conf; install -m 600 {0} server.key; cp {0} server.crt'",
+        pem.path
+    );
+    operator.query(&accounts).await.unwrap();
+    configure(&mut operator, "ssl = on").await;
+    for (keys, event_type, error) in [
+        ("user: scram, password: sesame", Success, ""),
+        ("user: old, password: sesame", Success, ""),
+        ("user: plain, password: sesame, tls: { verify: false }", Success, ""),
+        ("user: scram, password: sesame, tls: { verify: false }", Success, ""),
+        ("user: scram, password: barley", Fail, "28P01"),
+        ("user: scram", Fail, "the server wants a `password`"),
+    ] {
+        let yaml =
+            format!("postgres: {{ port: {}, isolation: serializable, {keys} }}", server.port);
+        let outcome = Bed::new(&yaml, server.port).perform(Action::Write(1), LONG).await;
+        check(&outcome, event_type, error);
+    }
 }

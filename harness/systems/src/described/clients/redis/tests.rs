@@ -10,7 +10,7 @@ use checker::history::EventType::{Fail, Info, Ok as Success};
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro};
 use serde_json::{Value, json};
 
-use super::super::tests::real_server::RealServer;
+use super::super::tests::real_server::{Certificate, RealServer, free_port};
 use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 
 fn client(port: u16) -> Bed {
@@ -200,4 +200,25 @@ async fn large_sets_of_redis_are_read_whole() {
     let read = Action::Read { missing: json!([]) };
     let outcome = client(server.port).perform_on("large", read, LONG).await;
     assert_eq!(outcome.value.as_array().map(Vec::len), Some(elements.len()), "{:?}", outcome.error);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn client_logs_in_with_a_password_and_over_tls() {
+    let Some(pem) = Certificate::new() else { return };
+    let (tls_port, file) = (free_port(), &pem.path);
+    let arguments = format!(
+        "--requirepass sesame --user app on >other ~* +@all --tls-port {tls_port} \
+         --tls-cert-file {file} --tls-key-file {file} --tls-auth-clients no"
+    );
+    let Some(server) = RealServer::redis(&Vec::from_iter(arguments.split(' '))) else { return };
+    for (port, keys, event_type, error) in [
+        (server.port, "password: sesame", Success, ""),
+        (server.port, "user: app, password: other", Success, ""),
+        (server.port, "password: barley", Fail, "not sent: AUTH: WRONGPASS"),
+        (server.port, "password: ''", Fail, "NOAUTH"),
+        (tls_port, "password: sesame, tls: { verify: false }", Success, ""),
+    ] {
+        let mut client = Bed::new(&format!("redis: {{ port: {port}, {keys} }}"), port);
+        check(&client.perform(Action::Write(1), LONG).await, event_type, error);
+    }
 }

@@ -144,6 +144,24 @@ impl Drop for RealServer {
     }
 }
 
+/// A self-signed certificate for 127.0.0.1 and its key, in one file that any user can read.
+pub(in super::super) struct Certificate {
+    pub(in super::super) path: String,
+    _directory: tempfile::TempDir,
+}
+
+impl Certificate {
+    pub(in super::super) fn new() -> Option<Self> {
+        let directory = installed("openssl").then(|| tempfile::tempdir().unwrap())?;
+        let script = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 \
+            -subj /CN=db -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:false \
+            -config /dev/null -keyout key -out crt; cat key crt >db.pem; chmod -R a+rX .";
+        let made = Command::new("sh").args(["-ec", script]).current_dir(&directory).output();
+        assert!(made.as_ref().unwrap().status.success(), "{made:?}");
+        Some(Self { path: format!("{}/db.pem", directory.path().display()), _directory: directory })
+    }
+}
+
 /// Returns the directory of PostgreSQL's programs. Debian does not put it on the PATH.
 fn postgres_programs() -> Option<PathBuf> {
     let has_it = |directory: &PathBuf| directory.join("postgres").exists();

@@ -31,7 +31,7 @@ async fn node(port: u16, peer: Option<u16>) -> Option<RealServer> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn failed_certification_is_a_failure_and_a_lost_quorum_is_unknown() {
+async fn every_error_of_a_commit_is_unknown() {
     if !std::path::Path::new(PROVIDER).exists() {
         return skip_without("galera-4");
     }
@@ -46,7 +46,8 @@ async fn failed_certification_is_a_failure_and_a_lost_quorum_is_unknown() {
     let write = Action::Write;
     let both = tokio::join!(near.perform_on("a", write(1), LONG), far.perform(write(1), LONG));
     for outcome in [both.0, both.1].iter().filter(|outcome| outcome.event_type != Success) {
-        check(outcome, Fail, "1213");
+        let is_commit = outcome.error.as_ref().is_some_and(|error| error.contains("COMMIT"));
+        check(outcome, if is_commit { Info } else { Fail }, "1213");
     }
 
     check(&near.perform_on("a", write(2), LONG).await, Success, "");
@@ -59,7 +60,7 @@ async fn failed_certification_is_a_failure_and_a_lost_quorum_is_unknown() {
         executing(&mut pauser, "commit").await;
         pauser.query("backup stage end").await.unwrap();
     });
-    check(&outcome, Fail, "COMMIT: 1213");
+    check(&outcome, Info, "COMMIT: 1213");
     let keys = "isolation: repeatable-read, session: [set wsrep_sync_wait = 1]";
     for node in [&first, &second] {
         let outcome = client_with(node, ObjectKind::Register, keys).perform(read(), LONG).await;

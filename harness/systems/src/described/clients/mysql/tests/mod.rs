@@ -10,7 +10,7 @@ use faultline_spec::plan::{Action, Micro};
 use serde_json::{Value, json};
 
 use super::super::sql::Dialect;
-use super::super::tests::real_server::RealServer;
+use super::super::tests::real_server::{Certificate, RealServer};
 use super::super::tests::sql::expect_every_operation;
 use super::super::tests::{Bed, LONG, SHORT, check, expect_a_broker, read};
 use super::*;
@@ -29,7 +29,7 @@ fn client(server: &RealServer, kind: ObjectKind) -> Bed {
 
 /// Opens a connection for an operator, and executes statements.
 async fn operator(server: &RealServer, statements: &[&str]) -> Connection {
-    let root = Account { user: "root".into(), password: String::new() };
+    let root = Account { user: "root".into(), password: String::new(), tls: None };
     let mut operator = log_in(&format!("127.0.0.1:{}", server.port), &root).await.unwrap();
     for statement in statements {
         operator.query(statement).await.unwrap();
@@ -106,8 +106,13 @@ async fn isolation_level_and_session_statements_decide_whether_an_update_is_lost
 
 #[tokio::test(flavor = "multi_thread")]
 async fn client_logs_in_with_a_password_or_says_why_it_cannot() {
-    let Some(server) = RealServer::mariadb(&["--plugin-load-add=auth_ed25519"]) else { return };
+    let Some(pem) = Certificate::new() else { return };
+    let [certificate, key] = ["cert", "key"].map(|name| format!("--ssl-{name}={}", pem.path));
+    let arguments = ["--plugin-load-add=auth_ed25519", &certificate, &key];
+    let Some(server) = RealServer::mariadb(&arguments) else { return };
+    let with_tls = format!("user: safe, password: sesame, tls: {{ ca: {} }}", pem.path);
     let accounts = [
+        "grant all on *.* to safe@'127.0.0.1' identified by 'sesame' require ssl",
         "grant all on `my-db`.* to app@'127.0.0.1' identified by 'sesame'",
         // The server tries the first plugin, and then asks the client to switch.
         "grant all on *.* to second@'127.0.0.1' identified via unix_socket \
@@ -117,6 +122,9 @@ async fn client_logs_in_with_a_password_or_says_why_it_cannot() {
     operator(&server, &accounts).await;
     for (keys, event_type, error) in [
         ("user: app, password: sesame, database: my-db", Success, ""),
+        (&with_tls, Success, ""),
+        ("user: safe, password: sesame", Fail, "not sent: 1045: Access denied"),
+        ("user: safe, password: sesame, tls: {}", Fail, "set `tls.ca`"),
         ("user: second, password: sesame", Success, ""),
         ("user: app, password: barley, database: my-db", Fail, "not sent: 1045: Access denied"),
         ("user: app, password: sesame", Fail, "not sent: 1044: Access denied"),

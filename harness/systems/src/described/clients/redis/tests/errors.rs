@@ -111,3 +111,10 @@ fn reply_of_another_type_is_no_success() {
         check(&classify(&Operation::on("k", action), reply), Info, "an unexpected reply");
     }
 }
+
+#[test]
+fn script_may_run_out_of_memory_between_two_writes() {
+    let transfer = Operation::on("k", Action::Transfer { from: 0, to: 1, amount: 3 });
+    check(&classify(&transfer, Reply::Error("OOM no memory".into())), Info, "OOM");
+    check(&classify(&transfer, Reply::Error("READONLY replica".into())), Fail, "READONLY");
+}

@@ -15,7 +15,7 @@ mod store;
 mod tests;
 mod unpack;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
 use faultline_base::sanitize;
@@ -79,4 +79,10 @@ impl Cache {
 /// Checks the syntax of a reference.
 pub fn check_reference(reference: &str) -> Result<(), String> {
     Reference::parse(reference).map(drop)
+}
+
+/// Returns the archive or directory that a reference names, if it is local.
+pub fn local_path(reference: &str) -> Option<PathBuf> {
+    let Ok(Reference::Local(_, path, _)) = Reference::parse(reference) else { return None };
+    Some(path)
 }

@@ -8,10 +8,11 @@ use checker::verdict::{ExitCode, Judgement};
 use clap::Args;
 use faultline_base::console::{err, out};
 use faultline_base::run_directory::RunInfo;
-use faultline_base::sanitize;
+use faultline_base::sanitize::{self, secrets};
 use faultline_results::bundle::{About, Bundle, Repetition, SYSTEM, bundled_run, refuse_links};
 use faultline_search::explore::Finding;
 use faultline_search::shrink::{Case, Failure, Found, Rate, Shrinker, wanted};
+use faultline_spec::workload::Workload;
 use faultline_systems::described::file::SystemFile;
 use serde_json::json;
 use tempfile::TempDir;
@@ -28,7 +29,7 @@ use super::{Exit, failure, run_failed, usage};
 #[derive(Debug, Args)]
 #[command(
     after_help = "Exit codes: 0 written, 2 bad usage or a run without a violation, 3 written, but \
-        the violation did not reproduce, 4 it could not be written"
+        it did not run or reproduce the violation, 4 it could not be written"
 )]
 pub(super) struct BundleArguments {
     /// The directory of a run with a violation
@@ -136,7 +137,11 @@ impl<'a> Request<'a> {
                  which an existing cluster does not allow"
             );
         }
-        let may_run = is_known && arguments.tries > 0 && !exists_once;
+        let secrets = if is_known { read_secrets(&recording.workload) } else { Ok(()) };
+        if let (Err(error), 1..) = (&secrets, arguments.tries) {
+            err!("faultline: not running anything: {}", sanitize::line(&format!("{error:#}")));
+        }
+        let may_run = is_known && arguments.tries > 0 && !exists_once && secrets.is_ok();
         Ok(Self { arguments, recording, violations, may_run, measured: None })
     }
 
@@ -152,18 +157,13 @@ impl<'a> Request<'a> {
             object.map_or("", |object| &object.text),
             &workload.text,
         ];
-        let words = words.concat();
+        let words = words.join("\n");
         let mut bundle = Bundle::new(place.path(), &words);
         if !info.images.is_empty() {
             bundle.keep_image_paths();
         }
-        let system = match self.recording.copy_system(&place.path().join("system"))? {
-            Some(_) => Some(bundle.add_system(&place.path().join("system"))?),
-            None => None,
-        };
-        if let Some(file) = SystemFile::of(&workload.system) {
-            bundle.note_missing(file.companions(&workload.text, &file.folder));
-        }
+        let system =
+            system.map(|file| self.add_system(&mut bundle, file, place.path())).transpose()?;
         let binaries = Some(&self.arguments.binaries).filter(|_| self.may_run);
         let violations = self.violations.clone();
         let failure = match failure::read(&self.recording, violations, system.as_deref(), binaries)
@@ -192,10 +192,53 @@ impl<'a> Request<'a> {
         bundle.add_texts(&about, &repetition, &recorded)?;
         let file = format!("{name}.tar.gz");
         let file = self.arguments.output.clone().unwrap_or_else(|| file.into());
+        for place in bundle.suspicious().iter().map(|place| sanitize::line(place)) {
+            err!(
+                "faultline: warning: the bundle contains what looks like a secret in {place} \
+                 (docs/system-files.md#secrets)"
+            );
+        }
         bundle.pack(&name, &info.started, &file)?;
         written(&bundle, &file, &evidence);
         let came_back = evidence.rate.is_none_or(|rate| rate.hits > 0);
-        Ok(if came_back { ExitCode::Valid } else { ExitCode::Undecided })
+        Ok(if came_back && self.runs(&bundle, &repetition)? {
+            ExitCode::Valid
+        } else {
+            ExitCode::Undecided
+        })
+    }
+
+    /// Adds the system file with its files. Returns the copy for further runs.
+    fn add_system(
+        &self,
+        bundle: &mut Bundle,
+        file: &SystemFile,
+        place: &Path,
+    ) -> anyhow::Result<PathBuf> {
+        let (recording, copies) = (&self.recording, place.join("system"));
+        let omitted = recording.copy_system(file, &copies)?;
+        let bundled = bundle.add_system(&copies)?;
+        let original = |name: &str| recording.original(file, Path::new(name));
+        bundle.add_needs(&recording.workload.system, omitted, original);
+        if self.may_run { bundle.runnable_system() } else { Ok(bundled) }
+    }
+
+    /// Tries the finished bundle, if that is allowed and it depends on files.
+    fn runs(&self, bundle: &Bundle, repetition: &Repetition) -> anyhow::Result<bool> {
+        if !self.may_run || self.recording.workload.system.is_reference() {
+            return Ok(true);
+        }
+        let error = bundle.try_out(repetition)?;
+        match &error {
+            Some(error) => {
+                err!("faultline: the bundle does not run in an empty directory: {error}")
+            }
+            None if self.arguments.printed.is_verbose() => {
+                err!("faultline: the bundle runs in an empty directory, with an empty cache");
+            }
+            None => {}
+        }
+        Ok(error.is_none())
     }
 
     /// Looks for the best evidence: a run of the smallest workload, or else the run itself.
@@ -248,6 +291,8 @@ impl<'a> Request<'a> {
             "runs": evidence.rate.map(|rate| rate.runs),
             "replaced": replaced,
             "left_out": left_out,
+            "needs": bundle.needs(),
+            "possible_secrets": bundle.suspicious(),
             "binaries": bundle.binaries(),
         });
         if self.arguments.printed.json(&result) {
@@ -261,7 +306,11 @@ impl<'a> Request<'a> {
             }
             out!("left out     data: the nodes' data directories");
         }
-        left_out.iter().for_each(|file| out!("left out     {}", sanitize::line(file)));
+        let needs = bundle.needs();
+        for file in left_out.iter().filter(|file| !needs.contains(file)) {
+            out!("left out     {}", sanitize::line(file));
+        }
+        needs.iter().for_each(|need| out!("needs        {}", sanitize::line(need)));
         for binary in bundle.binaries().iter().map(|binary| sanitize::line(binary)) {
             out!("unchanged    {binary}: a binary, which may contain paths of this machine");
         }
@@ -270,4 +319,18 @@ impl<'a> Request<'a> {
         }
         out!("bundle       {} ({} KiB)", sanitize::line(&file.display()), bytes.div_ceil(1024));
     }
+}
+
+/// Reads the secrets for the runs of the bundle, which has no `env_file`.
+fn read_secrets(workload: &Workload) -> anyhow::Result<()> {
+    let Some(file) = SystemFile::of(&workload.system) else { return Ok(()) };
+    for secret in file.secrets(&workload.system) {
+        if let Some((name, value)) = secret.variable().zip(secret.read(&file.folder)?) {
+            secrets::set_variable(name, &value);
+        }
+    }
+    for secret in file.hide_secrets(workload)? {
+        err!("faultline: warning: the logs may contain the secret {secret}, which was not masked");
+    }
+    Ok(())
 }

@@ -63,7 +63,7 @@ pub(super) struct CampaignArguments {
     shard: Option<Shard>,
     /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s;
     /// repeatable
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
     /// Plant this bug in every node (docs/planted-bugs.md)
     #[arg(long, value_name = "BUG")]

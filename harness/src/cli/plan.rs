@@ -24,7 +24,7 @@ pub(super) struct PlanArguments {
     seed: Option<u64>,
     /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s;
     /// repeatable
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
     /// Print each fault as JSON on a line of its own
     #[arg(long)]

@@ -1,7 +1,7 @@
 //! Reads a recorded run, to run it again or to make it smaller.
 
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 use checker::input::located;
 use checker::judge::JudgeOptions;
@@ -12,6 +12,7 @@ use faultline_spec::objects;
 use faultline_spec::plan::Schedule;
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Diagnostics;
+use faultline_systems::described::Omissions;
 use faultline_systems::described::file::{COPIES, SystemFile};
 use faultline_systems::load;
 use faultline_systems::raft::PlantedBug;
@@ -77,30 +78,48 @@ impl Recording {
         };
         match original.filter(is_same) {
             Some(file) => std::fs::canonicalize(file).map(Some),
-            None => self.copy_system(copies),
+            None => self.runnable_copy(system, copies).map(Some),
         }
     }
 
-    /// Writes the system file of the run, if it had one, and the files that it names into a folder.
-    pub(super) fn copy_system(&self, folder: &Path) -> io::Result<Option<PathBuf>> {
-        let Some(system) = SystemFile::of(&self.workload.system) else { return Ok(None) };
-        let file = folder.join("system.yaml");
+    /// Writes the system file of the run and the files that it names into a folder. Returns those
+    /// that it omits.
+    pub(super) fn copy_system(&self, system: &SystemFile, folder: &Path) -> io::Result<Omissions> {
         std::fs::create_dir_all(folder)?;
         let copies = self.dir.join(COPIES);
         // Runs of older versions have no copies.
         let has_copies = copies.exists() || self.trust != Trust::Start;
         let from = if has_copies { &copies } else { &system.folder };
-        system.copy_companions(&self.workload.text, from, folder)?;
-        // Only runs of older versions have copies of keys.
-        for keys in [from, &system.folder] {
-            system.link_private_keys(&self.workload.text, keys, folder)?;
-        }
+        let omitted = system.copy_companions(&self.workload, &self.dir, (from, folder))?;
         if let Some(object) = &self.workload.workload.described {
             std::fs::write(folder.join(objects::COPY), &object.text)?;
         }
         // Last, because the folder may have a newer file of this name.
-        std::fs::write(&file, &system.text)?;
-        std::fs::canonicalize(file).map(Some)
+        std::fs::write(folder.join("system.yaml"), &system.text)?;
+        Ok(omitted)
+    }
+
+    /// Returns where an omitted file is. Only runs of older versions have a copy of it.
+    pub(super) fn original(&self, system: &SystemFile, name: &Path) -> PathBuf {
+        let copy = self.dir.join(COPIES).join(name);
+        if is_below(name) && copy.exists() { copy } else { system.folder.join(name) }
+    }
+
+    /// Copies the system into a folder, with links to the omitted files.
+    fn runnable_copy(&self, system: &SystemFile, folder: &Path) -> io::Result<PathBuf> {
+        let (omitted, secrets) =
+            (self.copy_system(system, folder)?, system.secrets(&self.workload.system));
+        let names = omitted.keys().map(Path::new).chain(secrets.iter().filter_map(|it| it.file()));
+        for name in names.filter(|name| is_below(name)) {
+            let link = folder.join(name);
+            if let Ok(original) = self.original(system, name).canonicalize()
+                && link.symlink_metadata().is_err()
+            {
+                std::fs::create_dir_all(link.parent().unwrap_or(folder))?;
+                std::os::unix::fs::symlink(original, link)?;
+            }
+        }
+        std::fs::canonicalize(folder.join("system.yaml"))
     }
 
     /// Returns the judgement with violations as this version describes them, to find them in new
@@ -116,6 +135,10 @@ impl Recording {
         judgement.checks.iter_mut().for_each(|check| check.violations.clear());
         Ok(judgement)
     }
+}
+
+fn is_below(path: &Path) -> bool {
+    path.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir))
 }
 
 /// Reads the workload of a run, and makes sure that its name and the schedule go with it.

@@ -39,7 +39,7 @@ pub(super) struct RunArguments {
     files: Vec<PathBuf>,
     /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s;
     /// repeatable
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
     /// Override the duration of every workload, such as 5s
     #[arg(long, value_name = "TIME", value_parser = |text: &str| Ok::<_, String>(Setting::duration(text)))]

@@ -57,7 +57,7 @@ pub(super) struct SearchArguments {
     #[command(flatten)]
     known: KnownArguments,
     /// Override a value in every workload, such as system.with.sync=always; repeatable
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
     /// Plant this bug in every reference node (docs/planted-bugs.md)
     #[arg(long, value_name = "BUG")]

@@ -22,7 +22,7 @@ pub(super) struct ValidateArguments {
     files: Vec<PathBuf>,
     /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s;
     /// repeatable
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
 }
 

@@ -18,7 +18,7 @@ faults:
 ";
 
 /// Unpacks a bundle into a folder of its own, and returns the folder within.
-fn unpacked(bundle: &Path, place: &Place) -> PathBuf {
+pub(crate) fn unpacked(bundle: &Path, place: &Place) -> PathBuf {
     let status = Command::new("tar").arg("xzf").arg(bundle).current_dir(place.path()).status();
     assert!(status.unwrap().success());
     let mut entries = std::fs::read_dir(place.path()).unwrap();
@@ -26,14 +26,14 @@ fn unpacked(bundle: &Path, place: &Place) -> PathBuf {
 }
 
 /// Runs the script of a bundle where `faultline` is on the PATH, or is not.
-fn reproduce(folder: &Path, path: &str) -> (Option<i32>, String) {
+pub(crate) fn reproduce(folder: &Path, path: &str) -> (Option<i32>, String) {
     let mut script = Command::new("sh");
     script.arg("reproduce.sh").current_dir(folder).env("PATH", path);
     let output = script.output().unwrap();
     (output.status.code(), text(&output))
 }
 
-fn path_with_faultline() -> String {
+pub(crate) fn path_with_faultline() -> String {
     let folder = Path::new(env!("CARGO_BIN_EXE_faultline")).parent().unwrap();
     format!("{}:/usr/bin:/bin", folder.display())
 }

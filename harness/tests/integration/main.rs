@@ -29,6 +29,7 @@ mod roles;
 mod running_clusters;
 #[path = "../scheduler/mod.rs"]
 mod scheduler;
+mod secrets;
 mod serve;
 mod setup;
 mod shrink;

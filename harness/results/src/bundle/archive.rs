@@ -6,16 +6,18 @@ use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use tar::{Builder, Header};
+use tar::{Builder, EntryType, Header};
 
 /// Packs all files of a folder under the name `root`. `time` is that of the files, in seconds since
 /// 1970.
 pub(super) fn pack(folder: &Path, root: &str, time: u64, out: impl Write) -> io::Result<()> {
     let mut archive = Builder::new(GzEncoder::new(out, Compression::default()));
     for file in files(folder)? {
-        let bytes = std::fs::read(&file)?;
+        let is_directory = file.is_dir();
+        let bytes = if is_directory { Vec::new() } else { std::fs::read(&file)? };
         let mode = file.metadata()?.permissions().mode();
         let mut header = Header::new_gnu();
+        header.set_entry_type(if is_directory { EntryType::Directory } else { EntryType::Regular });
         header.set_size(bytes.len() as u64);
         header.set_mode(if mode & 0o100 == 0 { 0o644 } else { 0o755 });
         header.set_mtime(time);
@@ -25,11 +27,13 @@ pub(super) fn pack(folder: &Path, root: &str, time: u64, out: impl Write) -> io:
     archive.into_inner()?.finish()?.flush()
 }
 
-/// Returns all files below a folder, in order.
-fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
+/// Returns all files and empty directories below a folder, in order.
+pub(super) fn files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let (mut found, mut open) = (Vec::new(), vec![folder.to_path_buf()]);
     while let Some(folder) = open.pop() {
-        for entry in std::fs::read_dir(folder)? {
+        let mut entries = std::fs::read_dir(&folder)?.peekable();
+        found.extend(entries.peek().is_none().then_some(folder));
+        for entry in entries {
             let entry = entry?;
             let list = if entry.file_type()?.is_dir() { &mut open } else { &mut found };
             list.push(entry.path());

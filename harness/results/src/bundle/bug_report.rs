@@ -9,12 +9,10 @@ use faultline_base::sanitize::{markdown, markdown_code, message};
 use regex::Regex;
 
 use super::about::About;
+use super::needs::Needs;
 use super::script::Repetition;
 use crate::reference::Group;
 use crate::report::seconds;
-
-/// The most that is told of what was done to the cluster.
-const EVENTS_MAX: usize = 20;
 
 static CLIENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"\bprocess (\d+)").expect("the pattern is well-formed"));
@@ -44,6 +42,7 @@ pub(super) fn text(
     }
     text += &promised(about, &repetition.check);
     text += &happened(about, info, judgement, check, violation);
+    text += &undecided(judgement);
     text += &settings(about);
     text += &how_to_repeat(info, repetition);
     text += "## Versions\n\n| program | version |\n|---|---|\n";
@@ -51,6 +50,25 @@ pub(super) fn text(
         let _ = writeln!(text, "| {} | {} |", markdown(program), markdown(version));
     }
     text
+}
+
+/// Lists what the receiver must supply.
+pub(super) fn needs(needs: &Needs) -> String {
+    let lines = needs.lines().into_iter().map(|line| format!("* {}\n", markdown_code(&line)));
+    section("\n## What you must supply\n\nThe archive does not contain:", lines.collect())
+}
+
+/// Lists the checks without a result, whose causes may also explain the violation.
+fn undecided(judgement: &Judgement) -> String {
+    let checks = judgement.checks.iter().filter(|check| check.verdict == Verdict::Unknown);
+    let line = |check: &CheckReport| {
+        format!("* {}: {}\n", markdown_code(&check.name), markdown(&in_their_words(&check.detail)))
+    };
+    section("## Caveats\n\nThese checks could not be decided:", checks.map(line).collect())
+}
+
+fn section(head: &str, items: String) -> String {
+    if items.is_empty() { items } else { format!("{head}\n\n{items}\n") }
 }
 
 /// Returns what is wrong without key, time and client: `stale read`.
@@ -114,13 +132,11 @@ fn happened(
         if info.nodes.len() == 1 { "" } else { "s" },
         markdown(&info.nodes.join(", "))
     );
-    let until = violation.and_then(|violation| violation.time).unwrap_or(u64::MAX);
-    let began = |fault: &&FaultReport| fault.began.is_some_and(|began| began <= until);
-    let events: Vec<_> = judgement.faults.iter().filter(began).collect();
+    // A violation may have the time of a write that a later fault lost, so every fault counts.
+    let events: Vec<_> = judgement.faults.iter().filter(|fault| fault.began.is_some()).collect();
     if !events.is_empty() {
         text += "These faults were injected:\n\n";
-        let skipped = events.len().saturating_sub(EVENTS_MAX);
-        events[skipped..].iter().for_each(|fault| text += &event(fault));
+        events.iter().for_each(|fault| text += &event(fault));
         text.push('\n');
     }
     let Some(violation) = violation else {
@@ -283,6 +299,26 @@ mod tests {
         for word in ["process", "nemesis", "workload", "violation", "history", "verdict"] {
             assert!(!text.contains(word), "{word}: {text}");
         }
+    }
+
+    #[test]
+    fn report_has_every_fault_and_every_undecided_check() {
+        let fault = serde_json::json!({
+            "id": "f", "kind": "kill", "action": "kill n1", "effective": true, "began": 9,
+            "effect": "",
+        });
+        let judgement: Judgement = serde_json::from_value(serde_json::json!({
+            "verdict": "invalid",
+            "checks": [{ "name": "host", "verdict": "unknown", "detail": "slow", "violations": [] }],
+            "faults": vec![fault; 30],
+            "operations": {},
+        }))
+        .unwrap();
+        let earlier = serde_json::json!({ "summary": "lost", "time": 1, "explanation": [] });
+        let (earlier, info) = (serde_json::from_value(earlier).unwrap(), RunInfo::sample("one"));
+        let text = happened(&About::default(), &info, &judgement, None, Some(&earlier));
+        assert_eq!(text.matches("kill n1").count(), 30);
+        assert!(undecided(&judgement).contains("* `host`: slow"));
     }
 
     #[test]

@@ -6,6 +6,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use faultline_base::bounded_file::{MIB, read_bytes};
+use faultline_base::sanitize::secrets::has_private_key;
+use faultline_systems::described::{Omission, is_private};
 
 use super::redact::Redactor;
 
@@ -23,31 +25,48 @@ pub(super) struct Folder {
     pub(super) left_out: Vec<String>,
     /// Executables that are no text, so that nothing was replaced in them.
     pub(super) binaries: Vec<String>,
+    /// Where files that are executed seem to have a secret: `system/db.conf:3`.
+    pub(super) suspicious: Vec<String>,
 }
 
 impl Folder {
     pub(super) fn new(path: PathBuf, redactor: Redactor) -> Self {
-        Self { path, redactor, left: BYTES_MAX, left_out: Vec::new(), binaries: Vec::new() }
+        Self {
+            path,
+            redactor,
+            left: BYTES_MAX,
+            left_out: Vec::new(),
+            binaries: Vec::new(),
+            suspicious: Vec::new(),
+        }
     }
 
     pub(super) fn file(&self, name: &str) -> PathBuf {
         self.path.join(name)
     }
 
-    /// Writes a cleaned text.
+    /// Writes the output of a run, cleaned.
     pub(super) fn write(&mut self, name: &str, text: &str) -> io::Result<()> {
-        let text = self.redactor.clean(text);
+        self.write_with(name, text, "")
+    }
+
+    /// The same, followed by a text that is clean already.
+    pub(super) fn write_with(&mut self, name: &str, text: &str, clean: &str) -> io::Result<()> {
+        let text = self.redactor.without_secrets(text, name.ends_with(".log"));
+        let text = self.redactor.clean(&text) + clean;
         self.write_clean(name, text.as_bytes())
     }
 
-    /// Writes a cleaned workload.
-    pub(super) fn write_workload(&mut self, name: &str, text: &str) -> io::Result<()> {
+    /// Writes a file that is executed, cleaned.
+    pub(super) fn write_configuration(&mut self, name: &str, text: &str) -> io::Result<()> {
         let text = self.redactor.clean_configuration(text);
+        self.note_secrets(name, &text);
         self.write_clean(name, text.as_bytes())
     }
 
     /// Copies a system file and the files that it names. They stay programs if they are.
     pub(super) fn copy_system(&mut self, from: &Path, to: &str) -> io::Result<()> {
+        std::fs::create_dir_all(self.file(to))?;
         for entry in std::fs::read_dir(from)? {
             let path = entry?.path();
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -68,24 +87,23 @@ impl Folder {
             Ok(_) => return self.leave_out(to, TOO_LARGE),
             Err(error) => return self.leave_out(to, &error.to_string()),
         };
+        if let Some(omission) = is_private(path, &bytes) {
+            return self.leave_out(to, omission.reason());
+        }
         match String::from_utf8(bytes) {
-            Ok(text) if has_private_key(&text) => return self.leave_out(to, PRIVATE_KEY),
-            Ok(text) => {
-                let text = self.redactor.clean_configuration(&text);
-                self.write_clean(to, text.as_bytes())?;
-            }
-            Err(binary) if permissions.mode() & 0o111 != 0 => {
+            Ok(text) => self.write_configuration(to, &text)?,
+            Err(binary) => {
                 self.write_clean(to, binary.as_bytes())?;
                 self.binaries.push(to.into());
             }
-            Err(_) => return self.leave_out(to, "not a text file"),
         }
         std::fs::set_permissions(self.file(to), permissions)
     }
 
     /// Writes a cleaned text as a program.
     pub(super) fn write_script(&mut self, name: &str, text: &str) -> io::Result<()> {
-        self.write(name, text)?;
+        let text = self.redactor.clean_configuration(text);
+        self.write_clean(name, text.as_bytes())?;
         std::fs::set_permissions(self.file(name), Permissions::from_mode(0o755))
     }
 
@@ -99,7 +117,12 @@ impl Folder {
         };
         let text = String::from_utf8_lossy(&bytes);
         if has_private_key(&text) {
-            return self.leave_out(name, PRIVATE_KEY);
+            return self.leave_out(name, Omission::PrivateKey.reason());
+        }
+        if name.ends_with(".yaml") {
+            let text = self.redactor.clean(&text);
+            self.note_secrets(to, &text);
+            return self.write_clean(to, text.as_bytes());
         }
         self.write(to, &text)
     }
@@ -125,6 +148,15 @@ impl Folder {
         Ok(())
     }
 
+    fn note_secrets(&mut self, name: &str, text: &str) {
+        let lines: Vec<_> =
+            self.redactor.suspicious_lines(text).iter().map(usize::to_string).collect();
+        if !lines.is_empty() {
+            self.suspicious.push(format!("{name}:{}", lines.join(",")));
+            self.suspicious.sort();
+        }
+    }
+
     fn write_clean(&mut self, name: &str, bytes: &[u8]) -> io::Result<()> {
         let path = self.file(name);
         std::fs::create_dir_all(path.parent().unwrap_or(&self.path))?;
@@ -135,8 +167,3 @@ impl Folder {
 
 /// Why a file is left out.
 const TOO_LARGE: &str = "the bundle would be too large";
-const PRIVATE_KEY: &str = "it contains a private key";
-
-fn has_private_key(text: &str) -> bool {
-    text.contains("PRIVATE KEY-----")
-}

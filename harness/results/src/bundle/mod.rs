@@ -8,10 +8,13 @@ mod archive;
 mod bug_report;
 mod folder;
 mod machine;
+mod needs;
 mod program;
 mod redact;
 mod script;
+mod trial;
 
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -20,13 +23,16 @@ use checker::verdict::Judgement;
 use faultline_base::bounded_file::read_text;
 use faultline_base::output_file;
 use faultline_base::run_directory::RunInfo;
+use faultline_base::sanitize::secrets::without_literals;
 use faultline_spec::objects;
-use faultline_spec::workload::MaelstromProgram;
-use faultline_systems::described::file::COPIES;
+use faultline_spec::workload::{MaelstromProgram, SystemSection};
+use faultline_systems::described::Omissions;
+use faultline_systems::described::file::{COPIES, SystemFile};
 
 pub use self::about::About;
 use self::folder::Folder;
 use self::machine::Machine;
+use self::needs::{NeededFile, Needs};
 use self::redact::Redactor;
 pub(crate) use self::redact::Replaced;
 pub use self::script::{Repetition, bundled_run};
@@ -51,11 +57,12 @@ const FILES: [&str; 6] = [
     "messages.jsonl",
 ];
 /// The same for folders.
-const FOLDERS: [&str; 3] = [COPIES, "logs", "trace"];
+const FOLDERS: [&str; 2] = ["logs", "trace"];
 
 /// The files of a bundle that is being made.
 pub struct Bundle {
     folder: Folder,
+    needs: Needs,
     /// Where it is made.
     place: PathBuf,
 }
@@ -67,7 +74,7 @@ impl Bundle {
         let mut redactor = Redactor::new(Machine::this(), words);
         redactor.know_folder(place, "bundle");
         let folder = Folder::new(place.join("bundle"), redactor);
-        Self { folder, place: place.into() }
+        Self { folder, needs: Needs::default(), place: place.into() }
     }
 
     /// Keeps the paths in the system file, because they name files of its images.
@@ -75,21 +82,44 @@ impl Bundle {
         self.folder.redactor.has_images = true;
     }
 
-    /// Adds a system file with the files that it names. Returns where it is now.
+    /// Adds the copy of a system file and of the files that it names. Returns where it is now.
     pub fn add_system(&mut self, folder: &Path) -> anyhow::Result<PathBuf> {
         self.folder.copy_system(folder, "system").context("cannot copy the system file")?;
+        let advice = "the system file contains a private key: move it to a `secret_file`";
+        ensure!(self.folder.file(SYSTEM).exists(), advice);
         Ok(self.folder.file(SYSTEM))
     }
 
-    /// Notes the files that a system file needs, and that the bundle lacks for no known reason.
-    pub fn note_missing(&mut self, needed: impl IntoIterator<Item = PathBuf>) {
-        for name in needed.into_iter().map(|name| format!("system/{}", name.display())) {
-            let is_noted = self.folder.left_out.iter().any(|line| line.starts_with(&name));
-            if !is_noted && !self.folder.file(&name).exists() {
-                let reason = "the run has no copy; it keeps up to 100 files of up to 1 MiB";
-                self.folder.left_out.push(format!("{name}: {reason}"));
-            }
+    /// Notes what the receiver must supply. `original` finds an omitted file on this machine.
+    pub fn add_needs(
+        &mut self,
+        system: &SystemSection,
+        omitted: Omissions,
+        original: impl Fn(&str) -> PathBuf,
+    ) {
+        let secrets = SystemFile::of(system).into_iter().flat_map(|file| file.secrets(system));
+        self.needs.variables = secrets.filter_map(|it| Some(it.variable()?.into())).collect();
+        let mut clean = |text: &str| self.folder.redactor.clean_configuration(text);
+        self.needs.images =
+            system.images.iter().map(|(name, id)| (clean(name), clean(id))).collect();
+        for (name, omission) in omitted {
+            let path = Path::new("system").join(clean(&name));
+            self.needs.files.push(NeededFile { path, original: original(&name), omission });
         }
+        self.folder.left_out.extend(self.needs.files.iter().map(NeededFile::line));
+    }
+
+    /// Returns a copy of the system file that can run here, because it has the omitted files.
+    pub fn runnable_system(&mut self) -> anyhow::Result<PathBuf> {
+        // It will hold keys. Only root starts nodes as other users, who need access.
+        if !rustix::process::geteuid().is_root() {
+            std::fs::set_permissions(&self.place, PermissionsExt::from_mode(0o700))?;
+        }
+        let root = self.needs.root_in(&self.place.join("runnable"));
+        self.folder.redactor.know_folder(&root, "bundle");
+        copy_tree(&self.folder.file("system"), &root.join("system"))?;
+        self.needs.supply(&root).context("cannot supply the omitted files")?;
+        Ok(root.join(SYSTEM))
     }
 
     /// Adds a program for Maelstrom. Returns it with its paths in the bundle.
@@ -127,6 +157,10 @@ impl Bundle {
         for name in FOLDERS {
             self.folder.copy_all(run, name, &format!("{RECORDING}/{name}"))?;
         }
+        let system = self.folder.file("system");
+        if system.exists() {
+            copy_tree(&system, &self.folder.file(RECORDING).join(COPIES))?;
+        }
         let (info, judgement) = (serde_json::from_str(&info)?, serde_json::from_str(&judgement)?);
         let page = report::write(&self.folder.file(RECORDING), &info, &judgement);
         page.context("the history no longer parses after host details were redacted")?;
@@ -135,7 +169,7 @@ impl Bundle {
 
     /// Adds the workload.
     pub fn add_workload(&mut self, text: &str) -> anyhow::Result<()> {
-        self.folder.write_workload(WORKLOAD, text).context("cannot write the workload")
+        self.folder.write_configuration(WORKLOAD, text).context("cannot write the workload")
     }
 
     /// Adds the script and the text for a bug report.
@@ -145,11 +179,17 @@ impl Bundle {
         repetition: &Repetition,
         (info, judgement): &(RunInfo, Judgement),
     ) -> anyhow::Result<()> {
-        self.folder.write_script("reproduce.sh", &repetition.script())?;
-        let settings = self.folder.redactor.clean_configuration(&about.settings);
-        let about = &About { settings, ..about.clone() };
+        let programs = repetition.programs.iter();
+        let programs =
+            programs.map(|path| self.folder.redactor.clean_configuration(path)).collect();
+        let repetition = &Repetition { programs, ..repetition.clone() };
+        self.folder.write_script("reproduce.sh", &repetition.script(&self.needs))?;
+        let settings = self.folder.redactor.clean_configuration(&without_literals(&about.settings));
+        let requests =
+            about.requests.iter().map(|(name, text)| (*name, without_literals(text))).collect();
+        let about = &About { settings, requests, ..about.clone() };
         let text = bug_report::text(about, info, judgement, repetition);
-        Ok(self.folder.write("bug-report.md", &text)?)
+        Ok(self.folder.write_with("bug-report.md", &text, &bug_report::needs(&self.needs))?)
     }
 
     /// Writes the bundle to a file. In it, everything is below the folder `name`.
@@ -167,6 +207,16 @@ impl Bundle {
         let mut all = self.folder.redactor.replaced();
         all.retain(|one| !Path::new(&one.what).starts_with(&self.place));
         all
+    }
+
+    /// Returns what the receiver must supply besides programs, a line for each.
+    pub fn needs(&self) -> Vec<String> {
+        self.needs.lines()
+    }
+
+    /// Returns the files and lines that seem to have a secret.
+    pub fn suspicious(&self) -> &[String] {
+        &self.folder.suspicious
     }
 
     /// Returns the executables in which nothing was replaced, because they are no text.
@@ -196,6 +246,18 @@ pub fn refuse_links(run: &Path) -> anyhow::Result<()> {
             if kind.is_dir() && path != run.join("data") {
                 open.push(path);
             }
+        }
+    }
+    Ok(())
+}
+
+fn copy_tree(from: &Path, to: &Path) -> anyhow::Result<()> {
+    for path in archive::files(from)? {
+        let copy = to.join(path.strip_prefix(from)?);
+        std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
+        match path.is_dir() {
+            true => std::fs::create_dir_all(copy)?,
+            false => drop(std::fs::copy(path, copy)?),
         }
     }
     Ok(())

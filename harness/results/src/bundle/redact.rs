@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 use std::sync::LazyLock;
 
+use faultline_base::sanitize::secrets::{self, Pattern, is_distinctive, literals};
 use regex::{Captures, Regex, escape};
 use serde::Serialize;
 
@@ -34,9 +35,18 @@ pub struct Replaced {
     pub times: u64,
 }
 
+/// A value that may be a secret, though no run has masked it.
+#[derive(Clone)]
+struct Suspect {
+    what: String,
+    pattern: Pattern,
+    /// Whether it could be a word or a number of the history.
+    is_ambiguous: bool,
+}
+
 /// Replaces paths, addresses, names and secrets, and remembers what it replaced.
 pub(super) struct Redactor {
-    secrets: Vec<(String, String)>,
+    secrets: Vec<Suspect>,
     /// Folders that the bundle has, with their names in it.
     folders: Vec<(String, &'static str)>,
     paths: Regex,
@@ -53,9 +63,7 @@ impl Redactor {
     /// Prepares to replace what tells of a machine. Names of hosts and users stay if `words` has
     /// them: they are words of the workload.
     pub(super) fn new(machine: Machine, words: &str) -> Self {
-        let Machine { mut secrets, folders, hosts: host_names, users } = machine;
-        // One may contain another.
-        secrets.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+        let Machine { secrets, folders, hosts: host_names, users } = machine;
         let folders: Vec<_> = folders.iter().map(|name| escape(name)).collect();
         let paths = format!(
             r#"(^|file://|[^\w.}}/-])(/(?:{})(?:/[^\s"'<>|:;,()\[\]{{}}\\`]*|\b))"#,
@@ -70,7 +78,7 @@ impl Redactor {
         });
         let names: Vec<_> = names.map(|name| escape(&name)).collect();
         Self {
-            secrets,
+            secrets: suspects(secrets, words),
             folders: Vec::new(),
             paths: pattern(&paths),
             has_images: false,
@@ -103,8 +111,35 @@ impl Redactor {
         self.clean_with(text, "elsewhere/")
     }
 
-    /// The same for a file that somebody runs. Of paths only the names are left, so a program is
-    /// found on the PATH.
+    /// Removes what may be a secret. Only for the output of a run, because it would break a file
+    /// that is executed. A log has no structure that could break.
+    pub(super) fn without_secrets(&mut self, text: &str, is_log: bool) -> String {
+        let mut bytes = text.as_bytes().to_vec();
+        for Suspect { what, pattern, is_ambiguous } in self.secrets.clone() {
+            if (is_log || !is_ambiguous) && pattern.is_in(&bytes) {
+                self.note(&what, "removed", pattern.count(&bytes) as u64);
+                bytes = pattern.replace(&bytes, "removed");
+            }
+        }
+        self.matches(&CREDENTIALS.clone(), &String::from_utf8_lossy(&bytes), |_, _| {
+            Some(("a password in an address".into(), "://".into()))
+        })
+    }
+
+    /// Returns the numbers of the lines that look as if they had a secret.
+    pub(super) fn suspicious_lines(&self, text: &str) -> Vec<usize> {
+        let (mut starts, mut end) = (literals(text).into_iter().map(|it| it.start).peekable(), 0);
+        let is_suspicious = |(_, line): &(usize, &str)| {
+            end += line.len();
+            std::iter::from_fn(|| starts.next_if(|start| *start < end)).count() > 0
+                || self.secrets.iter().any(|secret| secret.pattern.is_in(line.as_bytes()))
+                || secrets::masked(line) != *line
+        };
+        (1..).zip(text.split_inclusive('\n')).filter(is_suspicious).map(|it| it.0).collect()
+    }
+
+    /// Like [`Self::clean`], for a file that somebody runs. Of paths only the names are left, so a
+    /// program is found on the PATH.
     pub(super) fn clean_configuration(&mut self, text: &str) -> String {
         let text = self.clean_with(text, "");
         // The kernel does not look for an interpreter on the PATH.
@@ -123,15 +158,9 @@ impl Redactor {
 
     fn clean_with(&mut self, text: &str, elsewhere: &str) -> String {
         let mut text = text.to_string();
-        for (name, value) in self.secrets.clone() {
-            text = self.replace(&text, &value, &format!("the value of {name}"), "removed");
-        }
         for (path, name) in self.folders.clone() {
             text = self.replace(&text, &path, &path, name);
         }
-        let text = self.matches(&CREDENTIALS.clone(), &text, |_, _| {
-            Some(("a password in an address".into(), "://".into()))
-        });
         let text = self.matches(&self.paths.clone(), &text, |own, found| {
             let path = &found[2];
             // Programs write there on every machine.
@@ -217,6 +246,24 @@ impl Redactor {
     }
 }
 
+/// Returns the values of variables, which nodes inherit and may log, and the literals of `words`.
+fn suspects(variables: Vec<(String, String)>, words: &str) -> Vec<Suspect> {
+    let variables = variables.into_iter().map(|(name, it)| (format!("the value of {name}"), it));
+    let written = literals(words).into_iter();
+    let written = written.map(|range| ("a literal password".into(), words[range].to_string()));
+    let (mut all, words) =
+        (Vec::from_iter(variables.chain(written)), secrets::without_literals(words));
+    all.retain(|(_, value)| is_distinctive(value) || !words.contains(value));
+    // One may contain another.
+    all.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+    let suspect = |(what, value): (String, String)| {
+        let is_word = !is_distinctive(&value) && value.chars().all(char::is_lowercase);
+        let is_ambiguous = is_word || value.parse::<f64>().is_ok();
+        Some(Suspect { what, pattern: Pattern::new(&value)?, is_ambiguous })
+    };
+    all.into_iter().filter_map(suspect).collect()
+}
+
 /// Returns a path with its last name only. The folder of a user has the name of the user.
 fn moved(path: &str, elsewhere: &str) -> String {
     let mut parts = path.split('/').filter(|part| !part.is_empty());
@@ -267,7 +314,8 @@ mod tests {
             ("http://bob:pw@db/x", "http://db/x"),
             ("on build-7.example.org as alice", "on somebody as somebody"),
         ] {
-            assert_eq!(redactor.clean(text), cleaned, "{text}");
+            let text = redactor.without_secrets(text, false);
+            assert_eq!(redactor.clean(&text), cleaned, "{text}");
         }
         assert_eq!(redactor.clean_configuration("/work/bin/etcd-3 /tmp/x"), "etcd-3 /tmp/x");
         let script = redactor.clean_configuration("#!/home/alice/venv/bin/python3 -u\n");
@@ -275,6 +323,13 @@ mod tests {
         let replaced = redactor.replaced();
         assert!(replaced.iter().any(|one| one.what == "the value of API_TOKEN"), "{replaced:?}");
         assert!(replaced.iter().all(|one| !one.what.contains("s3cr3t")), "{replaced:?}");
+    }
+
+    #[test]
+    fn secrets_in_configuration_are_listed_and_never_replaced() {
+        let text = "run: s3cr3t-value.py\nport: 1\nurl: amqp://app:pw@n1/\n";
+        assert_eq!(redactor().clean_configuration(text), text);
+        assert_eq!(redactor().suspicious_lines(text), [1, 3]);
     }
 
     #[test]

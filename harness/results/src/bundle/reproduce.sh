@@ -14,6 +14,33 @@ for program in $programs; do
     need "$program" "${install:+: $install}"
 done
 
+# Names the paths, one on each line, that do not exist.
+absent() {
+    printf '%s\n' "$1" | while IFS= read -r file; do
+        [ -z "$file" ] || [ -e "$file" ] || printf 'reproduce.sh: please supply %s\n' "$file"
+    done
+}
+# An image may be cached, and a program unused. Otherwise faultline fails below.
+absent "$large_files" >&2
+incomplete=
+absent "$files" | grep . >&2 && incomplete=yes
+for secret in $secrets; do
+    printenv "$secret" >/dev/null && continue
+    if [ -t 0 ] && [ -z "$incomplete" ]; then
+        trap 'stty echo; exit 4' INT TERM
+        stty -echo
+        printf 'Value of the secret %s: ' "$secret" >&2
+        IFS= read -r value || incomplete=yes
+        stty echo
+        echo >&2
+        export "$secret=$value"
+    else
+        echo "reproduce.sh: please set the environment variable $secret to the secret" >&2
+        incomplete=yes
+    fi
+done
+[ -z "$incomplete" ] || exit 4
+
 runs=0
 for seed in ${*:-$seeds}; do
     runs=$((runs + 1))

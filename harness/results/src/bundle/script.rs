@@ -8,6 +8,8 @@ use faultline_search::shrink::{Failure, Rate};
 use faultline_spec::workload::SystemSection;
 use faultline_systems::described::file::SystemFile;
 
+use super::needs::Needs;
+
 /// What all scripts have in common.
 const BODY: &str = include_str!("reproduce.sh");
 
@@ -80,16 +82,23 @@ impl Repetition {
     }
 
     /// Returns the text of the script.
-    pub(super) fn script(&self) -> String {
+    pub(super) fn script(&self, needs: &Needs) -> String {
         let quoted = |text: &str| shlex::try_quote(text).unwrap_or_default().into_owned();
         let seeds: Vec<_> = self.seeds.iter().map(u64::to_string).collect();
         let programs: Vec<_> = self.programs.iter().map(String::as_str).collect();
+        let files = |is_essential: bool| {
+            let files = needs.files.iter().filter(|file| file.is_essential() == is_essential);
+            Vec::from_iter(files.map(|file| file.path.to_string_lossy())).join("\n")
+        };
         let variables = [
             ("arguments", self.arguments.join(" ")),
             ("seeds", seeds.join(" ")),
             ("check", self.check.clone()),
             ("node", self.node.clone()),
             ("programs", programs.join(" ")),
+            ("secrets", Vec::from_iter(needs.variables.iter().cloned()).join(" ")),
+            ("files", files(true)),
+            ("large_files", files(false)),
             ("install", self.install.clone()),
             ("before", self.told()),
         ];
@@ -97,7 +106,7 @@ impl Repetition {
         format!(
             "#!/bin/sh\n\
              # Reproduces what bug-report.md describes. {}\n\
-             # The script fetches nothing, and writes its runs into this directory.\n\
+             # The script fetches nothing but images, and writes its runs into this directory.\n\
              #\n\
              #   ./reproduce.sh          tries the seeds below until it reproduces\n\
              #   ./reproduce.sh SEED...  tries others\n\

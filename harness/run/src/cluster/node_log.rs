@@ -109,7 +109,7 @@ impl CappedLog {
             return;
         }
         self.written += line.len() as u64;
-        let _ = self.file.write_all(line);
+        let _ = self.file.write_all(&sanitize::secrets::masked_bytes(line));
         if self.written > LOG_BYTES_MAX {
             let _ = writeln!(self.file, "faultline: the log is full; the rest is not kept");
         }

@@ -7,6 +7,7 @@ mod phases;
 mod prepared;
 mod progress;
 mod readiness;
+mod secrets;
 mod simulate;
 mod test_bed;
 
@@ -31,7 +32,7 @@ use faultline_os::processes::Programs;
 use faultline_spec::objects::{self, ObjectFile};
 use faultline_spec::plan::{Schedule, drawn};
 use faultline_spec::workload::Workload;
-use faultline_systems::described::file::{COPIES, SystemFile};
+use faultline_systems::described::file::SystemFile;
 use faultline_systems::load::for_seed;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
@@ -134,6 +135,7 @@ pub(crate) async fn record_run(
     interrupt: &CancellationToken,
 ) -> anyhow::Result<(RunDirectory, RunInfo)> {
     let workload = &for_seed(workload, seed).map_err(|wrong| anyhow::anyhow!("{wrong}"))?;
+    secrets::hide(workload)?;
     let directory = RunDirectory::create(&options.out, &workload.name, seed)?;
     let info = describe(workload, seed, options)?;
     keep_inputs(workload, &info, &directory)?;
@@ -151,7 +153,10 @@ pub(crate) async fn record_run(
     }
     // The keys are valid for this run only, and must not end up in build artefacts.
     let _ = std::fs::remove_dir_all(directory.certs());
-    recorded.with_context(|| format!("run {}", directory.path().display()))?;
+    secrets::scrub(workload, &directory);
+    recorded
+        .map_err(secrets::masked)
+        .with_context(|| format!("run {}", directory.path().display()))?;
     Ok((directory, info))
 }
 
@@ -173,10 +178,7 @@ fn keep_inputs(
     if let Some(system) = SystemFile::of(&workload.system) {
         let copy = directory.file("system.yaml");
         std::fs::write(&copy, &system.text)
-            .and_then(|()| {
-                let copies = directory.file(COPIES);
-                system.copy_companions(&workload.text, &system.folder, &copies)
-            })
+            .and_then(|()| system.keep_companions(workload, directory.path()))
             .with_context(|| format!("cannot write {}", copy.display()))?;
     }
     Ok(())
@@ -188,9 +190,11 @@ async fn repair(run: &Path) {
     for repair in ledger::open_repairs(run).unwrap_or_default() {
         let done = tokio::task::spawn_blocking(move || repair.carry_out()).await;
         match done {
-            Ok(Ok(done)) => err!("faultline: {}", sanitize::line(&done)),
+            Ok(Ok(done)) => {
+                err!("faultline: {}", sanitize::line(&sanitize::secrets::masked(&done)))
+            }
             Ok(Err(why)) => {
-                let why = sanitize::line(&why);
+                let why = sanitize::line(&sanitize::secrets::masked(&why));
                 err!("faultline: STILL BROKEN: {why}; `faultline cleanup` tries again");
             }
             Err(error) => err!("faultline: {error}"),

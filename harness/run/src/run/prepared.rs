@@ -78,6 +78,9 @@ impl Preparation<'_> {
         keep_inputs(&workload, self.info, &place)?;
         let formed = tokio::time::timeout(deadline(&workload), self.run_nodes(&workload, &place));
         let formed = formed.await.context("it took too long").and_then(|formed| formed);
+        if formed.is_err() {
+            super::secrets::scrub(&workload, &place);
+        }
         if !self.interrupt.is_cancelled() {
             let formed = formed.context("cannot prepare the cluster");
             formed.with_context(|| format!("run {}", place.path().display()))?;
@@ -108,7 +111,8 @@ impl Preparation<'_> {
     /// Returns a hash of everything that the data may depend on.
     fn key(&self, file: &SystemFile) -> anyhow::Result<String> {
         let SystemSection { with, version, versions, .. } = &self.workload.system;
-        let companions = file.companions(&self.workload.text, &file.folder).into_iter();
+        let companions =
+            file.companions(&self.workload.system, &self.workload.text, &file.folder).into_iter();
         let companions: Vec<_> =
             companions.map(|name| fingerprint(&file.folder.join(name)).ok()).collect();
         // What remains names the nodes and their programs.

@@ -93,7 +93,7 @@ impl Subject {
             let system = self.plain_workload()?.system;
             let program = |node: String| program_of(file, &system, &node, false);
             files.extend(system.node_names().into_iter().filter_map(program));
-            let companions = file.companions("", &file.folder).into_iter();
+            let companions = file.companions(&system, "", &file.folder).into_iter();
             files
                 .extend(companions.filter(|_| file.folder.is_dir()).map(|it| file.folder.join(it)));
             files.dedup();

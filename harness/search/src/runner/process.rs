@@ -104,6 +104,7 @@ impl RunPlan {
             arguments.push(format!("--prepared={}", prepared.display()));
         }
         let mut command = guarded(Path::new(OURSELVES), arguments);
+        command.envs(sanitize::secrets::variables());
         for variable in CI_VARIABLES {
             command.env_remove(variable);
         }

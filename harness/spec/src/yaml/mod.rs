@@ -4,6 +4,7 @@
 mod diagnostics;
 mod draw;
 mod kind;
+mod secret_setting;
 mod setting;
 mod spans;
 pub mod units;

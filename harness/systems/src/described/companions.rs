@@ -1,110 +1,202 @@
 //! The files beside a system file that it needs: bridges, scripts, servers.
 //!
-//! Runs and bundles have copies of them, so that they can be repeated anywhere. Private keys are
-//! the exception, because runs are passed around.
+//! Runs and bundles have copies of them, so that they can be repeated anywhere. They are passed
+//! around, so they only name the files that may hold a secret.
+
+mod omission;
 
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
-use faultline_base::bounded_file::{MIB, read_bytes};
+use faultline_base::bounded_file::read_text;
 use faultline_base::script_files::with_imports;
+use faultline_spec::template::{Scope, Template};
+use faultline_spec::workload::{SystemSection, Workload};
+use serde_json::json;
 use serde_yaml::Value;
 
-use super::file::SystemFile;
+use self::omission::Filter;
+pub use self::omission::{Omission, Omissions, is_private};
+use super::file::{COPIES, NodeSpec, SystemFile};
+use super::topology;
 
-/// Larger files are programs that belong on the PATH.
-const BYTES_MAX: u64 = MIB;
 /// The most files that are copied.
 const FILES_MAX: usize = 100;
+/// The file of a run that has its [`Omissions`], if there are any.
+const OMITTED: &str = "omitted.json";
+/// Stands for the directories of a node, which each run creates.
+const OWN: &str = "/faultline/node";
 
 impl SystemFile {
-    /// Copies the files that this one or its workload names from the folder `from` to `to`. A
-    /// system that is part of the program has them with it.
-    pub fn copy_companions(&self, workload: &str, from: &Path, to: &Path) -> io::Result<()> {
+    /// Copies the files into a run directory, and records which ones it omits.
+    pub fn keep_companions(&self, workload: &Workload, run: &Path) -> io::Result<()> {
+        let filter = Filter::new(self, &workload.system).with_values(self, &workload.system);
+        let omitted = self.copy(workload, &filter, &self.folder, &run.join(COPIES))?;
+        if omitted.is_empty() {
+            return Ok(());
+        }
+        // Without it, the run would pass for an old one, whose originals are copied later.
+        std::fs::create_dir_all(run.join(COPIES))?;
+        std::fs::write(run.join(OMITTED), json!(omitted).to_string())
+    }
+
+    /// Copies the files of a run, which are in `from`. Returns all that the system needs besides.
+    pub fn copy_companions(
+        &self,
+        workload: &Workload,
+        run: &Path,
+        (from, to): (&Path, &Path),
+    ) -> io::Result<Omissions> {
+        let Workload { system, text, .. } = workload;
+        let filter = Filter::new(self, system);
+        // Older runs do not record their omissions.
+        let originals = self.companions(system, text, &self.folder).into_iter();
+        let originals = originals.filter(|name| !from.join(name).exists());
+        let reason = |name: &Path| filter.omission(&self.folder, name).unwrap_or(Omission::Absent);
+        let mut omitted: Omissions = originals.map(|it| (text_of(&it), reason(&it))).collect();
+        omitted.extend(self.copy(workload, &filter, from, to)?);
+        if let Ok(recorded) = read_text(&run.join(OMITTED), 1) {
+            omitted.extend(serde_json::from_str::<Omissions>(&recorded)?);
+        }
+        for (path, reason) in self.declared_paths(system) {
+            let has_part = omitted.keys().any(|name| Path::new(name).starts_with(&path));
+            let is_covered = is_below(&path) && (has_part || to.join(&path).exists());
+            if !is_covered || reason == Omission::Image {
+                omitted.insert(text_of(&path), reason);
+            }
+        }
+        omitted.retain(|name, _| !is_below(Path::new(name)) || !to.join(name).exists());
+        Ok(omitted)
+    }
+
+    /// Returns the files below a folder that this one or its workload names, and what they import.
+    pub fn companions(
+        &self,
+        system: &SystemSection,
+        workload: &str,
+        folder: &Path,
+    ) -> BTreeSet<PathBuf> {
+        if folder.as_os_str().is_empty() {
+            return BTreeSet::new(); // It has no folder, because it is part of the program.
+        }
+        let scopes: Vec<_> = self.node_scopes(system).into_iter().map(|(_, it)| it).collect();
+        let names = [self.text.as_str(), workload].into_iter().flat_map(|it| named(it, &scopes));
+        let files = names.map(|name| folder.join(name)).filter(|file| file.is_file());
+        let files = files.flat_map(|file| with_imports(&file)).chain(self.mounted(system, folder));
+        files.filter_map(|file| Some(plain(file.strip_prefix(folder).ok()?))).collect()
+    }
+
+    fn copy(
+        &self,
+        workload: &Workload,
+        filter: &Filter,
+        from: &Path,
+        to: &Path,
+    ) -> io::Result<Omissions> {
         for (name, text) in self.assets {
             std::fs::create_dir_all(to)?;
             std::fs::write(to.join(name), text)?;
         }
-        if from.as_os_str().is_empty() {
-            return Ok(()); // It has no folder, because it is part of the program.
-        }
-        let files = self.companions(workload, from).into_iter();
-        let files = files.filter(|name| !is_private_key(&from.join(name)));
-        for name in files.filter(|name| is_small_file(&from.join(name))).take(FILES_MAX) {
-            let copy = to.join(&name);
-            std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
-            std::fs::copy(from.join(name), copy)?;
-        }
-        Ok(())
-    }
-
-    /// Completes a folder of copies with links to the private keys in the folder `from`, so that
-    /// the system can be started from it.
-    pub fn link_private_keys(&self, workload: &str, from: &Path, to: &Path) -> io::Result<()> {
-        if from.as_os_str().is_empty() {
-            return Ok(());
-        }
-        for name in self.companions(workload, from) {
-            let (key, link) = (from.join(&name), to.join(&name));
-            if is_private_key(&key) && link.symlink_metadata().is_err() {
-                std::fs::create_dir_all(link.parent().unwrap_or(to))?;
-                std::os::unix::fs::symlink(key.canonicalize()?, link)?;
+        let mut omitted = Omissions::new();
+        for (count, name) in (0..).zip(self.companions(&workload.system, &workload.text, from)) {
+            let (original, copy) = (from.join(&name), to.join(&name));
+            let surplus = (count >= FILES_MAX + omitted.len()).then_some(Omission::Absent);
+            if original.is_dir() {
+                std::fs::create_dir_all(copy)?;
+            } else if let Some(reason) = filter.omission(from, &name).or(surplus) {
+                omitted.insert(text_of(&name), reason);
+            } else {
+                std::fs::create_dir_all(copy.parent().unwrap_or(to))?;
+                std::fs::copy(original, copy)?;
             }
         }
-        Ok(())
+        Ok(omitted)
     }
 
-    /// Returns the files below a folder that this one or its workload names, and what they import.
-    pub fn companions(&self, workload: &str, folder: &Path) -> BTreeSet<PathBuf> {
-        let names = [self.text.as_str(), workload].into_iter().flat_map(named);
-        let files = names.map(|name| folder.join(name)).filter(|file| file.is_file());
-        let files = files.flat_map(|file| with_imports(&file)).chain(self.mounted(folder));
-        files.filter_map(|file| Some(file.strip_prefix(folder).ok()?.into())).collect()
-    }
-
-    /// Returns the files below a folder that images mount, those in directories too.
-    fn mounted(&self, folder: &Path) -> Vec<PathBuf> {
-        let specs = self.node_specs().into_iter().map(|(_, spec)| spec);
-        let sources = specs.chain(self.setup_programs()).flat_map(|spec| spec.mounts.values());
-        let names = sources.map(|source| source.source().trim_start_matches("{{ here }}/"));
-        let names = names.map(|name| Path::new(name.trim_start_matches("./")));
-        let names = names.filter(|name| !name.as_os_str().is_empty() && is_below(name));
-        let (mut open, mut files) =
-            (Vec::from_iter(names.map(|name| folder.join(name))), Vec::new());
+    /// Returns the files and empty directories below a folder that images mount.
+    fn mounted(&self, system: &SystemSection, folder: &Path) -> Vec<PathBuf> {
+        let paths = self.declared_paths(system).into_iter();
+        let paths = paths.filter(|(path, kind)| *kind == Omission::Mount && is_below(path));
+        let paths = BTreeSet::from_iter(paths.map(|(path, _)| folder.join(path)));
+        let (mut open, mut files) = (Vec::from_iter(paths), Vec::new());
         // More than can be copied, so that a bundle names some of the rest as missing.
         while let Some(path) = open.pop().filter(|_| files.len() < 2 * FILES_MAX) {
-            if path.is_file() {
-                files.push(path);
-            } else if !path.is_symlink() {
-                open.extend(path.read_dir().into_iter().flatten().flatten().map(|it| it.path()));
+            let entries = path.read_dir().ok().filter(|_| !path.is_symlink());
+            match entries.map(|it| Vec::from_iter(it.flatten().map(|entry| entry.path()))) {
+                Some(entries) if entries.is_empty() => files.push(path),
+                Some(entries) => open.extend(entries),
+                None => files.extend(path.is_file().then_some(path)),
             }
         }
         files
+    }
+
+    /// Returns the mounts, local images and secret files, whether they exist or not.
+    fn declared_paths(&self, system: &SystemSection) -> Vec<(PathBuf, Omission)> {
+        let secrets = self.secrets(system);
+        let files = secrets.iter().filter(|it| it.variable().is_none()).filter_map(|it| it.file());
+        let mut paths: Vec<_> = files.map(|file| (plain(file), Omission::Secret)).collect();
+        for (number, (spec, scope)) in self.node_scopes(system).into_iter().enumerate() {
+            for spec in spec.into_iter().chain(self.setup_programs().filter(|_| number == 0)) {
+                let mounts = spec.mounts.values().flat_map(|source| source.render(&scope));
+                let mounts = mounts.filter(|source| !source.starts_with(OWN));
+                paths.extend(mounts.map(|source| (plain(Path::new(&source)), Omission::Mount)));
+                let image = spec.image.as_ref().and_then(|image| image.render(&scope).ok());
+                let image = image.as_deref().and_then(faultline_image::local_path);
+                paths.extend(image.map(|path| (plain(&path), Omission::Image)));
+            }
+        }
+        paths
+    }
+
+    /// Returns each node in each of its versions, with what templates know of it before a run.
+    fn node_scopes(&self, system: &SystemSection) -> Vec<(Option<&NodeSpec>, Scope)> {
+        let layout = system.layout();
+        let mut nodes = topology::nodes(&layout, |name| Some(name.into()));
+        for node in &mut nodes {
+            (node["data"], node["files"]) = (OWN.into(), OWN.into());
+        }
+        let mut scopes = Vec::new();
+        for (own, name) in layout.nodes.iter().enumerate() {
+            let scope = topology::scope_among(&nodes, own, &layout).with("here", ".");
+            let next = system.next_version().map(Some);
+            for version in [system.version_of(name)].into_iter().chain(next) {
+                let scope = scope.clone().with("with", self.values(&system.with, version));
+                scopes.push((self.node_of(system, name), scope));
+            }
+        }
+        scopes
     }
 }
 
 /// Returns everything in a YAML text that could be the path of a file below its folder:
 /// `my bridge.py` in `"{{ here }}/my bridge.py"`, and `a.py` in `python3 a.py`.
-fn named(text: &str) -> BTreeSet<String> {
+fn named(text: &str, scopes: &[Scope]) -> BTreeSet<String> {
     let document = serde_yaml::from_str(text).unwrap_or_default();
     let is_part = |c: char| c.is_alphanumeric() || "_-./".contains(c);
+    let written = strings(&document);
+    let templates =
+        written.iter().filter(|it| it.contains("{{")).flat_map(|it| Template::parse(it));
+    let rendered: BTreeSet<_> =
+        templates.flat_map(|it| scopes.iter().flat_map(move |scope| it.render(scope))).collect();
     let mut names = Vec::new();
-    for string in strings(&document) {
+    for string in written.iter().copied().chain(rendered.iter().map(String::as_str)) {
         names.extend(string.split(['{', '}']));
         names.extend(string.split(['{', '}', '\'', '"', '=']));
         names.extend(string.split(|c| !is_part(c)));
     }
     let names = names.into_iter().filter(|name| name.contains(['.', '/']));
     let names = names.map(|name| name.trim().trim_start_matches("./").trim_start_matches('/'));
-    names.filter(|name| !name.is_empty() && is_below(Path::new(name))).map(String::from).collect()
+    names.filter(|name| is_below(Path::new(name))).map(String::from).collect()
 }
 
 fn strings(value: &Value) -> Vec<&str> {
     match value {
         Value::String(string) => vec![string],
         Value::Sequence(items) => items.iter().flat_map(strings).collect(),
+        // The variable can replace its `env_file`.
+        Value::Mapping(fields) if fields.contains_key("secret_env") => Vec::new(),
         Value::Mapping(fields) => fields.values().flat_map(strings).collect(),
         Value::Tagged(tagged) => strings(&tagged.value),
         Value::Null | Value::Bool(_) | Value::Number(_) => Vec::new(),
@@ -112,20 +204,17 @@ fn strings(value: &Value) -> Vec<&str> {
 }
 
 fn is_below(path: &Path) -> bool {
-    path.components().all(|part| matches!(part, Component::Normal(_)))
+    !path.as_os_str().is_empty()
+        && path.components().all(|part| matches!(part, Component::Normal(_)))
 }
 
-/// Whether this is a regular file that can be read, and no large program.
-fn is_small_file(path: &Path) -> bool {
-    path.metadata().is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX)
-        && File::open(path).is_ok()
+/// Removes `.` from a path.
+fn plain(path: &Path) -> PathBuf {
+    path.components().filter(|part| *part != Component::CurDir).collect()
 }
 
-/// Whether a file has a private key in PEM format, perhaps beside certificates.
-fn is_private_key(path: &Path) -> bool {
-    let begins_key = |line: &str| line.starts_with("-----BEGIN") && line.contains("PRIVATE KEY");
-    let bytes = read_bytes(path, BYTES_MAX / MIB).unwrap_or_default();
-    String::from_utf8_lossy(&bytes).lines().any(begins_key)
+fn text_of(path: &Path) -> String {
+    path.display().to_string()
 }
 
 #[cfg(test)]
@@ -141,7 +230,7 @@ node: { program: ./bin/server, arguments: [\"{{ here }}/tools/a-b.sh\", ../secre
 ready: { command: [sh, -c, \"python3 'is ready.py' && cat a.txt\"] }
 client: \"{{ here }}/my bridge (2).py\"
 ";
-        let found = named(text);
+        let found = named(text, &[]);
         for name in
             ["server.py", "bin/server", "tools/a-b.sh", "is ready.py", "a.txt", "my bridge (2).py"]
         {

@@ -153,7 +153,7 @@ fn command(templates: &[Template], scope: &Scope, limit: Duration) -> Result<Fre
 }
 
 async fn run(command: FreeCommand) -> HookRun {
-    let shown = command.short();
+    let shown = faultline_base::sanitize::secrets::masked(&command.short()).into_owned();
     let ran = tokio::task::spawn_blocking(move || command.run()).await;
     let ran = match ran {
         Ok(ran) => ran.map_err(|error| format!("it could not be started: {error}")),

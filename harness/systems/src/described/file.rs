@@ -285,8 +285,8 @@ impl SystemFile {
     }
 
     /// Returns the values of `with` for a version. They override those of the workload, and both
-    /// override the defaults.
-    pub(super) fn values(
+    /// override the defaults. Secrets are still references.
+    pub(super) fn written_values(
         &self,
         chosen: &BTreeMap<String, Value>,
         version: Option<&str>,
@@ -303,7 +303,7 @@ impl SystemFile {
         chosen: &BTreeMap<String, Value>,
         version: Option<&str>,
     ) -> Option<String> {
-        let file = Self { with: self.values(chosen, version), ..self.clone() };
+        let file = Self { with: self.written_values(chosen, version), ..self.clone() };
         dry_run::first_mistake(&file, kind)
     }
 

@@ -23,6 +23,7 @@ mod request;
 mod requester;
 mod response;
 mod runbook;
+mod secrets;
 mod site;
 mod steps;
 mod topology;
@@ -41,6 +42,7 @@ use faultline_spec::workload::SystemSection;
 use serde_json::Value;
 
 pub use self::clients::{ClientContext, ClientSpec};
+pub use self::companions::{Omission, Omissions, is_private};
 pub use self::crash_message::CrashMessage;
 pub use self::fault_commands::{Begun, FaultCommands, HookRun};
 use self::file::{Leadership, ReadyRules, SystemFile};
@@ -59,6 +61,7 @@ pub(crate) use self::program::find_program;
 use self::request::{Asked, Request};
 use self::requester::{Requester, Unanswered};
 pub use self::runbook::Runbook;
+pub use self::secrets::Secret;
 use super::{Client, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System};
 
 /// How long a node may take to answer a request of the harness.

@@ -58,7 +58,7 @@ impl Monitor for DescribedMonitor {
 
     async fn digest(&mut self, limit: Duration) -> Result<StateDigest, String> {
         let digest = self.file.digest.as_ref().ok_or("the system has no `digest`")?;
-        let answer = self.requester.ask(&digest.request, &self.scope, limit).await;
+        let answer = self.requester.ask_for(&digest.request, &self.scope, limit, true).await;
         let answer = answer.map_err(|error| error.to_string())?;
         let lacks = |key| format!("no `{key}` in the response: {}", answer.answer());
         let value = match response::evaluate(&digest.rules.value, &answer)? {

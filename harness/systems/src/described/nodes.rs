@@ -62,7 +62,8 @@ impl Nodes {
         let mut values = BTreeMap::new();
         for name in &names {
             let versions = [system.version_of(name), system.next_version()];
-            let versions = versions.map(|version| file.values(&system.with, version));
+            let [current, next] = versions.map(|version| file.revealed_values(system, version));
+            let versions = [current?, next?];
             let root = std::path::absolute(setup.directory.data(name))?;
             let scope = |observer: &str| {
                 let scope = topology::scope(system, file, links, name, observer);

@@ -19,7 +19,7 @@ const VERSION_LIMIT: Duration = Duration::from_secs(20);
 const VERSION_CHARS_MAX: usize = 500;
 
 impl SystemFile {
-    /// Returns the names of the programs that must be on the PATH.
+    /// Returns the programs that must be installed: their names on the PATH, or absolute paths.
     pub fn programs(&self, system: &SystemSection) -> BTreeSet<String> {
         let asked = self.ready_sections().map(|ready| &ready.request);
         let asked = asked.filter_map(|request| match request {
@@ -33,10 +33,13 @@ impl SystemFile {
         let beside = beside.map(|sidecar| &sidecar.program);
         let clients = self.clients.values().filter_map(ClientSpec::program);
         let all = own.chain(beside).chain(asked).chain(clients);
-        let scopes: Vec<_> =
-            system.node_names().iter().map(|name| self.scope(system, name)).collect();
+        let scopes: Vec<_> = system
+            .node_names()
+            .iter()
+            .map(|name| self.scope(system, name).with("here", "."))
+            .collect();
         let names = all.flat_map(|program| scopes.iter().map(|scope| program.render(scope)));
-        names.flatten().filter(|name| !name.contains('/')).collect()
+        names.flatten().filter(|name| !name.contains('/') || name.starts_with('/')).collect()
     }
 
     /// Asks the program of a node for its version, if the file says how. Starts it.

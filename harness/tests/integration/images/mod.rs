@@ -148,14 +148,14 @@ fn bundle_pins_the_image_and_keeps_its_paths() {
     let place = Place::new();
     let script = "mkdir -p opt/app; echo 'cat /conf/word; sleep 99' >opt/app/start";
     let id = build(&place, "app.tar", &[], script, json!({}));
-    std::fs::create_dir(place.path().join("conf")).unwrap();
-    place.file("conf/word", "panic\n");
+    std::fs::create_dir_all(place.path().join("conf/n1/empty")).unwrap();
+    place.file("conf/n1/word", "panic\n");
     let node = "image: 'docker-archive:app.tar', program: sh, arguments: [/opt/app/start], \
-        mounts: { /conf: conf }";
+        mounts: { /conf: './conf/{{ node.name }}', /empty: conf/n1/empty }";
     system(&place, node, "ready: { log: panic }\nlogs: { convict: [panic] }");
     place.run(WORKLOAD, 1, &[]);
     let bundle = ["bundle", "runs/latest", "--trust", "--no-shrink", "--tries", "1", "-o", "b.tgz"];
-    check(&place, &bundle, 0, &["1 of 1 runs", "system/app.tar"]);
+    check(&place, &bundle, 0, &["1 of 1 runs", "needs        system/app.tar", "empty cache"]);
     let mut tar = std::process::Command::new("tar");
     assert!(tar.args(["-xf", "b.tgz"]).current_dir(place.path()).status().unwrap().success());
     assert!(place.read("w-1/workload.yaml").contains(&id));

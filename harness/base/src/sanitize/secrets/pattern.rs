@@ -13,14 +13,22 @@ pub const BYTES_MAX: usize = 16 * 1024;
 pub struct Pattern(Regex);
 
 impl Pattern {
-    /// Returns none if the value is too short or too long.
+    /// Also matches the single lines of the value, because logs are masked line by line. Returns
+    /// none if the value is too short or too long.
     pub fn new(value: &str) -> Option<Self> {
-        let value = value.trim();
+        let lines = value.lines().map(str::trim).filter(|it| *it != value && is_distinctive(it));
+        Self::with_lines(value.trim(), lines)
+    }
+
+    /// Matches only the whole value.
+    pub fn whole(value: &str) -> Option<Self> {
+        Self::with_lines(value.trim(), std::iter::empty())
+    }
+
+    fn with_lines<'a>(value: &'a str, lines: impl Iterator<Item = &'a str>) -> Option<Self> {
         if !(CHARS_MIN..=BYTES_MAX).contains(&value.len()) {
             return None;
         }
-        // Logs are masked line by line.
-        let lines = value.lines().map(str::trim).filter(|it| *it != value && is_distinctive(it));
         let texts = [value].into_iter().chain(lines);
         let mut forms: Vec<String> = texts.map(|it| it.chars().map(escapes).collect()).collect();
         forms.extend((0..3).map(|offset| in_base64(value, offset)));

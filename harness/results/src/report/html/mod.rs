@@ -32,6 +32,7 @@ use checker::verdict::{ExitCode, Judgement, Verdict};
 use faultline_base::bounded_file::read_text;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::html as escape;
+use faultline_base::sanitize::secrets::{masked, without_literals};
 use faultline_spec::objects;
 use sha2::{Digest, Sha256};
 
@@ -177,7 +178,7 @@ fn evidence(judgement: &Judgement) -> String {
 fn workload(run: &Path) -> String {
     let shown = |name: &str| {
         let text = read_text(&run.join(name), WORKLOAD_MIB_MAX).ok()?;
-        let lines: Vec<_> = text.lines().map(escape).collect();
+        let lines: Vec<_> = masked(&without_literals(&text)).lines().map(escape).collect();
         Some(format!(
             "<details><summary>{name}</summary><pre>{}</pre></details>\n",
             lines.join("\n")

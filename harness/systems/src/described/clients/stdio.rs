@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use checker::history::EventType;
-use faultline_base::sanitize::shortened;
+use faultline_base::sanitize::{secrets, shortened};
 use faultline_spec::plan::Operation;
 use faultline_spec::template::{Scope, Template, arguments};
 use schemars::JsonSchema;
@@ -252,7 +252,7 @@ async fn follow(errors: ChildStderr, log: PathBuf, last_words: Arc<Mutex<String>
             let open = || std::fs::File::options().append(true).create(true).open(&log).ok();
             file = file.or_else(open);
             // A log that cannot be written is no reason to end an experiment.
-            let _ = file.as_mut().map(|file| file.write_all(&line));
+            let _ = file.as_mut().map(|file| file.write_all(&secrets::masked_bytes(&line)));
         }
         line.clear();
     }

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeMap;
 
+use faultline_base::sanitize::secrets::MASK;
 use faultline_spec::template::{Expression, Scope};
 use faultline_spec::workload::{Layout, ObjectKind};
 use serde_json::{Value, json};
 
 use super::super::requester::try_request;
-use super::super::topology;
+use super::super::{Secret, topology};
 use super::{Asked, Leadership, ReadyRules, Request, RunningNode, SystemFile};
 
 /// Returns what is wrong, with the path of the key that it stands under.
@@ -62,7 +63,10 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
             tried.push((vec!["clients", kind.name(), operation], result));
         }
     }
-    tried.into_iter().filter_map(|(path, result)| Some((path, result.err()?))).collect()
+    tried.extend(file.with.iter().map(|(name, value)| (vec!["with", name], Secret::check(value))));
+    let mistakes = tried.into_iter().filter_map(|(path, result)| Some((path, result.err()?)));
+    // Only a run knows whether a secret is a valid URL, for example.
+    mistakes.filter(|(_, message)| !message.contains(MASK)).collect()
 }
 
 /// Returns the first mistake. For a kind of object, the settings of its clients count as well.
@@ -117,7 +121,8 @@ fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
     let scope = topology::scope_among(&nodes, own.unwrap_or_default(), &layout);
     // What has no default is up to the workload. A digit can stand for a port as well.
     let known = |value: &Value| if value.is_null() { json!("1") } else { value.clone() };
-    let with: BTreeMap<_, _> = file.with.iter().map(|(name, value)| (name, known(value))).collect();
+    let with = file.values(&BTreeMap::new(), None);
+    let with: BTreeMap<_, _> = with.iter().map(|(name, value)| (name, known(value))).collect();
     let folders = json!({ "data": "/data", "files": "/files" });
     let scope = if file.runs_already() { scope } else { with_fields(&scope, folders) };
     let (member, others) = (scope.value("node"), scope.value("peers"));

@@ -1,0 +1,97 @@
+//! Keeps the secrets of a system out of the run directory.
+
+use std::borrow::Cow;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::{fs, io};
+
+use faultline_base::bounded_file::MIB;
+use faultline_base::console::err;
+use faultline_base::run_directory::RunDirectory;
+use faultline_base::sanitize::{self, secrets};
+use faultline_os::ledger;
+use faultline_spec::workload::Workload;
+use faultline_systems::described::file::SystemFile;
+
+/// The largest file of a node that is searched.
+const FILE_MIB_MAX: u64 = 256;
+
+/// Reads the secrets, and masks them from now on.
+pub(super) fn hide(workload: &Workload) -> anyhow::Result<()> {
+    let Some(file) = SystemFile::of(&workload.system) else { return Ok(()) };
+    for secret in file.hide_secrets(workload)? {
+        err!(
+            "faultline: warning: the secret {secret} is not masked in logs, because its value is \
+             too short or too common; use at least 10 characters"
+        );
+    }
+    Ok(())
+}
+
+/// Masks secrets in the files that needed them while the nodes ran.
+pub(super) fn scrub(workload: &Workload, directory: &RunDirectory) {
+    let system = &workload.system;
+    if SystemFile::of(system).is_none_or(|file| file.secrets(system).is_empty()) {
+        return;
+    }
+    // `cleanup` needs the commands that end open faults.
+    let is_healed = ledger::open_repairs(directory.path()).is_ok_and(|open| open.is_empty());
+    let ledger = (system.runs_already() && is_healed).then_some("ledger.jsonl");
+    let device = directory.path().metadata().map_or(0, |directory| directory.dev());
+    for name in ["data", "logs"].into_iter().chain(ledger) {
+        scrub_tree(&directory.file(name), device);
+    }
+}
+
+/// Masks secrets in an error. One without any keeps its type.
+pub(super) fn masked(error: anyhow::Error) -> anyhow::Error {
+    match secrets::masked(&format!("{error:#}")) {
+        Cow::Owned(text) => anyhow::Error::msg(text),
+        Cow::Borrowed(_) => error,
+    }
+}
+
+/// Follows no link and enters no mount, because those lead to files that are not the run's.
+fn scrub_tree(path: &Path, device: u64) {
+    let Ok(entry) = path.symlink_metadata() else { return };
+    if entry.is_dir() && entry.dev() == device {
+        let children: Vec<_> = path.read_dir().into_iter().flatten().flatten().collect();
+        children.iter().for_each(|child| scrub_tree(&child.path(), device));
+    } else if entry.is_file()
+        && let Err(error) = scrub_file(path, entry.len())
+    {
+        err!(
+            "faultline: warning: {} may contain a secret: {error}",
+            sanitize::line(&path.display())
+        );
+    }
+}
+
+fn scrub_file(path: &Path, length: u64) -> io::Result<()> {
+    if length > FILE_MIB_MAX * MIB {
+        return Err(io::Error::other(format!("files above {FILE_MIB_MAX} MiB are not searched")));
+    }
+    let Cow::Owned(masked) = secrets::masked_bytes(&fs::read(path)?) else { return Ok(()) };
+    // It may be a hard link to a file of the user.
+    fs::remove_file(path)?;
+    fs::write(path, masked)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_that_a_node_has_linked_keep_their_secret() {
+        let place = tempfile::tempdir().unwrap();
+        let [original, data] = ["original", "data"].map(|name| place.path().join(name));
+        assert!(secrets::hide("Quagga-1883", ""));
+        fs::create_dir(&data).unwrap();
+        fs::write(&original, "a Quagga-1883").unwrap();
+        fs::hard_link(&original, data.join("hard")).unwrap();
+        std::os::unix::fs::symlink(place.path(), data.join("soft")).unwrap();
+        scrub_tree(&data, data.metadata().unwrap().dev());
+        assert_eq!(fs::read(data.join("hard")).unwrap(), b"a ***");
+        assert_eq!(fs::read(original).unwrap(), b"a Quagga-1883");
+    }
+}

@@ -1,0 +1,114 @@
+//! Decides which files a run does not copy.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use faultline_base::bounded_file::MIB;
+use faultline_base::sanitize::secrets::{Pattern, has_private_key, is_distinctive};
+use faultline_spec::workload::SystemSection;
+use serde::{Deserialize, Serialize};
+
+use super::{SystemFile, plain};
+
+/// Larger files are programs that belong on the PATH.
+const BYTES_MAX: u64 = MIB;
+
+/// The paths that a system needs and that were not copied, relative to the system file.
+pub type Omissions = BTreeMap<String, Omission>;
+
+/// Why a path was not copied.
+#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Omission {
+    Secret,
+    PrivateKey,
+    Binary,
+    Absent,
+    Mount,
+    Image,
+}
+
+impl Omission {
+    pub fn reason(self) -> &'static str {
+        match self {
+            Self::Secret => "it contains a secret",
+            Self::PrivateKey => "it contains a private key",
+            Self::Binary => "not a text file, so it may be a key",
+            Self::Absent => "the run has no copy; it keeps up to 100 files of up to 1 MiB",
+            Self::Mount => "nodes mount it, and the run has no complete copy",
+            Self::Image => "an image",
+        }
+    }
+}
+
+/// Says why a file may hold a secret, whatever the system file declares.
+pub fn is_private(path: &Path, content: &[u8]) -> Option<Omission> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let is_program = content.starts_with(b"\x7fELF") || content.starts_with(b"#!");
+    match std::str::from_utf8(content).ok().filter(|text| !text.contains('\0')) {
+        None => (!is_program).then_some(Omission::Binary),
+        Some(text) if has_private_key(text) || name.ends_with(".key") => Some(Omission::PrivateKey),
+        Some(_) => [".env", ".netrc", ".pgpass"].contains(&&*name).then_some(Omission::Secret),
+    }
+}
+
+/// Knows the secrets of a system.
+pub(super) struct Filter {
+    files: Vec<PathBuf>,
+    values: Vec<Pattern>,
+}
+
+impl Filter {
+    pub(super) fn new(file: &SystemFile, system: &SystemSection) -> Self {
+        let files = file.secret_files(system).iter().map(|path| plain(path)).collect();
+        Self { files, values: Vec::new() }
+    }
+
+    /// Reads the secrets, to find them in other files too.
+    pub(super) fn with_values(self, file: &SystemFile, system: &SystemSection) -> Self {
+        let values =
+            file.secrets(system).into_iter().filter_map(|it| it.read(&file.folder).ok()?);
+        let values = values.filter(|value| is_distinctive(value));
+        Self { values: values.filter_map(|value| Pattern::whole(&value)).collect(), ..self }
+    }
+
+    pub(super) fn omission(&self, directory: &Path, name: &Path) -> Option<Omission> {
+        let path = directory.join(name);
+        if self.files.iter().any(|file| directory.join(file) == path) {
+            return Some(Omission::Secret);
+        }
+        let is_small = path.metadata().is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX);
+        match is_small.then(|| std::fs::read(&path).ok()).flatten() {
+            None => Some(Omission::Absent),
+            Some(bytes) if self.values.iter().any(|it| it.is_in(&bytes)) => Some(Omission::Secret),
+            Some(bytes) => is_private(name, &bytes),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_are_private_in_any_format() {
+        for (name, content, expected) in [
+            (
+                "a.json",
+                &br#"{"k": "-----BEGIN PRIVATE KEY-----\nM"}"#[..],
+                Some(Omission::PrivateKey),
+            ),
+            (
+                "config",
+                b"data: LS0tLS1CRUdJTiBQUklWQVRFIEtFWS0tLS0tCg==",
+                Some(Omission::PrivateKey),
+            ),
+            ("client.p12", b"\x30\x82\x09", Some(Omission::Binary)),
+            ("conf/.env", b"A=1", Some(Omission::Secret)),
+            ("ca.pem", b"-----BEGIN CERTIFICATE-----", None),
+            ("server", b"\x7fELF\0", None),
+        ] {
+            assert_eq!(is_private(Path::new(name), content), expected, "{name}");
+        }
+    }
+}

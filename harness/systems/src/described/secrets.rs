@@ -1,0 +1,214 @@
+//! Values of `with` that name the source of a secret. Only a run sees the secret itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use faultline_base::bounded_file::{read_bytes, read_text};
+use faultline_base::sanitize::secrets::{self, BYTES_MAX, MASK, literals, without_literals};
+use faultline_spec::workload::{SystemSection, Workload};
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::file::SystemFile;
+
+/// The largest file with secrets.
+const FILE_MIB_MAX: u64 = 1;
+const SHAPE: &str = "a secret is `{ secret_env: NAME }`, `{ secret_env: NAME, env_file: PATH }` or \
+    `{ secret_file: PATH }`, where NAME has letters, digits and `_`";
+
+/// Where a secret comes from. Paths are relative to the system file.
+#[derive(Clone, Debug, Deserialize, PartialEq, Eq, PartialOrd, Ord)]
+#[serde(untagged, deny_unknown_fields)]
+pub enum Secret {
+    Variable { secret_env: String, env_file: Option<PathBuf> },
+    File { secret_file: PathBuf },
+}
+
+impl Secret {
+    /// Returns the name of its environment variable.
+    pub fn variable(&self) -> Option<&str> {
+        let Self::Variable { secret_env, .. } = self else { return None };
+        Some(secret_env)
+    }
+
+    /// Returns the file in which it may be.
+    pub fn file(&self) -> Option<&Path> {
+        match self {
+            Self::Variable { env_file, .. } => env_file.as_deref(),
+            Self::File { secret_file } => Some(secret_file),
+        }
+    }
+
+    /// Returns its value. A binary or long file has none: nodes can only read it themselves.
+    pub fn read(&self, directory: &Path) -> anyhow::Result<Option<String>> {
+        let file = self.file().map(|file| directory.join(file));
+        let value = match self.variable() {
+            Some(name) => read_variable(name, file.as_deref()).map(Some),
+            None => read_file(&file.unwrap_or_default()),
+        };
+        value.with_context(|| format!("cannot read the secret {self}"))
+    }
+
+    /// Finds malformed references in a value of `with`.
+    pub(super) fn check(value: &Value) -> Result<(), String> {
+        let is_valid = references(&mut value.clone()).iter().all(|it| Self::parse(it).is_some());
+        if is_valid { Ok(()) } else { Err(SHAPE.into()) }
+    }
+
+    fn parse(reference: &Value) -> Option<Self> {
+        let is_name = |name: &str| {
+            name.starts_with(|c: char| !c.is_ascii_digit())
+                && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+        };
+        Self::deserialize(reference).ok().filter(|secret| secret.variable().is_none_or(is_name))
+    }
+}
+
+impl fmt::Display for Secret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Variable { secret_env, .. } => f.write_str(secret_env),
+            Self::File { secret_file } => write!(f, "{}", secret_file.display()),
+        }
+    }
+}
+
+impl SystemFile {
+    /// Returns the secrets that the nodes of a workload need.
+    pub fn secrets(&self, system: &SystemSection) -> BTreeSet<Secret> {
+        let names = system.node_names();
+        let versions = names.iter().map(|node| system.version_of(node));
+        let versions = versions.chain([system.next_version()]);
+        secrets_in(versions.flat_map(|it| self.written_values(&system.with, it).into_values()))
+    }
+
+    /// Reads the secrets and masks them from now on, with the literals that look like one. Returns
+    /// the secrets that cannot be masked.
+    pub fn hide_secrets(&self, workload: &Workload) -> anyhow::Result<Vec<Secret>> {
+        let text = format!("{}\n{}", self.text, workload.text);
+        let configuration = without_literals(&text);
+        let hide = |value: &str| secrets::hide(value, &configuration);
+        let hide_literals = |text: &str| {
+            for range in literals(text) {
+                hide(&text[range]);
+            }
+        };
+        hide_literals(&text);
+        let mut visible = Vec::new();
+        for secret in self.secrets(&workload.system) {
+            let value = secret.read(&self.folder)?.unwrap_or_default();
+            hide_literals(&value); // Such as the password of a URL.
+            if !value.is_empty() && !hide(&value) {
+                visible.push(secret);
+            }
+        }
+        Ok(visible)
+    }
+
+    /// Returns the files with secrets, also with those that the workload does not use.
+    pub(super) fn secret_files(&self, system: &SystemSection) -> Vec<PathBuf> {
+        let all = self.versions.values().chain([&self.with, &system.with]);
+        let secrets = secrets_in(all.flat_map(|values| values.values().cloned()));
+        secrets.iter().filter_map(|secret| Some(secret.file()?.into())).collect()
+    }
+
+    /// Returns the values of `with` for a version, with a mask in place of each secret.
+    pub(super) fn values(
+        &self,
+        chosen: &BTreeMap<String, Value>,
+        version: Option<&str>,
+    ) -> BTreeMap<String, Value> {
+        let mut values = self.written_values(chosen, version);
+        values.values_mut().flat_map(references).for_each(|secret| *secret = MASK.into());
+        values
+    }
+
+    /// The same with the secrets.
+    pub(super) fn revealed_values(
+        &self,
+        system: &SystemSection,
+        version: Option<&str>,
+    ) -> anyhow::Result<BTreeMap<String, Value>> {
+        let mut values = self.written_values(&system.with, version);
+        for value in values.values_mut().flat_map(references) {
+            *value = Secret::parse(value).context(SHAPE)?.read(&self.folder)?.into();
+        }
+        Ok(values)
+    }
+}
+
+fn secrets_in(values: impl Iterator<Item = Value>) -> BTreeSet<Secret> {
+    references(&mut values.collect()).iter().filter_map(|it| Secret::parse(it)).collect()
+}
+
+/// Returns the mappings within a value that stand for a secret.
+fn references(value: &mut Value) -> Vec<&mut Value> {
+    if ["secret_env", "secret_file"].iter().any(|key| value.get(key).is_some()) {
+        return vec![value];
+    }
+    match value {
+        Value::Array(items) => items.iter_mut().flat_map(references).collect(),
+        Value::Object(fields) => fields.values_mut().flat_map(references).collect(),
+        _ => Vec::new(),
+    }
+}
+
+fn read_file(file: &Path) -> anyhow::Result<Option<String>> {
+    let text = String::from_utf8(read_bytes(file, FILE_MIB_MAX)?).ok();
+    let text = text.filter(|text| text.len() <= BYTES_MAX);
+    Ok(text.map(|text| text.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']).into()))
+}
+
+fn read_variable(name: &str, env_file: Option<&Path>) -> anyhow::Result<String> {
+    let set = secrets::variables().remove(name).or_else(|| std::env::var(name).ok());
+    let value = match (set, env_file) {
+        (None, Some(file)) => {
+            let read = || assigned(name, &read_text(file, FILE_MIB_MAX)?);
+            let advice = || format!("set this environment variable, or fix {}", file.display());
+            read().with_context(advice)?
+        }
+        (set, _) => set.context("set this environment variable")?,
+    };
+    ensure!(value.len() <= BYTES_MAX, "it is longer than {BYTES_MAX} bytes");
+    Ok(value)
+}
+
+/// Returns the last value of a variable in an env file. Refuses what their dialects disagree on.
+fn assigned(name: &str, text: &str) -> anyhow::Result<String> {
+    let lines = text.trim_start_matches('\u{feff}').lines();
+    let mut pairs = lines.filter_map(|it| it.trim().trim_start_matches("export ").split_once('='));
+    let value = pairs.rfind(|(key, _)| key.trim() == name).context("no line sets it")?.1.trim();
+    let quote = value.chars().next().filter(|first| ['\'', '"'].contains(first));
+    let value = match quote {
+        Some(quote) => value[1..].split_once(quote).context("its value must be on one line")?.0,
+        None => value.split(" #").next().unwrap_or_default().trim_end(),
+    };
+    let is_literal = quote == Some('\'') || !value.contains(['$', '\\']);
+    ensure!(is_literal, "a value with `$` or `\\` must be in single quotes");
+    Ok(value.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn env_file_gives_a_literal_value_or_an_error() {
+        let text = "\u{feff}A=a#1 # note\r\nexport B = 'b $1'\nC=old\nC=\"c\"\nD=$A\nE='e\n#F=f";
+        let values = ["A", "B", "C", "D", "E", "F"].map(|name| assigned(name, text).ok());
+        let expected = [Some("a#1"), Some("b $1"), Some("c"), None, None, None];
+        assert_eq!(values.each_ref().map(Option::as_deref), expected);
+    }
+
+    #[test]
+    fn malformed_reference_is_an_error() {
+        assert_eq!(Secret::check(&json!([{ "secret_env": "A_1" }, { "secret": 1 }])), Ok(()));
+        for wrong in [json!({ "secret_env": "a b" }), json!({ "secret_file": "a", "file": "b" })] {
+            assert!(Secret::check(&wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,112 @@
+//! Marked secrets from every source, and a search for them in every output.
+
+use std::io::Read;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use flate2::read::{DeflateDecoder, GzDecoder};
+
+use crate::bundle::{path_with_faultline, reproduce, unpacked};
+use crate::scheduler::{self, CLUSTER};
+use crate::support::{Place, check, expect};
+
+const WORKLOAD: &str = "system: { file: system.yaml, nodes: 1 }\n\
+    clients: { count: 1, rate: 5/s }\nworkload: { kind: echo, keys: 1 }\nduration: 1s\n";
+
+/// The node logs its secrets, which is the violation. Clients get one as an error.
+const SYSTEM: &str = r#"
+with:
+  a: { secret_env: FROM_SHELL }
+  b: { secret_env: FROM_FILE, env_file: db.env }
+  c: { secret_file: c.txt }
+  token: none
+  password: LITERAL-value
+node:
+  program: sh
+  arguments: [-ec, 'ls "$1"; cat "$0"; sleep 99', "{{ node.files }}/all", "{{ here }}/client.p12"]
+  files:
+    all: |
+      {% for name, it in with | items -%}
+      leak {{ it }} {{ it | tojson }} {{ it | urlencode }} {{ it | base64 }} {{ it | length }}
+      {% endfor %}
+ready: { log: leak }
+logs: { convict: [leak] }
+leader: none
+clients: { echo: { echo: { command: [echo, "{{ with.token }}"], ok: 'false', value: output } } }
+"#;
+
+const SET: &str = "--set=system.with.token=CANARY/set";
+
+/// Returns the names and contents of all files, with what is compressed in them.
+fn contents(path: &Path) -> String {
+    if path.is_dir() {
+        return path.read_dir().unwrap().map(|entry| contents(&entry.unwrap().path())).collect();
+    }
+    let bytes = std::fs::read(path).unwrap();
+    let mut inner = Vec::new();
+    let text = String::from_utf8_lossy(&bytes);
+    if let Some((_, rest)) = text.split_once(r#"id="recording">"#) {
+        let payload = BASE64_STANDARD.decode(rest.split_once('<').unwrap().0).unwrap();
+        DeflateDecoder::new(&payload[..]).read_to_end(&mut inner).unwrap();
+    } else if bytes.starts_with(b"\x1f\x8b") {
+        GzDecoder::new(&bytes[..]).read_to_end(&mut inner).unwrap();
+    }
+    format!("{}\n{text}{}", path.display(), String::from_utf8_lossy(&inner))
+}
+
+#[track_caller]
+fn assert_absent(mark: &str, text: &str) {
+    let encoded = BASE64_STANDARD.encode(&mark[..6]);
+    assert_eq!(text.lines().find(|line| line.contains(mark) || line.contains(&encoded)), None);
+}
+
+fn with_shell_secret(command: &mut Command) -> Output {
+    scheduler::run(command.env("FROM_SHELL", "CANARY \"shell\" <ü>"), CLUSTER)
+}
+
+fn place() -> Place {
+    let place = Place::new();
+    place.file("w.yaml", WORKLOAD);
+    place.file("system.yaml", SYSTEM);
+    place.file("db.env", "OTHER=CANARY-other\r\nFROM_FILE='CANARY$env'\r\n");
+    place.file("c.txt", "CANARY\\file\n");
+    place.file("client.p12", "\0CANARY-key");
+    place
+}
+
+#[test]
+fn run_and_bundle_have_no_secret_and_the_receiver_is_asked_for_each() {
+    let place = place();
+    check(&place, &["run", "w.yaml"], 4, &["the secret FROM_SHELL: set this environment variable"]);
+    let run = with_shell_secret(&mut place.faultline(&["run", "w.yaml", SET]));
+    assert_absent("CANARY", &expect(&place, &run, 1, &["FAULTLINE_SECRET_TOKEN"]));
+    assert!(place.read("runs/latest/logs/n1.1.log").contains(" 18\n"), "the node got the value");
+    assert_absent("CANARY", &contents(&place.path().join("runs")));
+    assert_absent("LITERAL", &contents(&place.path().join("runs/latest/report.html")));
+
+    let listed = ["variable FROM_FILE", "system/client.p12", "secret in system/system.yaml:7 "];
+    check(&place, &["bundle", "runs/latest"], 0, &listed);
+    let bundle = ["bundle", "runs/latest", "--trust", "--no-shrink", "--tries=1", "-o", "b.tgz"];
+    let mut bundle = place.faultline(&bundle);
+    let bundled = with_shell_secret(bundle.env("FAULTLINE_SECRET_TOKEN", "CANARY/set"));
+    assert_absent("CANARY", &expect(&place, &bundled, 0, &["runs in an empty directory"]));
+
+    let elsewhere = Place::new();
+    let root = unpacked(&place.path().join("b.tgz"), &elsewhere);
+    assert_absent("CANARY", &contents(&root));
+    assert_absent("LITERAL", &contents(&root.join("bug-report.md")));
+    let (code, said) = reproduce(&root, &path_with_faultline());
+    for name in ["FROM_SHELL", "FROM_FILE", "SECRET_TOKEN", "system/c.txt", "system/client.p12"] {
+        assert!(code == Some(4) && said.contains(name), "{name}: {said}");
+    }
+}
+
+#[test]
+fn password_of_a_campaign_reaches_its_runs_and_none_of_its_files() {
+    let place = place();
+    let campaign = ["campaign", "w.yaml", "--seeds=1..1", "--out=out", SET];
+    let output = with_shell_secret(&mut place.faultline(&campaign));
+    assert_absent("CANARY", &expect(&place, &output, 1, &[]));
+    assert_absent("CANARY", &contents(&place.path().join("out")));
+}

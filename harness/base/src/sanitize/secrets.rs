@@ -36,10 +36,9 @@ struct Known {
 /// Masks a value from now on. Returns false if that could change a verdict: the value is very
 /// short, or a word of `configuration`, whose patterns must still match the logs.
 pub fn hide(value: &str, configuration: &str) -> bool {
-    let is_word = [configuration, NOT_UNDERSTOOD, "mismatch"].iter().any(|it| it.contains(value));
-    let Some(pattern) = Pattern::new(value).filter(|_| is_distinctive(value) || !is_word) else {
-        return false;
-    };
+    let is_word = [NOT_UNDERSTOOD, "mismatch"].iter().any(|error| error.contains(value))
+        || !is_distinctive(value) && configuration.contains(value);
+    let Some(pattern) = Pattern::new(value).filter(|_| !is_word) else { return false };
     let hidden = &mut write().hidden;
     if hidden.iter().all(|(known, _)| known != value) {
         hidden.push((value.into(), pattern));

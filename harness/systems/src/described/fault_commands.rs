@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultline_base::sanitize::secrets::masked;
 use faultline_os::ledger::Repair;
 use faultline_os::processes::{FreeCommand, Ran};
 use faultline_spec::template::{Scope, Template, arguments};
@@ -153,7 +154,9 @@ fn command(templates: &[Template], scope: &Scope, limit: Duration) -> Result<Fre
 }
 
 async fn run(command: FreeCommand) -> HookRun {
-    let shown = faultline_base::sanitize::secrets::masked(&command.short()).into_owned();
+    // Quoting may split a secret.
+    let arguments = command.arguments.iter().map(|word| masked(word).into_owned()).collect();
+    let shown = FreeCommand { arguments, ..command.clone() }.short();
     let ran = tokio::task::spawn_blocking(move || command.run()).await;
     let ran = match ran {
         Ok(ran) => ran.map_err(|error| format!("it could not be started: {error}")),

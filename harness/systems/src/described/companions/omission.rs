@@ -54,6 +54,8 @@ pub fn is_private(path: &Path, content: &[u8]) -> Option<Omission> {
 
 /// Knows the secrets of a system.
 pub(super) struct Filter {
+    /// Every run has the system file, whatever is in it.
+    system_file: String,
     files: Vec<PathBuf>,
     values: Vec<Pattern>,
 }
@@ -61,7 +63,7 @@ pub(super) struct Filter {
 impl Filter {
     pub(super) fn new(file: &SystemFile, system: &SystemSection) -> Self {
         let files = file.secret_files(system).iter().map(|path| plain(path)).collect();
-        Self { files, values: Vec::new() }
+        Self { system_file: file.text.clone(), files, values: Vec::new() }
     }
 
     /// Reads the secrets, to find them in other files too.
@@ -80,6 +82,7 @@ impl Filter {
         let is_small = path.metadata().is_ok_and(|file| file.is_file() && file.len() <= BYTES_MAX);
         match is_small.then(|| std::fs::read(&path).ok()).flatten() {
             None => Some(Omission::Absent),
+            Some(bytes) if bytes == self.system_file.as_bytes() => None,
             Some(bytes) if self.values.iter().any(|it| it.is_in(&bytes)) => Some(Omission::Secret),
             Some(bytes) => is_private(name, &bytes),
         }

@@ -23,6 +23,7 @@ use faultline_base::sanitize;
 use crate::digest::Digest;
 use crate::load::Loader;
 pub use crate::manifest::Config;
+pub use crate::manifest::signal::{STOP_SIGNALS, stop_signal};
 use crate::reference::Reference;
 pub use crate::store::Image;
 use crate::store::Store;

@@ -77,7 +77,10 @@ impl Loader<'_> {
             return self.once(&key, || self.pull(&Registry::new(name)?, name));
         }
         let registry = Registry::new(name)?;
-        let current = match (registry.current_digest(), self.store.recall(&key)) {
+        let known = self.store.recall(&key);
+        let ask = || registry.current_digest();
+        let current = if known.is_some() { ask() } else { registry::while_busy(ask) };
+        let current = match (current, known) {
             (Err(error), Some(image)) if registry::is_unavailable(&error) => {
                 err!(
                     "faultline: warning: using the cached image of {} ({}), which may be stale: \

@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use super::Files;
 use crate::digest::Digest;
-use crate::manifest::{Document, Manifest, annotation, is_image};
+use crate::manifest::{Document, Manifest, annotation};
 use crate::reference::Name;
 
 /// The list of images that `docker save` writes. Since version 25 it also writes an [`INDEX`].
@@ -55,10 +55,9 @@ pub(crate) fn layout_image(files: &Files, name: Option<&str>) -> Result<Manifest
         ensure!(!files.has(SAVED), "it does not have the OCI layout; try `docker-archive:`");
         bail!("it has no {INDEX}, so it is truncated or does not have the OCI layout");
     }
-    let Document::Index(mut images) = Document::parse(&files.document(INDEX)?)? else {
+    let Document::Index(images) = Document::parse(&files.document(INDEX)?)? else {
         bail!("its {INDEX} is no index")
     };
-    images.retain(is_image);
     let names = |entry: &Descriptor| {
         Vec::from_iter(NAMES.iter().filter_map(|key| annotation(entry, key)).map(String::from))
     };

@@ -6,11 +6,11 @@ use std::collections::HashMap;
 use anyhow::{Context, Result, anyhow};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use docker_credential::{CredentialRetrievalError, DockerCredential};
-use faultline_base::sanitize;
+use docker_credential::DockerCredential;
 use serde_json::Value;
 use ureq::http::{Method, Request, Uri};
 
+use super::credentials;
 use super::http::{Client, Reply, origin};
 use crate::reference::{DOCKER_HUB, Name};
 
@@ -62,7 +62,7 @@ impl<'a> Login<'a> {
     fn credential(&self) -> &Result<DockerCredential, String> {
         let registry = self.name.registry.as_str();
         let key = if registry == DOCKER_HUB { DOCKER_HUB_KEY } else { registry };
-        self.credential.get_or_init(|| docker_credential::get_credential(key).map_err(why_none))
+        self.credential.get_or_init(|| credentials::find(key))
     }
 
     fn token(
@@ -111,19 +111,6 @@ fn request_token<'a>(
 fn basic(credential: &DockerCredential) -> Option<String> {
     let DockerCredential::UsernamePassword(user, password) = credential else { return None };
     Some(format!("Basic {}", STANDARD.encode(format!("{user}:{password}"))))
-}
-
-/// A public image needs no credentials, so this is only shown if access is denied.
-fn why_none(error: CredentialRetrievalError) -> String {
-    use CredentialRetrievalError::*;
-    match error {
-        NoCredentialConfigured | ConfigNotFound => "Docker has no credentials for it".into(),
-        ConfigReadError => "Docker's config.json is missing or unreadable".into(),
-        HelperFailure { helper, stdout, stderr } => {
-            sanitize::line(&format_args!("{helper} failed: {}", (stdout + &stderr).trim()))
-        }
-        other => format!("Docker's credentials are unusable ({other})"),
-    }
 }
 
 /// Parses `Scheme key="value",key=value`, if it has this scheme.

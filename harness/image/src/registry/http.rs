@@ -1,10 +1,9 @@
 //! HTTP for registries: which connections are allowed, and who gets which credentials.
 
 use std::collections::HashMap;
-use std::fmt;
 use std::io::{self, Read};
 use std::net::IpAddr;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use faultline_base::sanitize;
@@ -13,6 +12,8 @@ use ureq::http::{Method, Request, Response, Uri};
 use ureq::tls::TlsConfig;
 use ureq::{Agent, AsSendBody, Body, BodyReader};
 
+use super::proxy;
+use super::retry::{self, Cause, Unavailable};
 use crate::limits;
 
 /// How long it may take to resolve a name, and to connect.
@@ -38,19 +39,6 @@ pub(super) struct Reply {
     response: Response<Body>,
 }
 
-/// A failure that says nothing about the image, and may be gone later.
-#[derive(Debug)]
-struct Unavailable {
-    reason: String,
-    /// Whether the server speaks TLS, but the two sides do not accept each other.
-    is_tls_refusal: bool,
-}
-
-pub(crate) fn is_unavailable(error: &anyhow::Error) -> bool {
-    let inner = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
-    error.is::<Unavailable>() || inner.is_some_and(|inner| inner.is::<Unavailable>())
-}
-
 impl Client {
     pub(super) fn new(host: &str, tls: TlsConfig) -> Result<Self> {
         let config = Agent::config_builder()
@@ -58,6 +46,7 @@ impl Client {
             .tls_config(tls)
             .http_status_as_error(false)
             .max_redirects(0)
+            .proxy(None)
             // No timeout for name resolution, which has its own: ureq would leave a thread behind,
             // and the process could not enter a user namespace.
             .timeout_connect(Some(CONNECT_TIMEOUT))
@@ -106,18 +95,18 @@ impl Client {
             is_allowed(request.uri(), self.is_local),
             "the registry refers to {origin}, but only servers on loopback may lack HTTPS"
         );
-        let request = match is_loopback(request.uri()) {
-            true => self.agent.configure_request(request).proxy(None).build(),
-            false => request,
+        let proxy = match is_loopback(request.uri()) {
+            true => None,
+            false => proxy::for_url(request.uri(), |name| std::env::var(name).ok())?,
         };
+        let request = self.agent.configure_request(request).proxy(proxy).build();
         let response = self.agent.run(request).map_err(|error| Unavailable::of(&origin, &error))?;
         Ok(Reply { origin, response })
     }
 
     fn lacks_tls(&self) -> Result<bool> {
         let probe = Request::head(self.origin() + "/v2/").body(())?;
-        let failure = self.send(probe).err().and_then(|error| error.downcast().ok());
-        Ok(failure.is_some_and(|failure: Unavailable| !failure.is_tls_refusal))
+        Ok(self.send(probe).is_err_and(|error| retry::cause(&error) == Some(Cause::Connection)))
     }
 }
 
@@ -146,13 +135,16 @@ impl Reply {
     pub(super) fn into_error(self) -> anyhow::Error {
         let mut reason = format!("{} answered {}", self.origin, self.response.status());
         let is_unavailable = self.is_unavailable();
+        let pause = self
+            .headers("retry-after")
+            .find_map(|it| retry::requested_pause(it, SystemTime::now()));
         let body = self.into_document().unwrap_or_default();
         let body: Value = serde_json::from_slice(&body).unwrap_or_default();
         if let Some(message) = body["errors"][0]["message"].as_str() {
             reason += &format!(" ({})", sanitize::line(&message));
         }
         match is_unavailable {
-            true => Unavailable { reason, is_tls_refusal: false }.into(),
+            true => Unavailable { reason, cause: Cause::Busy(pause) }.into(),
             false => anyhow!(reason),
         }
     }
@@ -168,7 +160,7 @@ impl Read for Download {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.body.read(buffer).map_err(|error| {
             let reason = format!("truncated: the download from {} failed: {error}", self.origin);
-            io::Error::new(error.kind(), Unavailable { reason, is_tls_refusal: false })
+            io::Error::new(error.kind(), Unavailable { reason, cause: Cause::Connection })
         })
     }
 }
@@ -190,18 +182,13 @@ impl Unavailable {
         };
         Self {
             reason: format!("cannot reach {origin}: {}{advice}", sanitize::line(error)),
-            is_tls_refusal: tls.is_some_and(|tls| !matches!(tls, rustls::Error::InvalidMessage(_))),
+            cause: match tls {
+                None | Some(rustls::Error::InvalidMessage(_)) => Cause::Connection,
+                Some(_) => Cause::TlsRefusal,
+            },
         }
     }
 }
-
-impl fmt::Display for Unavailable {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(&self.reason)
-    }
-}
-
-impl std::error::Error for Unavailable {}
 
 pub(super) fn origin(url: &Uri) -> String {
     let port = url.port().map(|port| format!(":{port}")).unwrap_or_default();

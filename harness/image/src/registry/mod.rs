@@ -1,35 +1,29 @@
 //! Pulls from a registry, by the OCI distribution protocol.
 
 mod auth;
+mod credentials;
 mod http;
 mod progress;
+mod proxy;
+mod retry;
 mod tls;
 
 use std::cell::RefCell;
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::Seek;
-use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use faultline_base::{err, sanitize};
+use faultline_base::sanitize;
 use ureq::http::Method;
 
 use self::auth::Login;
-pub(crate) use self::http::is_unavailable;
 use self::http::{Client, Reply};
 use self::progress::Progress;
+pub(crate) use self::retry::{is_unavailable, while_busy};
 use crate::digest::Digest;
-use crate::manifest::{Blob, Document, Manifest};
+use crate::manifest::{Blob, DOCUMENT_TYPES, Document, Manifest};
 use crate::reference::{DOCKER_HUB, Name, Version};
-
-/// The types of manifests that are understood.
-const ACCEPTED: &str = "application/vnd.oci.image.index.v1+json, \
-    application/vnd.oci.image.manifest.v1+json, \
-    application/vnd.docker.distribution.manifest.list.v2+json, \
-    application/vnd.docker.distribution.manifest.v2+json";
-/// How often the download of a layer is begun.
-const ATTEMPTS_MAX: u64 = 3;
 
 /// The repository of one image.
 pub(crate) struct Registry<'a> {
@@ -62,7 +56,7 @@ impl<'a> Registry<'a> {
 
     /// Returns the digest of the document that the name stands for, and the manifest for this host.
     pub(crate) fn manifest(&self) -> Result<(Digest, Manifest)> {
-        let reply = self.get("manifests", self.name.version.as_str())?;
+        let reply = while_busy(|| self.get("manifests", self.name.version.as_str()))?;
         let expected = match &self.name.version {
             Version::Digest(digest) => Some(digest.clone()),
             Version::Tag(_) => announced_digest(&reply),
@@ -81,23 +75,15 @@ impl<'a> Registry<'a> {
 
     /// Downloads and verifies a layer. Begins again if the connection fails.
     pub(crate) fn download(&self, layer: &Blob, file: &mut File, label: &str) -> Result<()> {
-        let mut download = || {
+        retry::download(|| {
             file.rewind()?;
             let body = self.get("blobs", layer.digest.as_str())?.into_reader();
             layer.copy(Progress::new(body, label, layer.size), &mut *file)
-        };
-        for attempt in 1..ATTEMPTS_MAX {
-            match download() {
-                Err(error) if is_unavailable(&error) => err!("faultline: trying again: {error:#}"),
-                result => return result,
-            }
-            std::thread::sleep(Duration::from_secs(attempt));
-        }
-        download()
+        })
     }
 
     fn document(&self, kind: &str, document: &Blob) -> Result<Vec<u8>> {
-        document.read(self.get(kind, document.digest.as_str())?.into_reader())
+        retry::download(|| document.read(self.get(kind, document.digest.as_str())?.into_reader()))
     }
 
     fn get(&self, kind: &str, key: &str) -> Result<Reply> {
@@ -119,7 +105,7 @@ impl<'a> Registry<'a> {
     /// Sends a request, and once more with an authorization if that is missing or has expired.
     fn request(&self, method: &Method, kind: &str, key: &str) -> Result<Reply> {
         let url = format!("{}/v2/{}/{kind}/{key}", self.client.origin(), self.name.repository);
-        let accepted = if kind == "manifests" { ACCEPTED } else { "*/*" };
+        let accepted = if kind == "manifests" { &DOCUMENT_TYPES.join(", ") } else { "*/*" };
         let send =
             || self.client.follow(method, url.parse()?, accepted, &self.authorizations.borrow());
         let reply = send()?;

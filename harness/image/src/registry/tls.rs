@@ -36,7 +36,7 @@ fn files(registry: &str) -> Vec<PathBuf> {
     let variable = |name| std::env::var_os(name).map(PathBuf::from);
     let in_home = |path| variable("HOME").map(|home| home.join(path));
     let bases = [
-        variable("DOCKER_CONFIG").or_else(|| in_home(".docker")),
+        super::credentials::docker_directory(),
         variable("XDG_CONFIG_HOME").or_else(|| in_home(".config")).map(|base| base.join("docker")),
         Some("/etc/docker".into()),
     ];

@@ -134,6 +134,7 @@ fn documents_are_limited_and_must_describe_an_image() {
         layout
             .document("manifest", json!({"config": layout.blob(config, b"{}"), "layers": [layer]}))
     };
+    let old = "application/vnd.docker.distribution.manifest.v1+json";
     let mut huge = manifest.clone();
     huge["size"] = (1 << 30).into();
     for (entry, reason) in [
@@ -141,7 +142,7 @@ fn documents_are_limited_and_must_describe_an_image() {
         (huge, "larger than the limit of 8 MiB"),
         (with("image.config.v1+json", u64::MAX), "larger than the limit of 16384 MiB"),
         (with("application/vnd.cncf.helm.config.v1+json", 0), "no container image"),
-        (layout.blob("old", br#"{"schemaVersion": 1}"#), "obsolete schema 1"),
+        (layout.blob(old, br#"{"schemaVersion": 1}"#), "obsolete schema 1"),
     ] {
         layout.tag(&[("latest", entry)]);
         assert_error(user.get("oci:layout"), &[reason]);
@@ -220,4 +221,27 @@ fn daemon_exports_an_image_again_only_when_its_id_has_changed() {
         assert_eq!(version(&user.pull("docker-daemon:db").unwrap().root), expected);
     }
     assert_eq!(fs::read_to_string(user.path("calls")).unwrap().matches("save").count(), 2);
+}
+
+#[test]
+fn entries_of_an_index_that_are_no_images_are_skipped() {
+    let user = User::new();
+    let layout = user.layout();
+    let mut sbom = layout.manifest(&Draft::version("2"));
+    sbom["artifactType"] = "application/spdx+json".into();
+    let unknown = json!({"mediaType": "application/xml", "digest": "?"});
+    layout.tag(&[("a", sbom), ("b", unknown), ("c", layout.manifest(&Draft::version("1")))]);
+    assert_eq!(version(&user.get("oci:layout").unwrap().root), "1");
+}
+
+#[test]
+fn configuration_may_have_nulls_and_the_kernels_architecture_but_needs_layers() {
+    let (user, mut draft) = (User::new(), Draft::new(&[]));
+    draft.configuration["architecture"] = std::env::consts::ARCH.into();
+    draft.configuration["config"] = json!({"Volumes": {"/a": null}, "ExposedPorts": {"1": null}});
+    user.layout().set(&draft);
+    assert_eq!(user.get("oci:layout").unwrap().config.volumes, ["/a"]);
+    draft.configuration["rootfs"]["type"] = "other".into();
+    user.layout().set(&draft);
+    assert_error(user.get("oci:layout"), &["`rootfs.type` is `other`"]);
 }

@@ -9,7 +9,7 @@ use serde_json::json;
 use super::assert_error;
 use super::images::{Draft, version};
 use super::server::{Request, Server, from_layout, response};
-use super::user::User;
+use super::user::{User, run};
 use crate::digest::Digest;
 
 /// `user:secret`.
@@ -64,13 +64,13 @@ fn cached_tag_is_used_with_a_warning_only_if_the_registry_is_unavailable() {
     let current = status.clone();
     let (_, reference) = registry(&user, move |_, proper| match current.load(Ordering::SeqCst) {
         200 => proper,
-        status => response(status, "", b""),
+        status => response(status, "Retry-After: 3600", b""),
     });
     let pull = |answer| {
         status.store(answer, Ordering::SeqCst);
         user.pull(&reference)
     };
-    assert_error(pull(429), &["429 Too Many Requests"]);
+    assert_error(pull(429), &["429 Too Many Requests", "try again in 3600 s"]);
     assert!(!pull(200).unwrap().messages.contains("stale"));
     for image in [429, 503].map(|answer| pull(answer).unwrap()) {
         assert!(image.messages.contains("may be stale"), "{image:?}");
@@ -134,7 +134,7 @@ fn broken_download_is_begun_again() {
         proper
     });
     let image = user.pull(&reference).unwrap();
-    assert!(image.messages.contains("trying again: truncated"), "{}", image.messages);
+    assert!(image.messages.contains("trying again in 1 s: truncated"), "{}", image.messages);
     assert_eq!(version(&image.root), "1");
 }
 
@@ -185,4 +185,38 @@ fn endless_redirects_end() {
     let user = User::new();
     let (_, reference) = registry(&user, |_, _| response(302, "Location: again", b""));
     assert_error(user.pull(&reference), &["more than 10 redirects"]);
+}
+
+#[test]
+fn each_request_is_repeated_after_the_pause_that_the_registry_asks_for() {
+    let (user, count) = (User::new(), AtomicU16::new(0));
+    let (_, reference) =
+        registry(&user, move |_, proper| match count.fetch_add(1, Ordering::SeqCst) % 3 {
+            0 => response(429, "Retry-After: 0", b""),
+            1 => response(503, "Retry-After: 0", b""),
+            _ => proper,
+        });
+    assert_eq!(user.pull(&reference).unwrap().messages.matches("again in 0 s").count(), 10);
+    let (_, reference) = registry(&user, |_, _| response(503, "Retry-After: 0", b""));
+    assert_error(user.pull(&reference), &["503"]);
+}
+
+#[test]
+fn credentials_come_from_the_environment_then_a_helper_then_the_file() {
+    let user = User::new();
+    let (server, reference) = registry(&user, |request, proper| {
+        let is_known = request.authorization == Some(format!("Basic {CREDENTIALS}"));
+        if is_known { proper } else { response(401, "WWW-Authenticate: Basic", b"") }
+    });
+    let auths = |auth| json!({&server.host: {"auth": auth}});
+    let helper = r#"cat >/dev/null; echo '{"Username":"user","Secret":"secret"}'"#;
+    user.install("docker-credential-good", helper);
+    for stale in ["", "YTpi"] {
+        user.configure_docker(&json!({"auths": auths(stale), "credsStore": "good"}));
+        user.pull(&reference).unwrap();
+    }
+    user.configure_docker(&json!({"auths": auths("YTpi")}));
+    assert_error(user.pull(&reference), &["access was denied"]);
+    let config = json!({"auths": auths(CREDENTIALS)}).to_string();
+    run(user.command(&reference).env("DOCKER_AUTH_CONFIG", config)).unwrap();
 }

@@ -8,6 +8,8 @@ use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
 const BUFFER_BYTES: usize = 128 * 1024;
+/// The largest window of zstd, which the decoder keeps in memory.
+const WINDOW_MIB_MAX: u64 = 512;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Compression {
@@ -49,8 +51,9 @@ struct Explained<R>(R);
 
 impl<R: Read> Read for Explained<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.read(buffer).map_err(|error| {
-            io::Error::new(error.kind(), format!("truncated or damaged compressed data ({error})"))
+        self.0.read(buffer).map_err(|error| match error.kind() {
+            ErrorKind::Unsupported => error,
+            kind => io::Error::new(kind, format!("truncated or damaged compressed data ({error})")),
         })
     }
 }
@@ -64,7 +67,12 @@ struct Zstd<R> {
 impl<R: BufRead> Zstd<R> {
     fn begin_frame(&mut self) -> io::Result<()> {
         use {FrameDecoderError::ReadFrameHeaderError as Header, ReadFrameHeaderError::SkipFrame};
+        self.frame.set_max_window_size(WINDOW_MIB_MAX << 20);
         match self.frame.reset(&mut self.source) {
+            Err(FrameDecoderError::WindowSizeTooBig { .. }) => Err(io::Error::new(
+                ErrorKind::Unsupported,
+                format!("its zstd window exceeds {WINDOW_MIB_MAX} MiB; compress without `--long`"),
+            )),
             Err(Header(SkipFrame { length, .. })) => {
                 let skipped =
                     io::copy(&mut self.source.by_ref().take(length.into()), &mut io::sink());

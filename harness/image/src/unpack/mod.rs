@@ -33,6 +33,8 @@ const WHITEOUT: &[u8] = b".wh.";
 const OPAQUE: &[u8] = b".wh..wh..opq";
 /// The beginning of other names that only the AUFS driver uses.
 const AUFS: &[u8] = b".wh..wh.";
+/// Where AUFS keeps the files that hard links of the same layer refer to.
+const AUFS_LINKS: &str = ".wh..wh.plnk";
 
 pub(crate) struct Unpacker {
     tree: Tree,
@@ -67,6 +69,7 @@ impl Unpacker {
         self.layer_bytes += allowed - source.limit();
         self.check_size()?;
         applied?;
+        self.tree.discard(AUFS_LINKS)?;
         diff_id.verify(&source.into_inner().finish())
     }
 
@@ -103,6 +106,9 @@ impl Unpacker {
         let last = path.file_name().unwrap_or_default().as_bytes();
         if last == OPAQUE {
             return self.tree.hide_contents(directory);
+        }
+        if directory == Path::new(AUFS_LINKS) {
+            return self.create(&path, entry);
         }
         if path.iter().any(|part| part.as_bytes().starts_with(AUFS)) {
             return Ok(());

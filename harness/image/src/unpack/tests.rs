@@ -258,3 +258,21 @@ fn files_paths_and_headers_are_limited() {
         assert_error(Site::new().apply(&archive.into_inner().unwrap()), &[reason]);
     }
 }
+
+#[test]
+fn hard_links_of_aufs_keep_their_content() {
+    let site = Site::with(&[&["f .wh..wh.plnk/1.2 644 x", "h g .wh..wh.plnk/1.2"]]);
+    assert_eq!(listing(&site.directory.path().join("root")), ["f g 644 x"]);
+}
+
+#[test]
+fn zstd_window_may_have_512_mib() {
+    let tar = layer(&["f a 644 x"]);
+    let apply = |window_log: u8| {
+        let header = [0x28, 0xb5, 0x2f, 0xfd, 0, (window_log - 10) << 3];
+        let last_raw_block = (tar.len() << 3 | 1).to_le_bytes();
+        Site::new().apply_as(&[&header[..], &last_raw_block[..3], &tar].concat(), &tar)
+    };
+    apply(29).unwrap();
+    assert_error(apply(30), &["window exceeds 512 MiB"]);
+}

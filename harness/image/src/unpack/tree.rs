@@ -47,6 +47,11 @@ impl Tree {
         self.written.clear();
     }
 
+    /// Removes an entry of the root directory, if it exists.
+    pub(super) fn discard(&self, name: &str) -> io::Result<()> {
+        remove(&self.root.join(name))
+    }
+
     pub(super) fn count_file(&mut self) -> Result<()> {
         self.files += 1;
         ensure!(self.files <= self.files_max, "the image has more than {} files", self.files_max);

@@ -1,16 +1,29 @@
 //! The JSON documents of an image: index, manifest and configuration. Docker's formats and those of
 //! OCI agree in all that is read here.
 
+pub(crate) mod signal;
+
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use faultline_base::sanitize;
 use oci_spec::image::{self as oci, Arch, Descriptor, Os};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::digest::{Digest, Hashing};
 use crate::limits::{self, DOCUMENT_BYTES_MAX, IMAGE_BYTES_MAX, INDEXES_MAX};
+
+/// The types of indexes and manifests that are understood.
+pub(crate) const DOCUMENT_TYPES: [&str; 4] = [
+    "application/vnd.oci.image.index.v1+json",
+    "application/vnd.oci.image.manifest.v1+json",
+    "application/vnd.docker.distribution.manifest.list.v2+json",
+    "application/vnd.docker.distribution.manifest.v2+json",
+];
+
+/// How the types of obsolete manifests begin, which get their own error.
+const SCHEMA_1: &str = "application/vnd.docker.distribution.manifest.v1+";
 
 /// How an image asks to be run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -34,8 +47,16 @@ pub(crate) struct Configuration {
 
 impl Configuration {
     pub(crate) fn parse(bytes: &[u8]) -> Result<Self> {
-        let file: oci::ImageConfiguration =
-            serde_json::from_slice(bytes).context("its configuration is malformed")?;
+        const MALFORMED: &str = "its configuration is malformed";
+        let mut json: Value = serde_json::from_slice(bytes).context(MALFORMED)?;
+        // These are sets, whose values mean nothing.
+        for set in ["/config/Volumes", "/config/ExposedPorts"] {
+            let entries = json.pointer_mut(set).and_then(Value::as_object_mut);
+            entries.into_iter().flatten().for_each(|(_, value)| *value = json!({}));
+        }
+        let file: oci::ImageConfiguration = serde_json::from_value(json).context(MALFORMED)?;
+        let kind = sanitize::line(file.rootfs().typ());
+        ensure!(kind == "layers", "its `rootfs.type` is `{kind}`, but only `layers` is defined");
         if !is_host(file.os(), file.architecture()) {
             bail!(wrong_platform([(file.os(), file.architecture())]));
         }
@@ -56,9 +77,8 @@ pub(crate) struct Manifest {
 impl Manifest {
     fn new(manifest: &oci::ImageManifest) -> Result<Self> {
         let config = Blob::new(manifest.config())?;
-        let is_image = ["image.config.v1+json", "container.image.v1+json", "octet-stream"];
         ensure!(
-            is_image.iter().any(|end| config.media_type.ends_with(end)),
+            is_configuration(&config.media_type),
             "it is no container image, but an artifact of type {}",
             sanitize::line(&config.media_type)
         );
@@ -71,6 +91,7 @@ impl Manifest {
 
 /// What a tag can name.
 pub(crate) enum Document {
+    /// Only the entries that are images.
     Index(Vec<Descriptor>),
     Manifest(Manifest),
 }
@@ -84,9 +105,10 @@ impl Document {
             "its manifest has the obsolete schema 1; push it again with a current tool"
         );
         if let Some(manifests) = json.get_mut("manifests") {
-            let manifests: Option<_> =
+            let entries: Option<Vec<Value>> =
                 serde_json::from_value(manifests.take()).context(MALFORMED)?;
-            return Ok(Self::Index(manifests.unwrap_or_default()));
+            let images = entries.into_iter().flatten().filter(is_image).map(serde_json::from_value);
+            return images.collect::<Result<_, _>>().map(Self::Index).context(MALFORMED);
         }
         Manifest::new(&serde_json::from_value(json).context(MALFORMED)?).map(Self::Manifest)
     }
@@ -156,32 +178,44 @@ pub(crate) fn annotation<'a>(entry: &'a Descriptor, key: &str) -> Option<&'a str
     entry.annotations().as_ref()?.get(key).map(String::as_str)
 }
 
-/// Returns whether an entry of an index is an image, and not an attestation such as BuildKit adds.
-pub(crate) fn is_image(entry: &Descriptor) -> bool {
-    let keys = ["vnd.docker.reference.type", "io.containerd.manifest.subject"];
-    keys.iter().all(|key| annotation(entry, key).is_none())
+/// Whether an entry of an index is an image: no attestation, other artifact or unknown type.
+fn is_image(entry: &Value) -> bool {
+    let is_attached = ["vnd.docker.reference.type", "io.containerd.manifest.subject"]
+        .iter()
+        .any(|key| entry["annotations"].get(key).is_some());
+    entry["mediaType"]
+        .as_str()
+        .is_none_or(|kind| DOCUMENT_TYPES.contains(&kind) || kind.starts_with(SCHEMA_1))
+        && entry["artifactType"].as_str().is_none_or(|it| it.is_empty() || is_configuration(it))
+        && !is_attached
+}
+
+fn is_configuration(media_type: &str) -> bool {
+    let ends = ["image.config.v1+json", "container.image.v1+json", "octet-stream"];
+    ends.iter().any(|end| media_type.ends_with(end))
 }
 
 /// Chooses from the entries of an index.
 fn for_host(entries: &[Descriptor]) -> Result<&Descriptor> {
-    let images = || entries.iter().filter(|entry| is_image(entry));
-    let platforms = || images().filter_map(|entry| Some((entry, entry.platform().as_ref()?)));
+    let platforms = || entries.iter().filter_map(|entry| Some((entry, entry.platform().as_ref()?)));
     let fitting = platforms().filter(|(_, it)| is_host(it.os(), it.architecture()));
     // The lowest variant, such as amd64/v1, runs on every processor of the architecture.
     if let Some((entry, _)) = fitting.min_by_key(|(_, platform)| platform.variant()) {
         return Ok(entry);
     }
-    let mut unspecified = images().filter(|entry| entry.platform().is_none());
+    let mut unspecified = entries.iter().filter(|entry| entry.platform().is_none());
     match unspecified.next() {
         Some(first) if unspecified.all(|other| other.digest() == first.digest()) => Ok(first),
         Some(_) => bail!("its index lists several images, but not their platforms"),
-        None if images().next().is_none() => bail!("its index lists no image"),
+        None if entries.is_empty() => bail!("its index lists no image"),
         None => bail!(wrong_platform(platforms().map(|(_, it)| (it.os(), it.architecture())))),
     }
 }
 
 fn is_host(os: &Os, architecture: &Arch) -> bool {
-    *os == Os::Linux && *architecture == Arch::default()
+    // Some tools write the kernel's name for it, such as `x86_64`.
+    let name = architecture.to_string().to_lowercase().replace('-', "_");
+    *os == Os::Linux && (name == Arch::default().to_string() || name == std::env::consts::ARCH)
 }
 
 fn wrong_platform<'a>(platforms: impl IntoIterator<Item = (&'a Os, &'a Arch)>) -> String {

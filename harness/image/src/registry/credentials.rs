@@ -1,0 +1,58 @@
+//! Finds the credentials for a registry in the order of Docker's client.
+
+use std::path::PathBuf;
+
+use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential_from_reader};
+use faultline_base::bounded_file::read_text;
+use faultline_base::{err, sanitize};
+use serde_json::{Value, json};
+
+/// The maximum size of `config.json`.
+const CONFIG_MIB_MAX: u64 = 8;
+
+/// Returns the credentials, or why there are none.
+pub(super) fn find(server: &str) -> Result<DockerCredential, String> {
+    from_environment(server).map_or_else(|| from_config(server).map_err(why_none), Ok)
+}
+
+/// Returns the directory of Docker's client.
+pub(super) fn docker_directory() -> Option<PathBuf> {
+    let variable = |name| std::env::var_os(name).filter(|it| !it.is_empty()).map(PathBuf::from);
+    variable("DOCKER_CONFIG").or_else(|| Some(variable("HOME")?.join(".docker")))
+}
+
+fn from_environment(server: &str) -> Option<DockerCredential> {
+    let config = std::env::var("DOCKER_AUTH_CONFIG").ok().filter(|text| !text.is_empty())?;
+    let found = get_credential_from_reader(config.as_bytes(), server);
+    if found.as_ref().is_err_and(|it| *it != CredentialRetrievalError::NoCredentialConfigured) {
+        err!("faultline: warning: ignoring DOCKER_AUTH_CONFIG, which is unusable");
+    }
+    found.ok()
+}
+
+/// With a helper, entries of `auths` are stale. An empty one in `credHelpers` selects `auths`.
+fn from_config(server: &str) -> Result<DockerCredential, CredentialRetrievalError> {
+    let directory = docker_directory().ok_or(CredentialRetrievalError::ConfigNotFound)?;
+    let text = read_text(&directory.join("config.json"), CONFIG_MIB_MAX).unwrap_or_default();
+    let config: Value =
+        serde_json::from_str(&text).map_err(|_| CredentialRetrievalError::ConfigReadError)?;
+    let helper = config["credHelpers"][server].as_str().or_else(|| config["credsStore"].as_str());
+    let source = match helper {
+        None | Some("") => json!({ "auths": config["auths"] }),
+        Some(helper) => json!({ "credsStore": helper }),
+    };
+    get_credential_from_reader(source.to_string().as_bytes(), server)
+}
+
+/// A public image needs no credentials, so this is only shown if access is denied.
+fn why_none(error: CredentialRetrievalError) -> String {
+    use CredentialRetrievalError::*;
+    match error {
+        NoCredentialConfigured | ConfigNotFound => "Docker has no credentials for it".into(),
+        ConfigReadError => "Docker's config.json is missing or unreadable".into(),
+        HelperFailure { helper, stdout, stderr } => {
+            sanitize::line(&format_args!("{helper} failed: {}", (stdout + &stderr).trim()))
+        }
+        other => format!("Docker's credentials are unusable ({other})"),
+    }
+}

@@ -65,6 +65,11 @@ pub trait System: Debug + Send + Sync {
         self.ready_limit()
     }
 
+    /// Returns how long one readiness probe of a node may take, if it has probes.
+    fn probe_timeout(&self, _node: &str) -> Duration {
+        Duration::ZERO
+    }
+
     /// Probes a node once that has been ready. True if there is no way to probe it.
     async fn is_still_ready(&self, _node: &str) -> bool {
         true

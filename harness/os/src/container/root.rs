@@ -15,10 +15,14 @@ use rustix::mount::{
     mount_change, mount_remount, unmount,
 };
 
+use super::Bind;
 use super::paths::on_host;
 
 /// The directory of the writable layer, beside the mount point.
 pub(super) const LAYER: &str = "layer";
+/// The file system that holds the directories in memory, and the `/etc/hosts`, likewise.
+const TMPFS: &str = "tmpfs";
+const HOSTS: &str = "hosts";
 const DEVICES: [&str; 5] = ["null", "zero", "full", "random", "urandom"];
 const STREAMS: [(&str, &str); 4] =
     [("fd", ""), ("stdin", "/0"), ("stdout", "/1"), ("stderr", "/2")];
@@ -32,6 +36,12 @@ pub struct Root {
     pub image: PathBuf,
     pub digest: String,
     pub hostname: String,
+    /// The file of which each start gets a writable copy as `/etc/hosts`.
+    pub hosts: PathBuf,
+    /// The directories that are in memory, and empty at each start.
+    pub tmpfs: Vec<PathBuf>,
+    /// The symbolic links that replace directories of the image, as (path, destination).
+    pub links: Vec<(PathBuf, PathBuf)>,
 }
 
 impl Root {
@@ -39,10 +49,73 @@ impl Root {
         self.folder.join("root")
     }
 
+    /// Returns the mounts of the files that each start renews.
+    pub fn binds(&self) -> Vec<Bind> {
+        let hosts = Bind {
+            source: self.folder.join(HOSTS),
+            target: "/etc/hosts".into(),
+            is_writable: true,
+        };
+        self.tmpfs_binds().chain([hosts]).collect()
+    }
+
     /// Prepares it for a start of the node. Another image than before gets a new writable layer.
     ///
     /// The thread must be in a mount namespace of the run and in the network namespace of the node.
     pub fn mount(&self) -> anyhow::Result<()> {
+        let _ = unmount(self.folder.join(TMPFS), UnmountFlags::DETACH); // A first start has none.
+        self.mount_root()?;
+        self.mount_tmpfs().context("cannot mount `tmpfs`")?;
+        self.renew_hosts().context("cannot write /etc/hosts")?;
+        self.links.iter().try_for_each(|(path, destination)| {
+            self.link(path, destination).with_context(|| format!("cannot share {}", path.display()))
+        })
+    }
+
+    fn tmpfs_binds(&self) -> impl Iterator<Item = Bind> {
+        self.tmpfs.iter().enumerate().map(|(index, target)| Bind {
+            source: self.folder.join(TMPFS).join(index.to_string()),
+            target: target.clone(),
+            is_writable: true,
+        })
+    }
+
+    fn mount_tmpfs(&self) -> io::Result<()> {
+        if !self.tmpfs.is_empty() {
+            let flags = MountFlags::NOSUID | MountFlags::NODEV;
+            mount("tmpfs", directory(&self.folder, TMPFS)?, "tmpfs", flags, None)?;
+        }
+        self.tmpfs_binds().try_for_each(|Bind { source, target, .. }| {
+            let covered = on_host(&self.image, target)?.metadata();
+            fs::create_dir(&source)?;
+            fs::set_permissions(
+                source,
+                Permissions::from_mode(covered.map_or(0o1777, |it| it.mode())),
+            )
+        })
+    }
+
+    /// Replaces the file in one step, because a client's command may be reading it.
+    fn renew_hosts(&self) -> io::Result<()> {
+        let next = self.folder.join("hosts.new");
+        fs::copy(&self.hosts, &next)?;
+        fs::rename(next, self.folder.join(HOSTS))
+    }
+
+    fn link(&self, path: &Path, destination: &Path) -> io::Result<()> {
+        let (parent, name) =
+            path.parent().zip(path.file_name()).ok_or(io::ErrorKind::InvalidInput)?;
+        let link = directory(&self.mount_point(), parent)?.join(name);
+        if link.read_link().is_ok_and(|found| found == destination) {
+            return Ok(());
+        }
+        if link.symlink_metadata().is_ok() {
+            fs::remove_dir_all(&link)?;
+        }
+        symlink(destination, link)
+    }
+
+    fn mount_root(&self) -> anyhow::Result<()> {
         let (root, marker) = (self.mount_point(), self.folder.join("image"));
         if fs::read_to_string(&marker).is_ok_and(|digest| digest != self.digest) {
             let _ = unmount(&root, UnmountFlags::DETACH); // A copied layer is not mounted.
@@ -109,7 +182,7 @@ fn escaped(path: &Path) -> String {
 }
 
 /// Makes sure that the root has a directory, and returns its path on the host.
-fn directory(root: &Path, path: &str) -> io::Result<PathBuf> {
+fn directory(root: &Path, path: impl AsRef<Path>) -> io::Result<PathBuf> {
     let path = on_host(root, path)?;
     fs::create_dir_all(&path)?;
     Ok(path)

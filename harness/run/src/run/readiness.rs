@@ -54,7 +54,8 @@ impl TestBed {
             if self.has_stalled_node(workload) {
                 return;
             }
-            let left = limit.saturating_sub(began.elapsed()).max(PROBE_LIMIT);
+            let one_probe = self.system.probe_timeout(&node).max(PROBE_LIMIT);
+            let left = limit.saturating_sub(began.elapsed()).max(one_probe);
             let what = tokio::select! {
                 biased;
                 () = stop.cancelled() => return,

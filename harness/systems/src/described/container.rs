@@ -9,6 +9,7 @@ use faultline_spec::template::{Scope, Template};
 use serde_json::json;
 
 use super::file::NodeSpec;
+use super::shared::Share;
 
 /// Where a container sees `node.files` and `here`.
 const FILES: &str = "/faultline/files";
@@ -23,6 +24,7 @@ pub(super) struct Blueprint<'a> {
     pub(super) image: &'a Image,
     /// The names for templates, with the paths of the host.
     pub(super) scope: &'a Scope,
+    pub(super) shares: &'a [Share],
 }
 
 impl Blueprint<'_> {
@@ -36,6 +38,9 @@ impl Blueprint<'_> {
             image: image.clone(),
             digest: digest.clone(),
             hostname: hostname.clone(),
+            hosts: hosts.into(),
+            tmpfs: self.spec.tmpfs.iter().map(PathBuf::from).collect(),
+            links: self.shares.iter().filter_map(Share::link).collect(),
         };
         let user = self.spec.user.as_ref().or(config.user.as_ref());
         let Account { user, home } = Account::find(image, user.map_or("", String::as_str))?;
@@ -45,12 +50,18 @@ impl Blueprint<'_> {
             image: digest.clone(),
             root: root.mount_point(),
             volumes: self.volumes()?,
-            binds: self.binds(hosts)?,
+            binds: [root.binds(), self.binds()?].concat(),
             hostname,
             user,
             directory: PathBuf::new(),
             environment: [&defaults[..], &config.environment].concat(),
         };
+        for (link, _) in &root.links {
+            let mut all = container.volumes.iter().chain(&container.binds);
+            let is_nested =
+                all.any(|it| link.starts_with(&it.target) || it.target.starts_with(link));
+            ensure!(!is_nested, "{} in `shared` overlaps another mount or volume", link.display());
+        }
         let directory = config.working_directory.clone().unwrap_or_default();
         let inside = seen_from(&container, self.scope);
         container.directory = Path::new("/").join(render_or(
@@ -69,7 +80,7 @@ impl Blueprint<'_> {
             None => &self.image.config.volumes,
         };
         let mut targets: Vec<PathBuf> = Vec::new();
-        for path in declared {
+        for path in declared.iter().filter(|path| !self.spec.replaces(path)) {
             let target = resolve(&self.image.root, Path::new(path))?;
             ensure!(target != Path::new("/"), "the root directory cannot be a volume");
             if !targets.iter().any(|outer| target.starts_with(outer)) {
@@ -86,10 +97,17 @@ impl Blueprint<'_> {
         Ok(targets.iter().map(bind).collect())
     }
 
+    /// Returns where the host has a path of the container, if it is in `data`.
+    pub(super) fn data_on_host(&self, path: &str) -> anyhow::Result<Option<PathBuf>> {
+        let path = resolve(&self.image.root, Path::new(path))?;
+        let on_host = |it: &Bind| Some(it.source.join(path.strip_prefix(&it.target).ok()?));
+        Ok(self.volumes()?.iter().find_map(on_host))
+    }
+
     /// Returns a volume of the image of which `data` has no part.
     pub(super) fn volume_outside_data(&self) -> anyhow::Result<Option<String>> {
         let binds = self.volumes()?;
-        for volume in &self.image.config.volumes {
+        for volume in self.image.config.volumes.iter().filter(|it| !self.spec.replaces(it)) {
             let path = resolve(&self.image.root, Path::new(volume))?;
             let overlaps = |it: &Bind| path.starts_with(&it.target) || it.target.starts_with(&path);
             if !binds.iter().any(overlaps) && !self.spec.mounts.contains_key(volume) {
@@ -107,12 +125,18 @@ impl Blueprint<'_> {
         })
     }
 
-    fn binds(&self, hosts: &Path) -> anyhow::Result<Vec<Bind>> {
+    fn binds(&self) -> anyhow::Result<Vec<Bind>> {
         let bind =
             |source, target: &str| Bind { source, target: target.into(), is_writable: false };
         let here = Path::new(self.scope.text("here").unwrap_or_default());
         let files = Bind { is_writable: true, ..bind(self.node("files").into(), FILES) };
-        let mut binds = vec![files, bind(hosts.into(), "/etc/hosts")];
+        let mut binds = vec![files];
+        for share in self.shares {
+            let bind = share.bind(&self.image.root)?;
+            if !binds.contains(&bind) {
+                binds.push(bind);
+            }
+        }
         binds.extend(here.is_dir().then(|| bind(here.into(), HERE)));
         for (target, source) in &self.spec.mounts {
             let source = source.render(self.scope).map_err(anyhow::Error::msg)?;

@@ -130,6 +130,9 @@ pub(super) struct ReadyRules {
     pub(super) agree: Option<Expression>,
     #[serde(default = "ready_limit", with = "units::DurationText")]
     pub(super) within: Duration,
+    /// How long one probe may take; default 10s for a command, and 1s for other requests.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub(super) timeout: Option<Duration>,
 }
 
 fn ready_limit() -> Duration {

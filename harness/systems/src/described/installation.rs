@@ -17,6 +17,7 @@ use netns::Namespace;
 use super::container::Blueprint;
 use super::file::{NodeSpec, SystemFile};
 use super::program::find_program;
+use super::shared::Share;
 use super::site::Site;
 use crate::launch::{Launch, Program, Stop};
 
@@ -27,6 +28,7 @@ pub(super) struct Installation<'a> {
     pub(super) image: Option<Image>,
     /// The names for templates, with the paths of the host.
     pub(super) scope: &'a Scope,
+    pub(super) shares: Vec<Share>,
     /// The folder of the node in the run directory.
     pub(super) folder: PathBuf,
     pub(super) directory: &'a RunDirectory,
@@ -129,7 +131,8 @@ impl Installation<'_> {
         let node = site.scope(self.scope).value("node").unwrap_or_default();
         let folder = Path::new(node["files"].as_str().unwrap_or_default());
         let names = self.spec.files.keys().chain(self.spec.initial_files.keys());
-        let configuration = names.map(|name| folder.join(name)).collect();
+        let hosts = self.image.as_ref().map(|_| "/etc/hosts".into());
+        let configuration = names.map(|name| folder.join(name)).chain(hosts).collect();
         let stop = Stop { signal, grace: self.spec.stop.grace };
         Ok(Launch { main, sidecars, stop, configuration })
     }
@@ -146,7 +149,12 @@ impl Installation<'_> {
     }
 
     fn blueprint(&self) -> Option<Blueprint<'_>> {
-        Some(Blueprint { spec: self.spec, image: self.image.as_ref()?, scope: self.scope })
+        Some(Blueprint {
+            spec: self.spec,
+            image: self.image.as_ref()?,
+            scope: self.scope,
+            shares: &self.shares,
+        })
     }
 
     fn mount(&self, blueprint: Blueprint<'_>, site: &Site) -> anyhow::Result<Container> {

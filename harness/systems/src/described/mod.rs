@@ -24,6 +24,7 @@ mod requester;
 mod response;
 mod runbook;
 mod secrets;
+mod shared;
 mod site;
 mod steps;
 mod topology;
@@ -156,7 +157,7 @@ impl SystemFromFile {
             let mut answers: Vec<Option<Value>> = Vec::new();
             for node in &nodes {
                 let scope = self.nodes.ready_scope(node, 1);
-                let answer = probe(&mut requester, &ready.request, &scope).await;
+                let answer = probe(&mut requester, ready, &scope).await;
                 let answer = answer.ok().filter(|answer| is_ready(ready, answer));
                 answers.push(answer.and_then(|answer| agree.evaluate(&answer).ok()));
             }
@@ -202,7 +203,7 @@ impl System for SystemFromFile {
         let asked = requester::asked(&ready.request, scope);
         let mut requester = self.requester();
         loop {
-            let answer = probe(&mut requester, &ready.request, scope).await;
+            let answer = probe(&mut requester, ready, scope).await;
             let told = match answer {
                 Ok(answer) if is_ready(ready, &answer) => {
                     self.output.set_ready(node, incarnation);
@@ -222,7 +223,7 @@ impl System for SystemFromFile {
         // A node that is ready by a line of its log has no entry.
         let Some(incarnation) = incarnations().get(node).copied() else { return true };
         let (ready, scope) = (self.file.ready_of(node), self.nodes.ready_scope(node, incarnation));
-        let answer = probe(&mut self.requester(), &ready.request, &scope).await;
+        let answer = probe(&mut self.requester(), ready, &scope).await;
         answer.is_ok_and(|answer| is_ready(ready, &answer))
     }
 
@@ -246,6 +247,10 @@ impl System for SystemFromFile {
 
     fn ready_limit_of(&self, node: &str) -> Duration {
         self.file.ready_of(node).rules.within
+    }
+
+    fn probe_timeout(&self, node: &str) -> Duration {
+        probe_timeout(self.file.ready_of(node))
     }
 
     fn restart_limit(&self) -> Option<Duration> {
@@ -373,16 +378,26 @@ fn is_ready(ready: &Asked<ReadyRules>, answer: &Scope) -> bool {
 /// Sends the request of `ready` or `status`.
 async fn probe(
     requester: &mut Requester,
-    request: &Request,
+    ready: &Asked<ReadyRules>,
     scope: &Scope,
 ) -> Result<Scope, Unanswered> {
-    let is_command = matches!(request, Request::Command(_) | Request::Exec(_));
-    requester.ask(request, scope, if is_command { READY_COMMAND_LIMIT } else { ANSWER_LIMIT }).await
+    requester.ask(&ready.request, scope, probe_timeout(ready)).await
+}
+
+fn probe_timeout(ready: &Asked<ReadyRules>) -> Duration {
+    let is_command = matches!(ready.request, Request::Command(_) | Request::Exec(_));
+    ready.rules.timeout.unwrap_or(if is_command { READY_COMMAND_LIMIT } else { ANSWER_LIMIT })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn timeout_of_a_probe_replaces_the_default() {
+        let seconds = |yaml| probe_timeout(&serde_yaml::from_str(yaml).unwrap()).as_secs();
+        assert_eq!(["exec: [a]", "{ exec: [a], timeout: 20s }"].map(seconds), [10, 20]);
+    }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn command_that_starts_slowly_can_tell_that_a_node_is_ready() {

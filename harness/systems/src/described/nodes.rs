@@ -16,9 +16,11 @@ use faultline_spec::workload::{Fault, FaultRule, Layout, SystemSection};
 use netns::Namespace;
 use serde_json::{Value, json};
 
+use super::container::Blueprint;
 use super::file::{COPIES, INITIALIZE_LIMIT, NodeSpec, SystemFile, Tmp};
 use super::installation::{Installation, data_folder};
 use super::program::{Launcher, find_program};
+use super::shared::Share;
 use super::site::Site;
 use super::{hosts, images, topology};
 use crate::launch::{Launch, NodeStart, Program};
@@ -180,7 +182,9 @@ impl Nodes {
         scope: &'a Scope,
     ) -> anyhow::Result<Installation<'a>> {
         let image = images::load(&self.file, &self.system.images, spec, scope)?;
+        let parent = std::path::absolute(self.directory.file("data"))?;
         Ok(Installation {
+            shares: Share::all(spec, scope, &parent, |node, path| self.data_on_host(node, path))?,
             file: &self.file,
             spec,
             image: image.map(|(_, image)| image),
@@ -189,6 +193,15 @@ impl Nodes {
             directory: &self.directory,
             spawner: &self.spawner,
         })
+    }
+
+    /// Returns where the host has a path in the `data` of a node.
+    fn data_on_host(&self, node: &str, path: &str) -> anyhow::Result<PathBuf> {
+        let (scope, spec) = self.own.get(node).zip(self.spec(node)).context("no such node")?;
+        let image = images::load(&self.file, &self.system.images, spec, scope)?;
+        let (_, image) = &image.context("that node has no image")?;
+        let found = Blueprint { spec, image, scope, shares: &[] }.data_on_host(path)?;
+        found.context("the path is not in the `data` of that node")
     }
 
     /// Returns the names for the templates of a start.

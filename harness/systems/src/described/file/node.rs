@@ -1,9 +1,11 @@
 //! The section `node` of a system file: how to start and stop a node.
 
 use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::LazyLock;
 use std::time::Duration;
 
-use faultline_image::check_reference;
+use faultline_image::{STOP_SIGNALS, check_reference, stop_signal};
 use faultline_spec::template::{Scope, Template};
 use faultline_spec::workload::units;
 use rustix::process::Signal;
@@ -53,6 +55,13 @@ pub(crate) struct NodeSpec {
     /// Files and directories of the host, by the path at which the image can read them.
     #[serde(default)]
     pub(crate) mounts: BTreeMap<String, Template>,
+    /// Directories of the image that are in memory, and empty at each start.
+    #[serde(default)]
+    pub(crate) tmpfs: Vec<String>,
+    /// Writable directories that other nodes see too, by their path in the image: `NAME` for a
+    /// directory of the run, or `NODE:/PATH` for one in the `data` of another node.
+    #[serde(default)]
+    pub(crate) shared: BTreeMap<String, Template>,
     /// The host name within the image. Defaults to the name of the node.
     pub(crate) hostname: Option<Template>,
     /// More host names under which all nodes find this one.
@@ -78,6 +87,8 @@ impl NodeSpec {
         refuse(!is_image && self.program.is_none(), "program", "is missing: set it, or `image`");
         refuse(!is_image && self.data.is_some(), "data", "needs `image`: use `node.data`");
         refuse(!is_image && !self.mounts.is_empty(), "mounts", "needs `image`");
+        refuse(!is_image && !self.tmpfs.is_empty(), "tmpfs", "needs `image`");
+        refuse(!is_image && !self.shared.is_empty(), "shared", "needs `image`");
         refuse(!is_image && self.hostname.is_some(), "hostname", "needs `image`: use `aliases`");
         let message = "does not apply to an image, whose digest is recorded";
         refuse(is_image && self.version.is_some(), "version", message);
@@ -85,6 +96,10 @@ impl NodeSpec {
         let message = "takes absolute paths within the image, without templates";
         refuse(self.data.iter().flatten().any(is_relative), "data", message);
         refuse(self.mounts.keys().any(is_relative), "mounts", message);
+        refuse(self.tmpfs.iter().any(is_relative), "tmpfs", message);
+        refuse(self.shared.keys().any(is_relative), "shared", message);
+        let is_replaced = self.data.iter().flatten().any(|path| self.replaces(path));
+        refuse(is_replaced, "data", "has a path that is also in `tmpfs` or `shared`");
         refuse(self.before_start.iter().any(Vec::is_empty), "before_start", "has an empty command");
         let is_plain = |name: &String| {
             !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
@@ -94,6 +109,11 @@ impl NodeSpec {
             found.push(("sidecars", message));
         }
         found
+    }
+
+    /// Whether `tmpfs` or `shared` takes the place of a volume.
+    pub(crate) fn replaces(&self, volume: &str) -> bool {
+        self.tmpfs.iter().chain(self.shared.keys()).any(|path| Path::new(path) == Path::new(volume))
     }
 
     /// Finds the mistakes of a section that runs once, and so has fewer keys.
@@ -119,7 +139,8 @@ impl NodeSpec {
         let single = [&self.program, &self.working_directory, &self.hostname].into_iter().flatten();
         let sidecars = self.sidecars.values();
         let sidecars = sidecars.flat_map(|it| [&it.program].into_iter().chain(&it.arguments));
-        let named = [&self.environment, &self.files, &self.initial_files, &self.mounts];
+        let named =
+            [&self.environment, &self.files, &self.initial_files, &self.mounts, &self.shared];
         let lists = self.initialize.iter().chain(&self.before_start).chain(&self.version);
         let lists = lists.chain([&self.arguments, &self.aliases]).flatten();
         let mut all =
@@ -178,32 +199,19 @@ impl StopSpec {
         let (None, Some(name)) = (self.signal, of_image) else {
             return Ok(self.signal.unwrap_or(Signal::TERM));
         };
-        let found = name.parse().map_or_else(|_| named_signal(name), Signal::from_named_raw);
-        found.ok_or_else(|| format!("the image's stop signal {name} is unknown: set `stop.signal`"))
+        let found =
+            name.parse().map_or_else(|_| Some(stop_signal(name)?.1), Signal::from_named_raw);
+        found.ok_or_else(|| {
+            format!("the image's stop signal {name} is not supported: set `stop.signal`")
+        })
     }
 }
 
-const SIGNAL_NAMES: [&str; 8] = ["TERM", "INT", "QUIT", "HUP", "USR1", "USR2", "WINCH", "KILL"];
-
-fn named_signal(name: &str) -> Option<Signal> {
-    Some(match name.trim_start_matches("SIG") {
-        "TERM" => Signal::TERM,
-        "INT" => Signal::INT,
-        "QUIT" => Signal::QUIT,
-        "HUP" => Signal::HUP,
-        "USR1" => Signal::USR1,
-        "USR2" => Signal::USR2,
-        "WINCH" => Signal::WINCH,
-        "KILL" => Signal::KILL,
-        _ => return None,
-    })
-}
-
 fn signal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Signal>, D::Error> {
+    static NAMES: LazyLock<Vec<&str>> = LazyLock::new(|| STOP_SIGNALS.map(|it| it.0).into());
     let name = String::deserialize(deserializer)?;
-    let unknown =
-        || serde::de::Error::unknown_variant(name.trim_start_matches("SIG"), &SIGNAL_NAMES);
-    named_signal(&name).map(Some).ok_or_else(unknown)
+    let unknown = || serde::de::Error::unknown_variant(name.trim_start_matches("SIG"), &NAMES);
+    stop_signal(&name).map(|(_, signal)| Some(signal)).ok_or_else(unknown)
 }
 
 /// Which `/tmp` the processes of a run see.

@@ -284,3 +284,15 @@ fn in_section(path: &[Segment]) -> String {
     });
     name.map_or_else(String::new, |name| format!(" in `{name}`"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `serde_yaml` would resolve this alias to 3.
+    #[test]
+    fn alias_of_a_redefined_anchor_is_refused() {
+        let error = parse::<Value>(Path::new("w.yaml"), "[&a 1, &a 2, &b 3, *a]").unwrap_err();
+        assert!(error.to_string().contains("YAML aliases are not supported"));
+    }
+}

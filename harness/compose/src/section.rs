@@ -61,7 +61,7 @@ impl Section {
     }
 
     pub(crate) fn duration(&mut self, key: &str) -> Result<Option<Duration>> {
-        self.parsed(key, "a duration such as 1m30s", |text| humantime::parse_duration(text).ok())
+        self.parsed(key, "a duration such as 1m30s", go_duration)
     }
 
     /// A single value is a list of one.
@@ -107,4 +107,15 @@ impl Section {
     fn path_of(&self, key: &str) -> String {
         if self.path.is_empty() { key.into() } else { format!("{}.{key}", self.path) }
     }
+}
+
+/// Go allows a fraction without digits on one side: `.5s` and `1.s`.
+fn go_duration(text: &str) -> Option<Duration> {
+    let is_digit = |c: char| c.is_ascii_digit();
+    let padded = text.trim_start_matches('+').split('.').map(String::from).reduce(|left, right| {
+        let zero = |has_digit| if has_digit { "" } else { "0" };
+        let (before, after) = (zero(left.ends_with(is_digit)), zero(right.starts_with(is_digit)));
+        left + before + "." + after + &right
+    });
+    humantime::parse_duration(&padded?).ok()
 }

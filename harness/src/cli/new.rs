@@ -85,14 +85,23 @@ fn from_compose(compose: &[PathBuf], file: &Path) -> Exit {
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     let directory = file.parent().unwrap_or(file);
     let converted =
-        faultline_compose::convert(compose, directory, variables.collect()).map_err(usage)?;
+        faultline_compose::convert(compose, file, &variables.collect()).map_err(usage)?;
+    let workload = directory.join("faults.yaml");
     write(file, &converted.text)?;
+    if let Some(text) = &converted.workload {
+        write(&workload, text).inspect_err(|_| drop(std::fs::remove_file(file)))?;
+    }
     converted.warnings.iter().for_each(|warning| err!("{}", sanitize::line(warning)));
-    let (workload, todos) = (quoted(&directory.join("faults.yaml")), converted.todos as u64);
+    let (workload, todos) = (quoted(&workload), converted.todos as u64);
     let name = quoted(Path::new(file.file_name().unwrap_or_default()));
+    if converted.workload.is_some() {
+        out!("found test templates; {workload} written, which runs them");
+    }
     out!("{} written; next, resolve its {}, then:", file.display(), counted(todos, "TODO comment"));
     out!("  faultline validate {}", quoted(file));
-    out!("  faultline new {workload} --system {name} --faults partition,kill,clock");
+    if converted.workload.is_none() {
+        out!("  faultline new {workload} --system {name} --faults partition,kill,clock");
+    }
     out!("  faultline run {workload}");
     Ok(ExitCode::Valid)
 }

@@ -3,14 +3,16 @@
 mod names;
 mod order;
 mod roles;
+mod templates;
+mod volumes;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 use faultline_spec::workload::{ROLE_NODES_MAX, VOTERS_MAX};
 
 pub(crate) use self::roles::Role;
+pub(crate) use self::templates::{Images, TEMPLATES};
 use crate::project::Project;
 use crate::service::Service;
 
@@ -22,6 +24,8 @@ pub(crate) struct Cluster {
     pub(crate) roles: Vec<Role>,
     /// The init containers, in order.
     pub(crate) setup: Vec<Service>,
+    /// Whether some nodes hold test templates.
+    pub(crate) has_templates: bool,
     /// The top-level keys that were not read.
     pub(crate) ignored: Vec<String>,
     pub(crate) warnings: Vec<String>,
@@ -29,20 +33,33 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    pub(crate) fn new(project: Project) -> Result<Self> {
-        let Project { name, directory, services, ignored, mut warnings } = project;
+    pub(crate) fn new(project: Project, images: Images<'_>) -> Result<Self> {
+        let Project { name, directory, services, ignored, mut warnings, mentions_antithesis } =
+            project;
         let mut services = order::sorted(services)?;
         for stopped in services.extract_if(.., |service| service.replicas == 0) {
             warnings.push(format!("left out {}, which has no replicas", stopped.name));
         }
         names::add_aliases(&mut services, &name);
-        mark_shared_volumes(&mut services);
-        let (setup, services) = order::split_setup(services);
+        let with_templates = templates::find(&mut services, mentions_antithesis, images);
+        let has_templates = !with_templates.is_empty();
+        let (mut setup, mut services) = order::split_setup(services, &with_templates);
         ensure!(!services.is_empty(), "no service keeps running, so there are no nodes");
-        let roles = roles::group(services, &name);
+        if has_templates {
+            templates::mark_clients(&mut services, &with_templates);
+        }
+        volumes::share(&mut services, &mut setup);
+        services.iter_mut().chain(&mut setup).for_each(Service::check_storage);
+        let mut roles = roles::group(services, &name);
+        volumes::rename_owners(&mut roles, &mut setup);
         let nodes: Vec<_> = roles.iter().flat_map(|role| &role.nodes).collect();
         let todos = too_many(nodes.len()).into_iter().chain(names::conflicts(&nodes)).collect();
-        Ok(Self { name, directory, roles, setup, ignored, warnings, todos })
+        Ok(Self { name, directory, roles, setup, has_templates, ignored, warnings, todos })
+    }
+
+    /// Returns the nodes and the init containers.
+    pub(crate) fn services(&self) -> impl Iterator<Item = &Service> {
+        self.roles.iter().flat_map(|role| &role.nodes).chain(&self.setup)
     }
 }
 
@@ -53,27 +70,4 @@ fn too_many(nodes: usize) -> Option<String> {
              {VOTERS_MAX} vote. Remove nodes, or set `votes: false`"
         )
     })
-}
-
-fn mark_shared_volumes(services: &mut [Service]) {
-    let mut users = BTreeMap::<String, BTreeSet<String>>::new();
-    for service in &*services {
-        for source in service.volumes.values() {
-            users.entry(source.clone()).or_default().insert(service.name.clone());
-        }
-    }
-    for service in services {
-        let (mut paths, mut others) = (Vec::new(), BTreeSet::new());
-        for (path, source) in &service.volumes {
-            let is_other = |user: &&String| **user != service.name || service.replicas > 1;
-            let sharing = Vec::from_iter(users[source].iter().filter(is_other).cloned());
-            paths.extend((!sharing.is_empty()).then(|| path.clone()));
-            others.extend(sharing);
-        }
-        if !paths.is_empty() {
-            let (paths, others) = (paths.join(", "), Vec::from_iter(others).join(", "));
-            let todo = format!("Compose shares {paths} with {others}, but nodes share no data");
-            service.todos.push(todo);
-        }
-    }
 }

@@ -17,6 +17,9 @@ const INIT_WORDS: [&str; 8] = [
     "migrations",
     "provision",
 ];
+/// Words in the names of services that write the setup record for test templates, and exit.
+const REPORTER_WORDS: [&str; 6] =
+    ["health", "healthcheck", "healthchecker", "ready", "readiness", "wait"];
 
 /// Puts each service after those that it depends on, and otherwise keeps their order.
 pub(super) fn sorted(mut waiting: Vec<Service>) -> Result<Vec<Service>> {
@@ -42,14 +45,26 @@ pub(super) fn sorted(mut waiting: Vec<Service>) -> Result<Vec<Service>> {
 }
 
 /// Separates the init containers, which come first, from the nodes. The services are sorted.
-pub(super) fn split_setup(mut services: Vec<Service>) -> (Vec<Service>, Vec<Service>) {
+pub(super) fn split_setup(
+    mut services: Vec<Service>,
+    with_templates: &BTreeSet<String>,
+) -> (Vec<Service>, Vec<Service>) {
     let is_awaited = |name: &String| {
         let mut all = services.iter().filter_map(|service| service.dependencies.get(name));
         all.any(|dependency| dependency.condition == Condition::Completed)
     };
     let awaited: Vec<_> = services.iter().map(|it| it.name.clone()).filter(is_awaited).collect();
-    let runs_once = |service: &mut Service| awaited.contains(&service.name) || seems_init(service);
+    let words =
+        [&INIT_WORDS[..], if with_templates.is_empty() { &[] } else { &REPORTER_WORDS }].concat();
+    let seems_init =
+        |it: &Service| it.is_named(&words) && !with_templates.contains(&it.name) && !it.is_idle();
+    let runs_once = |it: &mut Service| awaited.contains(&it.name) || seems_init(it) && !serves(it);
     let mut setup: Vec<_> = services.extract_if(.., runs_once).collect();
+    for node in services.iter_mut().filter(|it| seems_init(it)) {
+        let todo = "by its name this may run once, but the exit of a node is a violation. If so, \
+                    move it to `setup`, or end its command with `sleep infinity`";
+        node.todos.push(todo.into());
+    }
     // Backwards, so that dependencies pass along chains of init containers.
     for step in setup.iter_mut().rev() {
         if !awaited.contains(&step.name) {
@@ -77,10 +92,8 @@ fn keys_of_nodes(step: &Service) -> Vec<String> {
     keys.iter().filter(|(_, is_set)| *is_set).map(|(key, _)| (*key).into()).collect()
 }
 
-fn seems_init(service: &Service) -> bool {
-    let name = service.name.to_lowercase();
-    let serves = service.restarts || service.health.is_some() || !service.network.ports.is_empty();
-    !serves && name.split(['-', '_', '.']).any(|word| INIT_WORDS.contains(&word))
+fn serves(service: &Service) -> bool {
+    service.restarts || service.health.is_some() || !service.network.ports.is_empty()
 }
 
 /// Lets the nodes that wait for a step wait for its dependencies instead.

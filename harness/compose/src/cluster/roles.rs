@@ -83,6 +83,10 @@ impl Role {
         let common = stem(&first.name);
         if self.nodes.len() == 1 {
             first.name.clone()
+        } else if let Some(set) = replica_set(first)
+            .filter(|set| set.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c)))
+        {
+            set.into()
         } else if self.nodes.iter().all(|node| stem(&node.name) == common) {
             common
         } else {
@@ -124,10 +128,21 @@ fn shape(service: &Service) -> impl PartialEq {
         Vec::from_iter(service.environment.keys()),
         Vec::from_iter(service.mounts.keys()),
         Vec::from_iter(service.files.keys()),
-        service.health.as_ref().map(|health| (empty(&health.command), health.within)),
+        service
+            .health
+            .as_ref()
+            .map(|health| (empty(&health.command), health.within, health.timeout)),
+        (&service.tmpfs, Vec::from_iter(service.shared.keys())),
+        (service.is_client, service.is_exempt, replica_set(service)),
         (service.stop_signal, service.stop_grace),
         (network.hostname.is_some(), network.aliases.len()),
     )
+}
+
+/// Returns the replicated group that the command names, in MongoDB's way.
+fn replica_set(service: &Service) -> Option<&str> {
+    let words = service.arguments.iter().flat_map(|argument| argument.split([' ', '=']));
+    words.skip_while(|word| *word != "--replSet").nth(1)
 }
 
 /// Returns `db` for `db1`, `db-02` and `db_c`.

@@ -1,8 +1,10 @@
 //! Writes the system file, and the warnings that repeat its comments.
 
+mod ignored;
 mod node;
 mod template;
 mod text;
+mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -11,27 +13,25 @@ use self::node::{Nodes, Paths};
 use self::template::Addresses;
 use self::text::{Text, scalar};
 use crate::Conversion;
-use crate::cluster::{Cluster, Role};
+use crate::cluster::{Cluster, Role, TEMPLATES};
 use crate::service::Service;
+use crate::variables::secrets::{Secrets, identifier};
 
-/// Why common keys are ignored.
-const REASONS: [(&[&str], &str); 5] = [
-    (&["ports", "expose"], "clients connect to `node.address`"),
-    (&["restart"], "Faultline restarts nodes itself"),
-    (&["networks"], "all nodes share one network"),
-    (&["logging"], "output goes to the run's logs"),
-    (&["version"], "obsolete"),
-];
-
-/// `variables` has the warnings about variables, and `directory` will hold the file.
-pub(crate) fn write(cluster: &Cluster, variables: &[String], directory: &Path) -> Conversion {
-    let output = Path::new(".").join(directory);
+/// `variables` has the warnings about variables, and `file` will be the system file.
+pub(crate) fn write(
+    cluster: &Cluster,
+    variables: &[String],
+    secrets: &Secrets,
+    file: &Path,
+) -> Conversion {
+    let output = Path::new(".").join(file.parent().unwrap_or(file));
     let output = output.canonicalize().unwrap_or(output);
     let paths = Paths { compose: cluster.directory.clone(), output };
     let writer = Writer { cluster, addresses: Addresses::of(&cluster.roles), paths };
     let mut warnings = [&cluster.warnings, variables].concat();
     let mut text = Text::default();
     writer.write_head(&mut text, &warnings);
+    writer.write_secrets(&mut text, secrets);
     text.nested("roles:", |text| {
         cluster.roles.iter().for_each(|role| writer.write_role(text, role))
     });
@@ -43,7 +43,9 @@ pub(crate) fn write(cluster: &Cluster, variables: &[String], directory: &Path) -
     }
     writer.write_open_questions(&mut text);
     warnings.extend(writer.warnings());
-    Conversion { text: text.text, warnings, todos: text.todos }
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    let workload = cluster.has_templates.then(|| workload::write(cluster, &name));
+    Conversion { text: text.text, workload, warnings, todos: text.todos }
 }
 
 struct Writer<'a> {
@@ -64,17 +66,40 @@ impl Writer<'_> {
         text.line("");
     }
 
+    fn write_secrets(&self, text: &mut Text, secrets: &Secrets) {
+        let mut entries = BTreeMap::new();
+        let path = |path: &Path| scalar(&self.paths.show(path));
+        for (key, source) in secrets.used_in(self.cluster.services().flat_map(Service::texts)) {
+            let file = source.env_file.map(|file| format!(", env_file: {}", path(&file)));
+            entries.insert(
+                key,
+                format!("secret_env: {}{}", scalar(&source.variable), file.unwrap_or_default()),
+            );
+        }
+        let files = BTreeMap::from_iter(self.cluster.services().flat_map(|it| &it.secret_files));
+        for (name, file) in files {
+            let mut key = identifier(name);
+            while entries.contains_key(&key) {
+                key.push('_');
+            }
+            entries.insert(key, format!("secret_file: {}", path(file)));
+        }
+        if !entries.is_empty() {
+            text.nested("with:   # secrets, which each run reads anew", |text| {
+                entries
+                    .iter()
+                    .for_each(|(key, it)| text.line(&format!("{}: {{ {it} }}", scalar(key))));
+            });
+            text.line("");
+        }
+    }
+
     fn write_role(&self, text: &mut Text, role: &Role) {
         let nodes = self.nodes(&role.nodes);
         text.nested(&format!("{}:", scalar(&role.name)), |text| {
             write_remarks(text, &role.nodes);
             text.list("names", &Vec::from_iter(role.nodes.iter().map(|node| node.name.clone())));
-            if self.cluster.roles.len() > 1 {
-                let todo = "keep the lines that apply, or remove the role if it is not under test";
-                let example = "votes: false    # does not count for majorities\n\
-                               serves: false   # clients do not connect to it";
-                text.todo(todo, example);
-            }
+            self.write_duties(text, role);
             self.write_after(text, role);
             text.nested("node:", |text| {
                 nodes.write_container(text);
@@ -83,8 +108,24 @@ impl Writer<'_> {
                     text.line("start: in-order");
                 }
             });
-            nodes.write_ready(text);
+            nodes.write_ready(text, self.cluster.has_templates);
         });
+    }
+
+    fn write_duties(&self, text: &mut Text, role: &Role) {
+        if role.nodes[0].is_client {
+            text.comment(
+                "A guess: these only run test commands, so the workload's faults spare them.",
+            );
+            text.line("votes: false");
+            text.line("serves: false");
+        } else if self.cluster.roles.iter().filter(|it| !it.nodes[0].is_client).count() > 1 {
+            let todo = "keep the lines that apply, or remove the role if it is not under test. \
+                        Only the nodes of one replicated group may vote";
+            let example = "votes: false    # does not count for majorities\n\
+                           serves: false   # clients do not connect to it";
+            text.todo(todo, example);
+        }
     }
 
     fn write_after(&self, text: &mut Text, role: &Role) {
@@ -112,6 +153,12 @@ impl Writer<'_> {
             r"leader: { log: 'became leader at term (\d+)' }",
         );
         text.line("");
+        if self.cluster.has_templates {
+            return text.nested("commands:", |text| {
+                text.field("template", TEMPLATES);
+                text.line("await_setup: 3m   # remove this if nothing writes the setup record");
+            });
+        }
         text.todo(
             "say how clients read and write. docs/system-files.md also has commands, adapters, \
              and built-in clients for Redis, PostgreSQL and MySQL",
@@ -127,7 +174,14 @@ impl Writer<'_> {
              file, but not in images, mounted files or subnets: use node names there"
                 .into()
         });
-        self.cluster.todos.iter().cloned().chain(addresses).collect()
+        let may_switch = |it: &Service| it.user.is_none() && it.program.is_none();
+        let user = self.cluster.services().any(may_switch).then(|| {
+            "a container has one user, so an entrypoint fails if it switches from root to another, \
+             as in the official images of PostgreSQL, MySQL, Redis and MongoDB. Set `user` to that \
+             user"
+                .into()
+        });
+        self.cluster.todos.iter().cloned().chain(addresses).chain(user).collect()
     }
 
     /// Returns each remark once, with the roles and steps that it concerns.
@@ -136,12 +190,12 @@ impl Writer<'_> {
         let nodes = roles.flat_map(|role| role.nodes.iter().map(|node| (&role.name, node)));
         let mut concerned = BTreeMap::<String, BTreeSet<&str>>::new();
         for (name, service) in nodes.chain(self.cluster.setup.iter().map(|it| (&it.name, it))) {
-            let ignored = service.ignored.iter().map(|key| format!("ignored {}", explained(key)));
+            let ignored = service.ignored.iter().map(|key| ignored::warning(key));
             for remark in ignored.chain(service.todos.iter().chain(&service.notes).cloned()) {
                 concerned.entry(remark).or_default().insert(name);
             }
         }
-        let ignored = self.cluster.ignored.iter().map(|key| format!("ignored {}", explained(key)));
+        let ignored = self.cluster.ignored.iter().map(|key| ignored::warning(key));
         let remarks = concerned
             .into_iter()
             .map(|(remark, names)| format!("{}: {remark}", Vec::from_iter(names).join(", ")));
@@ -164,15 +218,10 @@ fn write_remarks(text: &mut Text, services: &[Service]) {
 }
 
 fn write_ignored<'a>(text: &mut Text, keys: impl IntoIterator<Item = &'a String>) {
-    let keys: Vec<_> = keys.into_iter().map(|key| explained(key)).collect();
-    if !keys.is_empty() {
-        text.comment(&format!("Ignored: {}.", keys.join(", ")));
+    let keys = Vec::from_iter(keys);
+    let notes = Vec::from_iter(keys.iter().filter_map(|key| ignored::note(key)));
+    if !notes.is_empty() {
+        text.comment(&format!("Ignored: {}.", notes.join(", ")));
     }
-}
-
-fn explained(key: &str) -> String {
-    match REASONS.iter().find(|(keys, _)| keys.contains(&key)) {
-        Some((_, reason)) => format!("`{key}` ({reason})"),
-        None => format!("`{key}`"),
-    }
+    keys.iter().filter_map(|key| ignored::todo(key)).for_each(|todo| text.todo(&todo, ""));
 }

@@ -6,7 +6,7 @@ use faultline_spec::workload::duration_words;
 
 use super::template::Addresses;
 use super::text::Text;
-use crate::service::Service;
+use crate::service::{Service, Shared};
 
 /// The nodes of a role, or one init container.
 pub(super) struct Nodes<'a> {
@@ -41,15 +41,16 @@ impl Nodes<'_> {
         }
         self.write_mounts(text);
         text.list("data", &first.data);
+        text.list("tmpfs", &Vec::from_iter(first.tmpfs.iter().cloned()));
     }
 
     /// Writes the keys that only a node has.
     pub(super) fn write_node(&self, text: &mut Text) {
         let Service { data, network, stop_signal, stop_grace, .. } = &self.all[0];
-        if data.is_empty() {
+        if !self.all[0].has_data() && !self.all[0].is_client {
             let todo = "no volume says where the data lies. Unless the image does, name it here";
             text.todo(todo, "data: /var/lib/db");
-        } else {
+        } else if !data.is_empty() {
             text.comment("`data` replaces the image's volumes. Disk faults miss state elsewhere.");
         }
         if network.hostname.is_some() {
@@ -66,16 +67,22 @@ impl Nodes<'_> {
         }
     }
 
-    pub(super) fn write_ready(&self, text: &mut Text) {
+    pub(super) fn write_ready(&self, text: &mut Text, has_setup_record: bool) {
         match (&self.all[0].health, self.port()) {
             (Some(health), _) => text.nested("ready:", |text| {
                 let words = self.values(|node| node.health.as_ref().map_or(&[], |it| &it.command));
                 text.list("exec", &words);
                 text.field("within", &duration_words(health.within));
+                if let Some(timeout) = health.timeout {
+                    text.field("timeout", &duration_words(timeout));
+                }
             }),
             (None, Some(port)) => {
                 text.todo("a guess, as there is no health check: ready when this port is open", "");
                 text.line(&format!("ready: {{ tcp: {{ port: {port} }} }}"));
+            }
+            (None, None) if has_setup_record => {
+                text.line("ready: { command: ['true'] }   # commands wait for the setup record")
             }
             (None, None) => text.todo(
                 "say when a node is ready; there is neither a health check nor a common port",
@@ -103,6 +110,14 @@ impl Nodes<'_> {
         }
         text.mapping("files", &files);
         text.mapping("mounts", &mounts);
+        let shared = first.shared.keys().map(|target| {
+            let source = self.name(|node| match &node.shared[target] {
+                Shared::Named(name) => name.clone(),
+                Shared::Data { owner, path } => format!("{owner}:{path}"),
+            });
+            (target.clone(), source)
+        });
+        text.mapping("shared", &Vec::from_iter(shared));
     }
 
     fn values(&self, of: impl Fn(&Service) -> &[String]) -> Vec<String> {
@@ -124,7 +139,7 @@ impl Nodes<'_> {
 }
 
 impl Paths {
-    fn show(&self, path: &Path) -> String {
+    pub(super) fn show(&self, path: &Path) -> String {
         let is_near = path.starts_with(&self.compose) || path.starts_with(&self.output);
         let mut ancestors = self.output.ancestors().enumerate();
         let found = ancestors.find_map(|(ups, base)| Some((ups, path.strip_prefix(base).ok()?)));

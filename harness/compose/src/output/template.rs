@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::cluster::Role;
+use crate::variables::secrets::placeholder_at;
 
 /// The fixed addresses of the Compose file.
 #[derive(Default)]
@@ -24,11 +25,23 @@ enum Token<'a> {
     /// Digits, letters, or one other character.
     Text(&'a str),
     Address(&'a Owner),
+    /// A key of `with`.
+    Secret(&'a str),
 }
 
 enum Piece {
     Text(String),
     Expression(String),
+}
+
+impl Token<'_> {
+    fn piece(self) -> Piece {
+        match self {
+            Self::Text(text) => Piece::Text(text.into()),
+            Self::Address(owner) => Piece::Expression(owner.expression.clone()),
+            Self::Secret(key) => Piece::Expression(format!("with.{key}")),
+        }
+    }
 }
 
 impl Addresses {
@@ -70,12 +83,13 @@ impl Addresses {
         let (mut tokens, mut start) = (Vec::new(), 0);
         while let Some(first) = text[start..].chars().next() {
             let rest = &text[start..];
-            let address = self.address_at(&text[..start], rest);
+            let secret = placeholder_at(rest).map(|(key, length)| (Token::Secret(key), length));
+            let special = secret.or_else(|| self.address_at(&text[..start], rest));
             let length = match first {
                 '0'..='9' => run(rest, |c| c.is_ascii_digit()).len(),
                 _ => run(rest, char::is_alphabetic).len().max(first.len_utf8()),
             };
-            let (token, length) = address.unwrap_or((Token::Text(&rest[..length]), length));
+            let (token, length) = special.unwrap_or((Token::Text(&rest[..length]), length));
             tokens.push(token);
             start += length;
         }
@@ -113,8 +127,7 @@ fn take_token(rests: &mut [&[Token<'_>]], names: &[&str]) -> Option<Piece> {
     let piece = match heads[0] {
         _ if heads.iter().zip(names).all(is_own) => Piece::Expression("node.address".into()),
         first if heads.iter().any(|head| *head != first) => Piece::Expression(numbers(&heads)?),
-        Token::Text(text) => Piece::Text(text.into()),
-        Token::Address(owner) => Piece::Expression(owner.expression.clone()),
+        token => token.piece(),
     };
     rests.iter_mut().for_each(|rest| *rest = &rest[1..]);
     Some(piece)
@@ -124,7 +137,7 @@ fn take_token(rests: &mut [&[Token<'_>]], names: &[&str]) -> Option<Piece> {
 fn numbers(tokens: &[Token<'_>]) -> Option<String> {
     let number = |token: &Token<'_>| match token {
         Token::Text(text) => text.parse::<u32>().ok(),
-        Token::Address(_) => None,
+        Token::Address(_) | Token::Secret(_) => None,
     };
     let first = *tokens.iter().map(number).collect::<Option<Vec<_>>>()?.first()?;
     let mut counted = tokens.iter().zip(u64::from(first)..);
@@ -148,10 +161,7 @@ fn take_difference(rests: &mut [&[Token<'_>]]) -> Piece {
 
 fn lookup<'a>(choices: impl Iterator<Item = &'a [Token<'a>]>) -> String {
     let choice = |tokens: &[Token<'_>]| {
-        let pieces = merged(tokens.iter().map(|token| match token {
-            Token::Text(text) => Piece::Text((*text).into()),
-            Token::Address(owner) => Piece::Expression(owner.expression.clone()),
-        }));
+        let pieces = merged(tokens.iter().map(|token| token.piece()));
         let operands = pieces.into_iter().map(|piece| match piece {
             Piece::Text(text) => quoted(&text),
             Piece::Expression(code) => code,

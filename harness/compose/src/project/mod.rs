@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 
 use self::normalize::Base;
+use crate::budget::Budget;
 use crate::document;
 use crate::section::Section;
 use crate::service::{Definitions, Service};
@@ -17,6 +18,8 @@ use crate::variables::Variables;
 
 /// The most services of a project, far more than a cluster can have nodes.
 const SERVICES_MAX: usize = 200;
+/// The most volumes and mounts of all services. Each is compared with all others.
+const MOUNTS_MAX: usize = 2_000;
 const NAME_VARIABLE: &str = "COMPOSE_PROJECT_NAME";
 
 pub(crate) struct Project {
@@ -27,6 +30,8 @@ pub(crate) struct Project {
     /// The top-level keys that were not read.
     pub(crate) ignored: Vec<String>,
     pub(crate) warnings: Vec<String>,
+    /// Whether there is reason to search its images for test templates.
+    pub(crate) mentions_antithesis: bool,
 }
 
 impl Project {
@@ -43,7 +48,15 @@ impl Project {
         let merged =
             files::load(paths, Base { directory: &directory, variables: &variables }, &[])?;
         let warnings = Vec::from_iter(unread_override(paths));
-        let mut project = Self { name, directory, services: vec![], ignored: vec![], warnings };
+        let mentions_antithesis = mentions_antithesis(paths, &directory, variables.budget);
+        let mut project = Self {
+            name,
+            directory,
+            services: vec![],
+            ignored: vec![],
+            warnings,
+            mentions_antithesis,
+        };
         project.read(Section::new("", merged)?, &variables).with_context(context)?;
         Ok(project)
     }
@@ -56,6 +69,8 @@ impl Project {
             let service = Service::read(&name, keys, &definitions);
             self.services.push(service.with_context(|| format!("service `{name}`"))?);
         }
+        let mounts: usize = self.services.iter().map(|it| it.data.len() + it.mounts.len()).sum();
+        ensure!(mounts <= MOUNTS_MAX, "more than {MOUNTS_MAX} volumes and mounts");
         self.ignored.extend(file.rest());
         Ok(())
     }
@@ -105,7 +120,9 @@ fn name(paths: &[PathBuf], directory: &Path, variables: &Variables<'_>) -> Resul
         name = declared.filter(|name| !name.is_empty()).unwrap_or(name);
     }
     let chosen = variables.peek(NAME_VARIABLE).filter(|name| !name.is_empty());
-    let mut name = chosen.unwrap_or(&name).to_lowercase();
+    let mut name = chosen.map_or(name, String::from);
+    variables.reveal(&mut name)?;
+    name = name.to_lowercase();
     name.retain(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
     Ok(name.trim_start_matches(['-', '_']).into())
 }
@@ -116,4 +133,17 @@ fn unread_override(paths: &[PathBuf]) -> Option<String> {
     let candidates = ["override.yaml", "override.yml"].map(|end| path.with_extension(end));
     let found = candidates.iter().find(|path| path.is_file())?;
     Some(format!("{} was not read; add it with a second --from-compose", found.display()))
+}
+
+/// Whether the files or their directory name the platform, or a Dockerfile beside them packs the
+/// Compose file into an image, as the platform requires.
+fn mentions_antithesis(paths: &[PathBuf], directory: &Path, budget: &Budget) -> bool {
+    let text = |path: &Path| budget.read(path).unwrap_or_default();
+    let mut texts = paths.iter().map(|path| text(path)).chain([directory.display().to_string()]);
+    let beside = directory.read_dir().into_iter().flatten().flatten();
+    let dockerfiles = beside.filter(|it| it.file_name().to_string_lossy().contains("Dockerfile"));
+    texts.any(|text| text.to_lowercase().contains("antithesis"))
+        || dockerfiles
+            .map(|it| text(&it.path()))
+            .any(|it| it.contains("scratch") && it.contains("docker-compose"))
 }

@@ -22,7 +22,8 @@ impl Base<'_> {
             self.service(service).with_context(|| format!("service `{name}`"))?;
         }
         for kind in ["configs", "secrets"] {
-            entries(file, kind).try_for_each(|(_, definition)| self.definition(definition))?;
+            entries(file, kind)
+                .try_for_each(|(_, definition)| self.definition(kind, definition))?;
         }
         Ok(())
     }
@@ -44,7 +45,7 @@ impl Base<'_> {
     }
 
     fn service(self, service: &mut Value) -> Result<()> {
-        for key in ["environment", "depends_on", "networks"] {
+        for key in ["environment", "depends_on", "networks", "annotations"] {
             if let Some(value) = field(service, key) {
                 list_to_mapping(value).with_context(|| format!("`{key}`"))?;
             }
@@ -57,6 +58,8 @@ impl Base<'_> {
         for file in items(service, "env_file") {
             self.resolve(long_form(file, "path"), "path");
         }
+        // As a list, it is merged with those of other files.
+        items(service, "tmpfs").for_each(drop);
         if let Some(build) = field(service, "build") {
             self.resolve(long_form(build, "context"), "context");
         }
@@ -74,11 +77,14 @@ impl Base<'_> {
     }
 
     /// Normalizes a config or a secret.
-    fn definition(self, definition: &mut Value) -> Result<()> {
+    fn definition(self, kind: &str, definition: &mut Value) -> Result<()> {
         self.resolve(definition, "file");
         if let Some(map) = definition.as_mapping_mut()
             && let Some(Value::String(name)) = map.shift_remove("environment")
         {
+            if kind == "secrets" {
+                self.variables.secrets.declare(&name);
+            }
             map.insert("content".into(), self.variables.wanted(&name)?.unwrap_or_default().into());
         }
         Ok(())

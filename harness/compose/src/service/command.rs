@@ -27,6 +27,13 @@ impl Service {
         Ok(())
     }
 
+    /// Whether its command ends by waiting forever.
+    pub(crate) fn is_idle(&self) -> bool {
+        let command = [self.program.as_slice(), &self.arguments].concat().join(" ");
+        let ends = ["sleep infinity", "sleep inf", "tail -f /dev/null"];
+        ends.iter().any(|end| command.trim_end().ends_with(end))
+    }
+
     fn words(&mut self, keys: &mut Section, key: &str) -> Result<Option<Vec<String>>> {
         match keys.get(key) {
             Some(Value::String(_)) => {

@@ -14,6 +14,8 @@ const DEFAULT_TIME: Duration = Duration::from_secs(30);
 const DEFAULT_RETRIES: u32 = 3;
 /// The default of `ready.within`. Nodes start more slowly under faults than a check may assume.
 const WITHIN_MIN: Duration = Duration::from_secs(30);
+/// The default of `ready.timeout`, likewise.
+const TIMEOUT_MIN: Duration = Duration::from_secs(10);
 /// Many files retry almost forever, but a run must end.
 const WITHIN_MAX: Duration = Duration::from_secs(600);
 
@@ -22,13 +24,18 @@ pub(crate) struct Health {
     pub(crate) command: Vec<String>,
     /// How long Docker would take to call the container unhealthy.
     pub(crate) within: Duration,
+    /// How long one check may take, if that is more than `ready` allows by default.
+    pub(crate) timeout: Option<Duration>,
 }
 
 impl Service {
     pub(super) fn read_health(&mut self, mut keys: Section) -> Result<()> {
         let command = command(&mut keys)?;
         if keys.flag("disable")? != Some(true) && !command.is_empty() {
-            self.health = Some(Health { command, within: within(&mut keys)? });
+            let timeout = time(&mut keys, "timeout")?;
+            let within = within(&mut keys, timeout)?;
+            let timeout = (timeout > TIMEOUT_MIN).then(|| timeout.min(within));
+            self.health = Some(Health { command, within, timeout });
         }
         self.ignored.extend(keys.rest());
         Ok(())
@@ -53,11 +60,12 @@ fn command(keys: &mut Section) -> Result<Vec<String>> {
     })
 }
 
-fn within(keys: &mut Section) -> Result<Duration> {
-    let mut time = |key| -> Result<Duration> {
-        Ok(keys.duration(key)?.filter(|time| !time.is_zero()).unwrap_or(DEFAULT_TIME))
-    };
-    let attempt = time("interval")?.saturating_add(time("timeout")?);
+fn time(keys: &mut Section, key: &str) -> Result<Duration> {
+    Ok(keys.duration(key)?.filter(|time| !time.is_zero()).unwrap_or(DEFAULT_TIME))
+}
+
+fn within(keys: &mut Section, timeout: Duration) -> Result<Duration> {
+    let attempt = time(keys, "interval")?.saturating_add(timeout);
     let retries = keys.number("retries")?.filter(|retries| *retries > 0).unwrap_or(DEFAULT_RETRIES);
     let start = keys.duration("start_period")?.unwrap_or_default();
     Ok(attempt.saturating_mul(retries).saturating_add(start).clamp(WITHIN_MIN, WITHIN_MAX))

@@ -10,19 +10,19 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
+use faultline_image::{STOP_SIGNALS, stop_signal};
 use serde_yaml::Value;
 
 pub(crate) use self::health::Health;
 pub(crate) use self::network::Network;
 pub(crate) use self::storage::Definitions;
 use crate::section::Section;
-use crate::variables::{Origin, Variables};
+use crate::variables::{Origin, Variables, secrets};
 
 /// The most replicas of a service, far more than a cluster can have nodes.
 const REPLICAS_MAX: u32 = 100;
-/// The signals that `stop` accepts, with their numbers.
-const SIGNALS: [(&str, &str); 6] =
-    [("HUP", "1"), ("INT", "2"), ("QUIT", "3"), ("KILL", "9"), ("USR1", "10"), ("TERM", "15")];
+/// The annotation with which Antithesis exempts a container from faults.
+const NO_FAULTS: &str = "com.antithesis.exclude.faults";
 
 /// A service, in the terms of a system file.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +40,13 @@ pub(crate) struct Service {
     pub(crate) data: Vec<String>,
     /// The name or host path of the volume behind a path of `data`. Others may share it.
     pub(crate) volumes: BTreeMap<String, String>,
+    /// The paths of `volumes` that it only reads.
+    pub(crate) read_only: BTreeSet<String>,
+    /// The volumes that it shares and does not own, by path.
+    pub(crate) shared: BTreeMap<String, Shared>,
+    pub(crate) tmpfs: BTreeSet<String>,
+    /// The files of `mounts` that are secrets, by their name.
+    pub(crate) secret_files: BTreeMap<String, PathBuf>,
     /// Files and directories of the host, by their path in the container.
     pub(crate) mounts: BTreeMap<String, PathBuf>,
     /// The content of files, by their path in the container.
@@ -52,12 +59,27 @@ pub(crate) struct Service {
     pub(crate) replicas: u32,
     /// Whether Compose restarts it even after it has succeeded.
     pub(crate) restarts: bool,
+    /// Whether its image is known to declare a volume.
+    pub(crate) has_image_volume: bool,
+    /// Whether it only runs test commands.
+    pub(crate) is_client: bool,
+    /// Whether faults must leave it alone.
+    pub(crate) is_exempt: bool,
     /// What the user must decide or repair.
     pub(crate) todos: Vec<String>,
     /// What the user may want to know.
     pub(crate) notes: Vec<String>,
     /// The keys that were not read.
     pub(crate) ignored: Vec<String>,
+}
+
+/// Where a shared volume lies.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Shared {
+    /// In a directory of the run.
+    Named(String),
+    /// In the `data` of its only server.
+    Data { owner: String, path: String },
 }
 
 /// An entry of `depends_on`.
@@ -92,8 +114,12 @@ impl Service {
         service.read_dependencies(keys.section("depends_on")?)?;
         service.read_network(&mut keys)?;
         service.read_replicas(&mut keys)?;
-        let restart = keys.get("restart").and_then(Value::as_str);
-        service.restarts = matches!(restart, Some("always" | "unless-stopped"));
+        service.read_restart(&mut keys)?;
+        service.is_exempt = keys.get("annotations").is_some_and(|all| all[NO_FAULTS].is_string());
+        if service.is_exempt {
+            keys.take("annotations");
+        }
+        service.report_passwords();
         service.ignored.extend(keys.rest());
         let bytes: usize = service.texts().map(String::len).sum();
         shared.variables.budget.spend(bytes.saturating_mul(service.replicas as usize))?;
@@ -105,6 +131,31 @@ impl Service {
         let health = self.health.iter().flat_map(|health| &health.command);
         let values = self.environment.values().chain(self.files.values());
         self.program.iter().chain(&self.arguments).chain(values).chain(health)
+    }
+
+    /// Whether one of these words is a part of its name, apart from a number.
+    pub(crate) fn is_named(&self, words: &[&str]) -> bool {
+        self.name.to_lowercase().split(|c: char| !c.is_alphabetic()).any(|it| words.contains(&it))
+    }
+
+    fn read_restart(&mut self, keys: &mut Section) -> Result<()> {
+        let policy = keys.text("restart")?.filter(|it| !["", "no", "false"].contains(&it.as_str()));
+        self.restarts = matches!(policy.as_deref(), Some("always" | "unless-stopped"));
+        self.ignored.extend(policy.map(|_| "restart".into()));
+        Ok(())
+    }
+
+    fn report_passwords(&mut self) {
+        let command = ("arguments".to_string(), self.arguments.join(" "));
+        let values = self.environment.iter().chain(&self.files).chain([(&command.0, &command.1)]);
+        let found = values.filter(|(name, value)| secrets::has_literal(name, value));
+        let names = Vec::from_iter(found.map(|(name, _)| name.as_str())).join(", ");
+        if !names.is_empty() {
+            self.todos.push(format!(
+                "runs and bundles will contain the password in {names}. To keep it out, use \
+                 `with: {{ NAME: {{ secret_env: NAME }} }}` (docs/system-files.md#secrets)"
+            ));
+        }
     }
 
     fn read_image(&mut self, keys: &mut Section, project: &str) -> Result<()> {
@@ -143,12 +194,14 @@ impl Service {
         }
         let declared = variables.with(self.environment.clone());
         let mut files = declared.with(BTreeMap::new());
-        for file in keys.list("env_file") {
+        for file in distinct_env_files(keys.list("env_file")) {
             self.read_env_file(Section::new("env_file", file)?, &mut files)?;
         }
         for (name, value) in files.own {
             if !unset.contains(&name) && !self.environment.contains_key(&name) {
-                variables.record(Origin::File, &name);
+                if secrets::placeholder_at(&value).is_none() {
+                    variables.record(Origin::File, &name);
+                }
                 self.environment.insert(name, value);
             }
         }
@@ -162,6 +215,10 @@ impl Service {
             true => into.read(Path::new(&path), format.is_some())?,
             false => self.notes.push(format!("the optional `env_file` {path} does not exist")),
         }
+        if format.is_some() && into.own.values().any(|it| secrets::placeholder_at(it).is_some()) {
+            let todo = "runs do not read secrets as `format: raw`: quotes and comments are removed";
+            self.todos.push(todo.into());
+        }
         self.ignored.extend(file.rest());
         Ok(())
     }
@@ -169,12 +226,9 @@ impl Service {
     fn read_stop(&mut self, keys: &mut Section) -> Result<()> {
         self.stop_grace = keys.duration("stop_grace_period")?;
         let Some(signal) = keys.text("stop_signal")? else { return Ok(()) };
-        let upper = signal.to_uppercase();
-        let short = upper.trim_start_matches("SIG");
-        let known = SIGNALS.iter().find(|(name, number)| [*name, *number].contains(&short));
-        self.stop_signal = known.map(|(name, _)| *name);
-        if known.is_none() {
-            let names = SIGNALS.map(|(name, _)| name).join(", ");
+        self.stop_signal = stop_signal(&signal).map(|(name, _)| name);
+        if self.stop_signal.is_none() {
+            let names = STOP_SIGNALS.map(|(name, _)| name).join(", ");
             self.todos.push(format!("`stop.signal` cannot be {signal}; choose one of {names}"));
         }
         Ok(())
@@ -206,4 +260,10 @@ impl Service {
         self.ignored.extend(deploy.rest());
         Ok(())
     }
+}
+
+/// A file that is listed again keeps its first position, with its last options.
+fn distinct_env_files(files: Vec<Value>) -> impl Iterator<Item = Value> {
+    let by_path = files.into_iter().map(|file| (file["path"].clone(), file));
+    serde_yaml::Mapping::from_iter(by_path).into_values()
 }

@@ -11,8 +11,18 @@ use crate::variables::Variables;
 /// Directories of the host's kernel and daemons, which are no part of a system under test.
 const HOST_ONLY: [&str; 3] = ["/dev", "/proc", "/sys"];
 /// Words in paths that suggest configuration.
-const CONFIGURATION: [&str; 9] =
-    ["/etc/", "conf", "cert", "ssl", "tls", "secret", "initdb", "script", "/bin/"];
+const CONFIGURATION: [&str; 10] = [
+    "/etc/",
+    "conf",
+    "cert",
+    "ssl",
+    "tls",
+    "secret",
+    "initdb",
+    "script",
+    "/bin/",
+    "/opt/antithesis/",
+];
 /// Words in paths that suggest state.
 const STATE: [&str; 6] = ["data", "/var/", "db", "stor", "state", "log"];
 
@@ -65,11 +75,32 @@ impl Service {
         for (target, volume) in volumes {
             self.read_volume(target, volume, all)?;
         }
+        for entry in keys.texts("tmpfs")? {
+            let (path, options) = entry.split_once(':').unwrap_or((&entry, ""));
+            self.tmpfs.insert(absolute("/", path));
+            self.ignored.extend((!options.is_empty()).then(|| format!("tmpfs: {options}")));
+        }
         if keys.take("volumes_from").is_some() {
-            self.todos.push("`volumes_from` cannot be kept: add its paths to `data`".into());
+            self.todos.push("`volumes_from` cannot be kept: add its paths to `shared`".into());
         }
         self.read_files(keys, "configs", all)?;
         self.read_files(keys, "secrets", all)
+    }
+
+    /// Whether disk faults are known to have a directory to act on.
+    pub(crate) fn has_data(&self) -> bool {
+        !self.data.is_empty()
+            || self.has_image_volume && self.shared.is_empty() && self.tmpfs.is_empty()
+    }
+
+    /// Adds the TODOs that depend on which volumes are shared.
+    pub(crate) fn check_storage(&mut self) {
+        for (target, _) in self.mounts.iter().filter(|(_, source)| !source.exists()) {
+            self.todos.push(format!("the source of the mount {target} does not exist"));
+        }
+        for target in &self.read_only {
+            self.todos.push(format!("{target} is read-only in Compose, but writes succeed here"));
+        }
     }
 
     fn read_volume(
@@ -78,10 +109,14 @@ impl Service {
         mut keys: Section,
         all: &Definitions<'_>,
     ) -> Result<()> {
+        let read_only = keys.flag("read_only")? == Some(true);
         match keys.required("type")?.as_str() {
-            "volume" => self.add_volume(target, keys.text("source")?, all),
+            "volume" => {
+                self.read_only.extend(read_only.then(|| target.clone()));
+                self.add_volume(target, &mut keys, all)?;
+            }
+            "tmpfs" => drop(self.tmpfs.insert(target)),
             "bind" => {
-                let read_only = keys.flag("read_only")? == Some(true);
                 self.add_bind(target, keys.required("source")?.into(), read_only);
             }
             other => self.ignored.push(format!("volumes: {other} at {target}")),
@@ -90,15 +125,24 @@ impl Service {
         Ok(())
     }
 
-    fn add_volume(&mut self, target: String, name: Option<String>, all: &Definitions<'_>) {
+    fn add_volume(
+        &mut self,
+        target: String,
+        keys: &mut Section,
+        all: &Definitions<'_>,
+    ) -> Result<()> {
+        let (name, mut options) = (keys.text("source")?, keys.section("volume")?);
         let definition = name.as_ref().and_then(|name| all.volumes.get(name));
         let has =
             |key: &str| definition.is_some_and(|keys| keys[key] != "false" && !keys[key].is_null());
         if has("external") || has("driver_opts") {
             self.todos.push(format!("{target} starts empty, whatever its volume holds now"));
         }
-        self.volumes.extend(name.map(|name| (target.clone(), name)));
+        let subpath = options.text("subpath")?.map(|path| format!("/{path}")).unwrap_or_default();
+        self.volumes.extend(name.map(|name| (target.clone(), name + &subpath)));
         self.data.push(target);
+        self.ignored.extend(options.rest());
+        Ok(())
     }
 
     fn add_bind(&mut self, target: String, source: PathBuf, read_only: bool) {
@@ -111,7 +155,11 @@ impl Service {
             self.data.push(target);
         } else {
             if !read_only {
-                self.notes.push("`mounts` are read-only, unlike in the Compose file".into());
+                self.todos.push(
+                    "`mounts` are read-only, unlike in the Compose file, so a write or `chmod` \
+                     fails. Mount such a file elsewhere, and copy it in `initialize`"
+                        .into(),
+                );
             }
             self.add_mount(target, source);
         }
@@ -147,9 +195,6 @@ impl Service {
     }
 
     fn add_mount(&mut self, target: String, source: PathBuf) {
-        if !source.exists() {
-            self.todos.push(format!("the source of the mount {target} does not exist"));
-        }
         self.files.remove(&target);
         self.mounts.insert(target, source);
     }
@@ -168,6 +213,8 @@ impl Service {
             let definition =
                 definition.with_context(|| format!("`{kind}.{name}` is not defined"))?;
             let definition = all.variables.budget.copy(definition)?;
+            let secret = definition["file"].as_str().filter(|_| kind == "secrets");
+            self.secret_files.extend(secret.map(|file| (name.clone(), file.into())));
             self.add_file(target, Section::new(&format!("{kind}.{name}"), definition)?)?;
             self.ignored.extend(entry.rest());
         }

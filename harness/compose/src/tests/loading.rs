@@ -27,9 +27,9 @@ fn sources_of_variables_are_named_without_their_values() {
     let compose = service("environment: [A=$TOKEN, B=$FILED, C=$NONE, 'D=${X:-x}', PASSED, LOST]");
     let variables = [("TOKEN", "hunter2"), ("PASSED", "p"), ("UNUSED", "u")];
     let result = attempt(&compose, &[(".env", "TOKEN=no\nFILED=f")], &variables).unwrap();
-    let expected = json!({ "A": "hunter2", "B": "f", "C": "", "D": "x", "PASSED": "p" });
+    let expected = json!({ "A": "<TOKEN>", "B": "f", "C": "", "D": "x", "PASSED": "p" });
     assert_eq!(result.node("a")["environment"], expected);
-    result.assert_says("your environment, and possibly secret: PASSED, TOKEN");
+    result.assert_says("your environment, and possibly secret: PASSED");
     result.assert_says("env files, and possibly secret: FILED");
     result.assert_says("empty or left out: LOST, NONE");
     assert!(!result.conversion.warnings.concat().contains("hunter2"));
@@ -194,4 +194,25 @@ fn small_files_that_expand_without_end_are_refused() {
     }
     let nested = service(&format!("user: '{}{}'", "${A:-".repeat(100), "}".repeat(100)));
     assert!(error(&nested, &[]).contains("more than 32 nested"));
+}
+
+#[test]
+fn alias_means_the_latest_anchor_of_its_name() {
+    let anchors = "x-1: [&a one, &b [*a], &a two, &c three] # &a\nx-2: |\n  &a text\n";
+    let keys = "entrypoint: *b, command: [*a, *c, 'x &a *a', y *a, &a four, &d five, *a]";
+    let node = converted(&(anchors.to_string() + &service(keys))).node("a");
+    assert_eq!(node["program"], "one");
+    assert_eq!(
+        node["arguments"],
+        json!(["two", "three", "x &a *a", "y *a", "four", "five", "four"])
+    );
+}
+
+#[test]
+fn rare_syntax_is_read_as_compose_reads_it() {
+    let keys = "x-tool: [!Ref a], stop_grace_period: .5s, env_file: [1.env, 2.env, 1.env]";
+    let files = [("1.env", "A=1\nB=\"\\0101 \\101\""), ("2.env", "A=2")];
+    let node = attempt(&service(keys), &files, &[]).unwrap().node("a");
+    assert_eq!(node["environment"], json!({ "A": "2", "B": "A \\101" }));
+    assert_eq!(node["stop"]["grace"], "500ms");
 }

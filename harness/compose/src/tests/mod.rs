@@ -2,12 +2,15 @@
 
 mod loading;
 mod roles;
+mod secrets;
 mod services;
+mod templates;
 
+use faultline_image::{Config, Image};
 use faultline_spec::template::{Scope, Template};
 use serde_json::{Value, json};
 
-use crate::{Conversion, convert};
+use crate::{Conversion, convert_with};
 
 /// Files by path, or variables by name.
 type Pairs<'a> = &'a [(&'a str, &'a str)];
@@ -17,7 +20,8 @@ struct Converted {
     file: Value,
 }
 
-/// Converts `compose.yaml` in a directory `shop` with more files.
+/// Converts `compose.yaml` in a directory `shop` with more files. A directory among them is the
+/// image of that name.
 fn attempt(compose: &str, files: Pairs<'_>, variables: Pairs<'_>) -> Result<Converted, String> {
     let temporary = tempfile::tempdir().unwrap();
     let directory = temporary.path().canonicalize().unwrap().join("shop");
@@ -27,7 +31,12 @@ fn attempt(compose: &str, files: Pairs<'_>, variables: Pairs<'_>) -> Result<Conv
         std::fs::write(path, text).unwrap();
     }
     let variables = variables.iter().map(|(name, value)| ((*name).into(), (*value).into()));
-    let conversion = convert(&[directory.join("compose.yaml")], &directory, variables.collect());
+    let images = |reference: &str| {
+        let root = directory.join(reference).canonicalize()?;
+        Ok(Image { root, digest: String::new(), config: Config::default() })
+    };
+    let [input, output] = ["compose.yaml", "system.yaml"].map(|name| directory.join(name));
+    let conversion = convert_with(&[input], &output, &variables.collect(), &images);
     let conversion = conversion.map_err(|error| format!("{error:#}"))?;
     let file = serde_yaml::from_str(&conversion.text);
     let file = file.unwrap_or_else(|error| panic!("{error}\n{}", conversion.text));
@@ -50,7 +59,8 @@ impl Converted {
         roles.iter().map(|(name, role)| (name.clone(), role["names"].clone())).collect()
     }
 
-    /// Returns the role of a node as the node sees it. The address of node `a` is `<a>`.
+    /// Returns the role of a node as the node sees it. The address of node `a` is `<a>`, and so is
+    /// the secret `a`.
     fn role_of(&self, name: &str) -> Value {
         let mut roles = self.roles();
         let mut own = None;
@@ -62,9 +72,11 @@ impl Converted {
             }
         }
         let (role, node) = own.unwrap_or_else(|| panic!("no {name} in {}", self.conversion.text));
+        let secrets = self.file["with"].as_object().into_iter().flatten();
+        let secrets: Value = secrets.map(|(key, _)| (key, format!("<{key}>"))).collect();
         rendered(
             &self.file["roles"][role],
-            &Scope::default().with("node", node).with("roles", roles),
+            &Scope::default().with("node", node).with("roles", roles).with("with", secrets),
         )
     }
 

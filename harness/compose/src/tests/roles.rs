@@ -37,6 +37,7 @@ fn services_that_may_not_be_replicas_keep_their_own_roles() {
         ("a1: { image: i, environment: [A=1] }, a2: { image: i, environment: [B=1] }", 2),
         ("server: { image: i, command: server }, proxy: { image: i, command: proxy }", 2),
         ("a1: { image: i, command: start -a }, a0: { image: i, command: proxy -b }", 2),
+        ("a1: { image: i, command: --replSet a }, a2: { image: i, command: --replSet b }", 2),
         ("a1: { build: one }, a2: { build: two }", 2),
         ("a1: { build: . }, a2: { build: . }", 1),
         ("north: { image: i }, south: { image: i }", 1),
@@ -114,7 +115,7 @@ fn scaled_service_becomes_numbered_nodes() {
     );
     assert_eq!(result.roles()["db"][39], "db-40");
     assert_eq!(result.node("db-2")["aliases"], json!(["db", "shop-db-2"]));
-    for words in ["these are 40 nodes", "shares /v with db", "left out off"] {
+    for words in ["these are 40 nodes", "/v is shared", "left out off"] {
         result.assert_says(words);
     }
 }
@@ -147,11 +148,27 @@ fn init_containers_become_setup_steps() {
     );
     assert_eq!(result.roles(), json!({ "db": ["db"], "app": ["app"] }));
     assert_eq!(result.role_of("app")["after"], json!(["db"]));
-    let schema = json!({ "image": "s", "arguments": ["create"], "data": ["/w"] });
+    let schema = json!({ "image": "s", "arguments": ["create"], "shared": { "/w": "db:/v" } });
     assert_eq!(result.file["setup"], json!([{ "run": schema }, { "run": { "image": "j" } }]));
-    for words in
-        ["runs this before app", "a guess from its name", "shares /v with schema", "`hostname`"]
-    {
+    for words in ["runs this before app", "a guess from its name", "`hostname`"] {
         result.assert_says(words);
     }
+}
+
+#[test]
+fn init_container_with_a_health_check_is_a_node_with_a_todo() {
+    converted("services: { setup: { image: i, healthcheck: { test: ok } } }")
+        .assert_says("the exit of a node is a violation");
+}
+
+#[test]
+fn shared_volume_stays_the_data_of_its_only_writer() {
+    let result = converted(
+        "services:\n  leader: { image: i, volumes: ['./state:/data', 'both:/b'] }\n  \
+         backup: { image: j, volumes: ['./state:/in:ro', 'both:/c'] }",
+    );
+    let owner = result.node("leader-node");
+    assert_eq!([&owner["data"], &owner["shared"]], [&json!(["/data"]), &json!({ "/b": "both" })]);
+    let shared = json!({ "/in": "leader-node:/data", "/c": "both" });
+    assert_eq!(result.node("backup"), json!({ "image": "j", "shared": shared }));
 }

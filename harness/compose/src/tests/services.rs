@@ -56,7 +56,7 @@ fn volumes_become_data_or_mounts() {
     result.assert_says("a guess: /var/lib/db is data");
     result.assert_says("a guess: /other is configuration");
     result.assert_says("/run/engine.sock is not mounted");
-    result.assert_says("`volumes: tmpfs at /t`");
+    assert_eq!(node["tmpfs"], json!(["/t"]));
 }
 
 #[test]
@@ -67,10 +67,10 @@ fn configs_and_secrets_are_mounted() {
            secrets: { s: { environment: KEY }, e: { external: true } }";
     let result = attempt(&compose, &[("c.txt", "")], &[("KEY", "k")]).unwrap();
     let node = result.node("a");
-    assert_eq!(node["files"], json!({ "1-t": "a: {{ b }}\n", "2-s": "k" }));
+    assert_eq!(node["files"], json!({ "1-t": "a: {{ b }}\n", "2-s": "<KEY>" }));
     let mounts = json!({ "/c": "./c.txt", "/etc/t": "/f/1-t", "/run/secrets/s": "/f/2-s" });
     assert_eq!(node["mounts"], mounts);
-    for words in ["possibly secret: KEY", "/run/secrets/e is external", "`configs.mode`"] {
+    for words in ["/run/secrets/e is external", "`configs.mode`"] {
         result.assert_says(words);
     }
 }
@@ -91,6 +91,10 @@ fn health_check_or_a_port_says_when_a_node_is_ready() {
             "healthcheck: { test: [NONE] }, ports: ['53:53/udp', '127.0.0.1:81-82:8001-8002']",
             json!({ "tcp": { "port": 8001 } }),
         ),
+        (
+            "healthcheck: { test: [CMD, ok], retries: 1 }",
+            json!({ "exec": ["ok"], "within": "1m", "timeout": "30s" }),
+        ),
         ("ports: [{ target: 7, published: 8 }]", json!({ "tcp": { "port": 7 } })),
         ("healthcheck: { test: '' }", json!(null)),
         ("healthcheck: { test: a, disable: true }", json!(null)),
@@ -105,7 +109,8 @@ fn health_check_or_a_port_says_when_a_node_is_ready() {
 fn stop_signal_and_grace_period_are_kept() {
     let result = converted(&service("stop_signal: SIGINT, stop_grace_period: 1m30s"));
     assert_eq!(result.node("a")["stop"], json!({ "signal": "INT", "grace": "90s" }));
-    converted(&service("stop_signal: SIGWINCH")).assert_says("cannot be SIGWINCH");
+    assert_eq!(converted(&service("stop_signal: SIGUSR2")).node("a")["stop"]["signal"], "USR2");
+    converted(&service("stop_signal: SIGRTMIN+3")).assert_says("cannot be SIGRTMIN+3");
 }
 
 #[test]
@@ -122,4 +127,20 @@ fn each_key_that_is_not_converted_is_named() {
     }
     assert_eq!(result.node("a"), json!({ "image": "i" }));
     assert_eq!(result.conversion.text.matches("# TODO: ").count(), result.conversion.todos);
+}
+
+#[test]
+fn key_that_may_change_behaviour_is_a_todo_with_its_consequence() {
+    let todos = |keys| converted(&service(keys)).conversion.todos;
+    assert_eq!(todos("restart: 'no', labels: [a], init: true, tmpfs: /run"), todos(""));
+    for (keys, consequence) in [
+        ("restart: on-failure", "any other exit fails the run"),
+        ("tmpfs: '/run:size=1m'", "the default size"),
+        ("volumes: ['./compose.yaml:/c']", "`chmod` fails"),
+        ("unheard_of: 1", "as if it were not set"),
+    ] {
+        assert_eq!(todos(keys), todos("") + 1, "{keys}");
+        converted(&service(keys)).assert_says(consequence);
+    }
+    converted(&service("")).assert_says("Set `user`");
 }

@@ -1,22 +1,35 @@
 //! The syntax of `.env` and `env_file`. Errors quote no values, which may be secrets.
 
+use std::path::Path;
+use std::str::Chars;
+
 use anyhow::{Context, Result, bail, ensure};
 
 use super::Variables;
 
 /// Adds the variables of a file. Each can use those before it.
-pub(super) fn parse(text: &str, raw: bool, variables: &mut Variables<'_>) -> Result<()> {
+pub(super) fn parse(
+    text: &str,
+    path: &Path,
+    raw: bool,
+    variables: &mut Variables<'_>,
+) -> Result<()> {
     let mut rest = text.trim_start();
     while !rest.is_empty() {
         let offset = text.len() - rest.len();
         let line = || format!("line {}", 1 + text[..offset].matches('\n').count());
-        rest = statement(rest, raw, variables).with_context(line)?.trim_start();
+        rest = statement(rest, path, raw, variables).with_context(line)?.trim_start();
     }
     Ok(())
 }
 
 /// Reads a comment or an assignment, and returns the text after it.
-fn statement<'t>(text: &'t str, raw: bool, variables: &mut Variables<'_>) -> Result<&'t str> {
+fn statement<'t>(
+    text: &'t str,
+    path: &Path,
+    raw: bool,
+    variables: &mut Variables<'_>,
+) -> Result<&'t str> {
     let (line, next) = first_line(text);
     variables.budget.spend(line.len())?; // A line of many statements is read for each of them.
     if line.starts_with('#') {
@@ -28,10 +41,12 @@ fn statement<'t>(text: &'t str, raw: bool, variables: &mut Variables<'_>) -> Res
         None => (variables.wanted(name)?, next),
         Some(place) if raw => (Some(line[place + 1..].into()), next),
         Some(place) => {
+            variables.secrets.note_assignment(name, &line[place + 1..]);
             let (value, rest) = value(&text[place + 1..], variables)?;
             (Some(value), rest)
         }
     };
+    let value = value.map(|value| variables.secrets.hide(name, value, Some(path)));
     variables.own.extend(value.map(|value| (name.into(), value)));
     Ok(rest)
 }
@@ -68,6 +83,7 @@ fn quoted(text: &str, quote: char) -> Result<(String, &str)> {
             _ if c == quote => return Ok((value, chars.as_str())),
             '\\' => match chars.next() {
                 Some(c) if c == quote => value.push(c),
+                Some('0') if quote == '"' => value.push(octal(&mut chars).unwrap_or('\\')),
                 Some(c) => match escape(c).filter(|_| quote == '"') {
                     Some(meaning) => value += meaning,
                     None => value.extend(['\\', c]),
@@ -78,6 +94,14 @@ fn quoted(text: &str, quote: char) -> Result<(String, &str)> {
         }
     }
     bail!("the quote is not closed")
+}
+
+/// Reads the three digits after `\0`.
+fn octal(chars: &mut Chars<'_>) -> Option<char> {
+    let (digits, rest) = chars.as_str().split_at_checked(3).filter(|it| !it.0.starts_with('+'))?;
+    let code = u8::from_str_radix(digits, 8).ok()?;
+    *chars = rest.chars();
+    Some(code.into())
 }
 
 fn escape(c: char) -> Option<&'static str> {

@@ -1,6 +1,7 @@
 //! The variables of a Compose file, and a record of those that were used.
 
 mod dotenv;
+pub(crate) mod secrets;
 mod substitute;
 
 use std::cell::RefCell;
@@ -9,6 +10,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
+use self::secrets::Secrets;
 use crate::budget::Budget;
 
 /// Variables in layers, of which outer ones take precedence.
@@ -19,6 +21,7 @@ pub(crate) struct Variables<'a> {
     origin: Option<Origin>,
     pub(crate) budget: &'a Budget,
     usage: &'a Usage,
+    pub(crate) secrets: &'a Secrets,
 }
 
 /// Where the value of a variable came from.
@@ -34,13 +37,18 @@ pub(crate) enum Origin {
 pub(crate) struct Usage(RefCell<BTreeMap<Origin, BTreeSet<String>>>);
 
 impl<'a> Variables<'a> {
-    pub(crate) fn new(own: BTreeMap<String, String>, budget: &'a Budget, usage: &'a Usage) -> Self {
-        Self { outer: None, own, origin: Some(Origin::Environment), budget, usage }
+    pub(crate) fn new(
+        own: BTreeMap<String, String>,
+        budget: &'a Budget,
+        usage: &'a Usage,
+        secrets: &'a Secrets,
+    ) -> Self {
+        Self { outer: None, own, origin: Some(Origin::Environment), budget, usage, secrets }
     }
 
     /// Adds variables that are not reported.
     pub(crate) fn with(&'a self, own: BTreeMap<String, String>) -> Self {
-        Self { outer: Some(self), own, origin: None, budget: self.budget, usage: self.usage }
+        Self { outer: Some(self), own, origin: None, ..*self }
     }
 
     /// Adds the variables of env files. Later files override earlier ones.
@@ -55,7 +63,7 @@ impl<'a> Variables<'a> {
     /// Reads an env file into this layer. Values of a `raw` file are taken as they are.
     pub(crate) fn read(&mut self, path: &Path, raw: bool) -> Result<()> {
         let text = self.budget.read(path);
-        text.and_then(|text| dotenv::parse(&text, raw, self))
+        text.and_then(|text| dotenv::parse(&text, path, raw, self))
             .with_context(|| path.display().to_string())
     }
 
@@ -68,10 +76,14 @@ impl<'a> Variables<'a> {
     pub(crate) fn get(&self, name: &str) -> Result<Option<String>> {
         let Some((value, origin)) = self.find(name) else { return Ok(None) };
         self.budget.spend(value.len())?;
-        if let Some(origin) = origin {
+        let value = match origin {
+            Some(Origin::Environment) => self.secrets.hide(name, value.into(), None),
+            _ => value.into(),
+        };
+        if let Some(origin) = origin.filter(|_| secrets::placeholder_at(&value).is_none()) {
             self.record(origin, name);
         }
-        Ok(Some(value.into()))
+        Ok(Some(value))
     }
 
     /// Like `get`, for a variable that has no default.

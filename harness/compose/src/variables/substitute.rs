@@ -3,10 +3,14 @@
 use anyhow::{Context, Result, bail, ensure};
 use serde_yaml::Value;
 
-use super::Variables;
+use super::secrets::placeholder;
+use super::{Origin, Variables};
 
 /// The most defaults within each other.
 const DEPTH_MAX: usize = 32;
+/// The keys whose values become templates or are dropped, and so can do without secrets.
+const WITH_PLACEHOLDERS: [&str; 7] =
+    ["environment", "command", "entrypoint", "test", "content", "labels", "args"];
 
 impl Variables<'_> {
     /// Substitutes variables in all values, but not in keys.
@@ -21,7 +25,15 @@ impl Variables<'_> {
     fn interpolate_at<'v>(&self, value: &'v mut Value, path: &mut Vec<&'v str>) -> Result<()> {
         match value {
             Value::String(text) => {
+                let key = path.last().copied().unwrap_or_default();
+                let (key, assigned) = text.split_once('=').unwrap_or((key, text));
+                self.secrets.note_assignment(key, assigned);
                 *text = self.substitute(text).with_context(|| format!("`{}`", path.join(".")))?;
+                let is_extension = path.first().is_some_and(|key| key.starts_with("x-"));
+                if !is_extension && !path.iter().skip(2).any(|key| WITH_PLACEHOLDERS.contains(key))
+                {
+                    self.reveal(text)?;
+                }
             }
             Value::Sequence(items) => {
                 items.iter_mut().try_for_each(|item| self.interpolate_at(item, path))?;
@@ -35,6 +47,19 @@ impl Variables<'_> {
             }
             Value::Tagged(tagged) => self.interpolate_at(&mut tagged.value, path)?,
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Fills in the secrets of a name or a path, and reports that.
+    pub(crate) fn reveal(&self, text: &mut String) -> Result<()> {
+        for (key, source) in self.secrets.used_in([&*text].into_iter()) {
+            self.budget.spend(text.len() + text.matches(&key).count() * source.value.len())?;
+            *text = text.replace(&placeholder(&key), &source.value);
+            self.record(
+                source.env_file.map_or(Origin::Environment, |_| Origin::File),
+                &source.variable,
+            );
         }
         Ok(())
     }
@@ -83,7 +108,7 @@ impl Variables<'_> {
 }
 
 /// Returns the variable name with which a text begins, or an empty string.
-fn name_at(text: &str) -> &str {
+pub(super) fn name_at(text: &str) -> &str {
     let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len());
     if text.starts_with(|c: char| c.is_ascii_digit()) { "" } else { &text[..end] }
 }

@@ -1,6 +1,7 @@
 //! Nodes that run from images.
 
 mod archive;
+mod storage;
 
 use serde_json::json;
 

@@ -1,6 +1,8 @@
 //! Parses YAML within a budget. Aliases and merge keys are expanded, and every scalar but null
 //! becomes the string that Compose would pass to a container.
 
+mod anchors;
+
 use std::fmt;
 
 use anyhow::{Result, ensure};
@@ -20,13 +22,17 @@ const BRACKETS_MAX: usize = 10_000;
 pub(crate) fn parse(text: &str, budget: &Budget) -> Result<Value> {
     let brackets = text.bytes().filter(|byte| b"[{".contains(byte)).count();
     ensure!(brackets <= BRACKETS_MAX, "more than {BRACKETS_MAX} opening brackets");
-    Ok(Reader { source: text, budget }.deserialize(serde_yaml::Deserializer::from_str(text))?)
+    let source = &anchors::made_unique(text, budget)?;
+    let reader = Reader { source, budget, is_extension: false };
+    Ok(reader.deserialize(serde_yaml::Deserializer::from_str(source))?)
 }
 
 #[derive(Clone, Copy)]
 struct Reader<'a> {
     source: &'a str,
     budget: &'a Budget,
+    /// Whether the value is below a key `x-…`, where other tools have their own tags.
+    is_extension: bool,
 }
 
 impl Reader<'_> {
@@ -104,10 +110,12 @@ impl<'de> Visitor<'de> for Reader<'_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Value, A::Error> {
         let mut map = Mapping::new();
-        while let Some((key, value)) = access.next_entry_seed(self, self)? {
+        while let Some(key) = access.next_key_seed(self)? {
             let Value::String(key) = key else {
                 return Err(de::Error::custom("a key must be a string"));
             };
+            let is_extension = self.is_extension || key.starts_with("x-");
+            let value = access.next_value_seed(Self { is_extension, ..self })?;
             if map.insert(key.as_str().into(), value).is_some() {
                 return Err(de::Error::custom(format!("duplicate key `{key}`")));
             }
@@ -118,7 +126,10 @@ impl<'de> Visitor<'de> for Reader<'_> {
     fn visit_enum<A: EnumAccess<'de>>(self, access: A) -> Result<Value, A::Error> {
         let (tag, content): (String, _) = access.variant()?;
         if tag != RESET && tag != OVERRIDE {
-            return Err(de::Error::custom(format!("unknown tag `!{tag}`")));
+            return match self.is_extension {
+                true => content.newtype_variant_seed(self),
+                false => Err(de::Error::custom(format!("unknown tag `!{tag}`"))),
+            };
         }
         let value = content.newtype_variant_seed(self)?;
         Ok(Value::Tagged(Box::new(TaggedValue { tag: Tag::new(tag), value })))

@@ -1,0 +1,43 @@
+//! Passwords are named in the system file, and not copied into it.
+
+use serde_json::json;
+
+use super::{attempt, converted, service};
+
+#[test]
+fn secret_variables_and_files_become_references() {
+    let compose = service(
+        "command: 'serve x$P', env_file: db.env, secrets: [tls-key], \
+         environment: [API_TOKEN, DB_PASSWORD=$P, URL=$URL, OTHER=$OTHER]",
+    ) + "secrets: { tls-key: { file: key } }";
+    let env = "P=CANARY1\nURL=db://u:$P@a\nOTHER=db://u:CANARY2@a\nUNUSED_TOKEN=CANARY3";
+    let files = [(".env", env), ("db.env", "ROOT_PASSWORD=CANARY4"), ("key", "CANARY5")];
+    let result = attempt(&compose, &files, &[("API_TOKEN", "CANARY6")]).unwrap();
+    assert!(!format!("{:?}", result.conversion).contains("CANARY"));
+    let sources = json!({
+        "API_TOKEN": { "secret_env": "API_TOKEN" },
+        "OTHER": { "secret_env": "OTHER", "env_file": "./.env" },
+        "P": { "secret_env": "P", "env_file": "./.env" },
+        "ROOT_PASSWORD": { "secret_env": "ROOT_PASSWORD", "env_file": "./db.env" },
+        "tls_key": { "secret_file": "./key" },
+    });
+    assert_eq!(result.file["with"], sources);
+    assert_eq!(result.node("a")["arguments"], json!(["serve", "x<P>"]));
+    assert_eq!(result.node("a")["environment"]["URL"], "db://u:<P>@a");
+}
+
+#[test]
+fn literal_password_stays_with_a_todo() {
+    let result = converted(&service("environment: ['DB_PASSWORD=${P:-example}']"));
+    assert_eq!(result.node("a")["environment"]["DB_PASSWORD"], "example");
+    result.assert_says("will contain the password in DB_PASSWORD");
+}
+
+#[test]
+fn names_and_paths_are_filled_in_and_reported() {
+    let compose = service("command: $PWD, volumes: ['$CREDENTIALS:/c:ro']");
+    let result = attempt(&compose, &[], &[("PWD", "/here"), ("CREDENTIALS", "./c")]).unwrap();
+    let expected = json!({ "image": "i", "arguments": ["/here"], "mounts": { "/c": "./c" } });
+    assert_eq!(result.node("a"), expected);
+    result.assert_says("possibly secret: CREDENTIALS");
+}

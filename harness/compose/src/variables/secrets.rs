@@ -1,0 +1,98 @@
+//! Keeps secret variables out of the system file. Their values are replaced by placeholders when
+//! they are read, which become `{{ with.NAME }}` in the output.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use faultline_base::sanitize::secrets::{literals, looks_secret};
+
+use super::substitute::name_at;
+
+/// The ends of a placeholder. Unicode reserves them for internal use.
+const OPEN: char = '\u{fdd0}';
+const CLOSE: char = '\u{fdd1}';
+
+#[derive(Default)]
+pub(crate) struct Secrets {
+    /// The variables that are secret by their use, whatever their name.
+    declared: RefCell<BTreeSet<String>>,
+    /// The sources, by their key in `with`.
+    sources: RefCell<BTreeMap<String, Source>>,
+}
+
+/// Where a run reads a secret.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) struct Source {
+    pub(crate) variable: String,
+    pub(crate) env_file: Option<PathBuf>,
+    pub(super) value: String,
+}
+
+impl Secrets {
+    pub(crate) fn declare(&self, variable: &str) {
+        self.declared.borrow_mut().insert(variable.into());
+    }
+
+    /// Declares `X` secret after `PASSWORD=$X`, given before its interpolation.
+    pub(super) fn note_assignment(&self, key: &str, value: &str) {
+        let reference = value.trim_start_matches([' ', '"']).strip_prefix('$');
+        if let Some(reference) = reference.filter(|_| looks_secret(key, value)) {
+            self.declare(name_at(reference.trim_start_matches('{')));
+        }
+    }
+
+    /// Returns a placeholder if the variable is secret, and otherwise its value.
+    pub(super) fn hide(&self, name: &str, value: String, env_file: Option<&Path>) -> String {
+        let is_declared = self.declared.borrow().contains(name) && looks_secret("secret", &value);
+        if !has_literal(name, &value) && (!is_declared || value.contains(OPEN)) {
+            return value;
+        }
+        let source = Source { variable: name.into(), env_file: env_file.map(PathBuf::from), value };
+        let (mut key, mut sources) = (identifier(name), self.sources.borrow_mut());
+        while *sources.entry(key.clone()).or_insert_with(|| source.clone()) != source {
+            key.push('_');
+        }
+        placeholder(&key)
+    }
+
+    /// Returns the sources of the placeholders in these texts.
+    pub(crate) fn used_in<'t>(
+        &self,
+        texts: impl Iterator<Item = &'t String>,
+    ) -> BTreeMap<String, Source> {
+        let sources = self.sources.borrow();
+        texts
+            .flat_map(|text| keys_in(text))
+            .filter_map(|key| Some((key.into(), sources.get(key)?.clone())))
+            .collect()
+    }
+}
+
+/// Whether a value seems to be or to contain a password that is no placeholder.
+pub(crate) fn has_literal(name: &str, value: &str) -> bool {
+    let is_literal = |text: &str| !text.contains(OPEN);
+    name != "PWD" && looks_secret(name, value) && !value.contains(OPEN)
+        || literals(value).into_iter().any(|range| is_literal(&value[range]))
+}
+
+/// Returns the key of the placeholder with which a text begins, and the placeholder's length.
+pub(crate) fn placeholder_at(text: &str) -> Option<(&str, usize)> {
+    let inner = text.strip_prefix(OPEN)?;
+    let key = name_at(inner);
+    Some((key, text.len() - inner[key.len()..].strip_prefix(CLOSE)?.len()))
+}
+
+pub(super) fn placeholder(key: &str) -> String {
+    format!("{OPEN}{key}{CLOSE}")
+}
+
+fn keys_in(text: &str) -> impl Iterator<Item = &str> {
+    text.match_indices(OPEN).filter_map(|(start, _)| Some(placeholder_at(&text[start..])?.0))
+}
+
+/// Returns a key of `with` that templates can name.
+pub(crate) fn identifier(name: &str) -> String {
+    let prefix = if name.starts_with(|c: char| c.is_ascii_digit()) { "_" } else { "" };
+    prefix.to_string() + &name.replace(|c: char| !c.is_ascii_alphanumeric(), "_")
+}

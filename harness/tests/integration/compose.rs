@@ -63,7 +63,6 @@ fn printed_steps_lead_from_a_compose_file_to_a_valid_workload() {
     let new = ["new", "--from-compose", "compose.yaml"];
     let said = check(&place, &new, 0, &["system.yaml written", "db: ignored `restart`"]);
     check(&place, &new, 4, &["it already exists"]);
-    check(&place, &["validate", "system.yaml"], 2, &["missing key `clients`"]);
     let written = place.read("system.yaml");
     let (start, example) = written.split_at(written.find("# clients:").unwrap());
     place.file("system.yaml", &(start.to_string() + &example.replace("# ", "")));

@@ -232,7 +232,7 @@ fn config(config: &oci::Config) -> Config {
     // `oci-spec` returns them in a random order.
     let volumes: BTreeSet<_> = config.volumes().iter().flatten().cloned().collect();
     Config {
-        entrypoint: config.entrypoint().clone().unwrap_or_default(),
+        entrypoint: config.entrypoint().clone().filter(|words| words != &[""]).unwrap_or_default(),
         command: config.cmd().clone().unwrap_or_default(),
         environment: variables.map(|(name, value)| (name.into(), value.into())).collect(),
         working_directory: given(config.working_dir()),

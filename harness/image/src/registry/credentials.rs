@@ -1,6 +1,8 @@
 //! Finds the credentials for a registry in the order of Docker's client.
 
+use std::io::{self, Write};
 use std::path::PathBuf;
+use std::process::{Command, Output, Stdio};
 
 use docker_credential::{CredentialRetrievalError, DockerCredential, get_credential_from_reader};
 use faultline_base::bounded_file::read_text;
@@ -37,11 +39,39 @@ fn from_config(server: &str) -> Result<DockerCredential, CredentialRetrievalErro
     let config: Value =
         serde_json::from_str(&text).map_err(|_| CredentialRetrievalError::ConfigReadError)?;
     let helper = config["credHelpers"][server].as_str().or_else(|| config["credsStore"].as_str());
-    let source = match helper {
-        None | Some("") => json!({ "auths": config["auths"] }),
-        Some(helper) => json!({ "credsStore": helper }),
-    };
-    get_credential_from_reader(source.to_string().as_bytes(), server)
+    match helper {
+        None | Some("") => {
+            let auths = json!({ "auths": config["auths"] }).to_string();
+            get_credential_from_reader(auths.as_bytes(), server)
+        }
+        Some(name) => from_helper(format!("docker-credential-{name}"), server),
+    }
+}
+
+fn from_helper(helper: String, server: &str) -> Result<DockerCredential, CredentialRetrievalError> {
+    use CredentialRetrievalError::*;
+    let output = run_helper(&helper, server).map_err(|_| HelperCommunicationError)?;
+    let [stdout, stderr] =
+        [output.stdout, output.stderr].map(|it| String::from_utf8_lossy(&it).into_owned());
+    if !output.status.success() {
+        return Err(HelperFailure { helper, stdout, stderr });
+    }
+    let found: Value = serde_json::from_str(&stdout).unwrap_or_default();
+    match found["Username"].as_str().zip(found["Secret"].as_str()) {
+        Some((_, "")) => Err(NoCredentialConfigured),
+        Some(("<token>", token)) => Ok(DockerCredential::IdentityToken(token.into())),
+        Some((user, secret)) => Ok(DockerCredential::UsernamePassword(user.into(), secret.into())),
+        None => Err(MalformedHelperResponse),
+    }
+}
+
+/// `docker_credential` fails at random with a helper that exits without reading its input.
+fn run_helper(helper: &str, server: &str) -> io::Result<Output> {
+    let mut command = Command::new(helper);
+    command.arg("get").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn()?;
+    let _ = child.stdin.take().expect("it is piped").write_all(server.as_bytes());
+    child.wait_with_output()
 }
 
 /// A public image needs no credentials, so this is only shown if access is denied.

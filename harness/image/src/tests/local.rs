@@ -241,6 +241,9 @@ fn configuration_may_have_nulls_and_the_kernels_architecture_but_needs_layers() 
     draft.configuration["config"] = json!({"Volumes": {"/a": null}, "ExposedPorts": {"1": null}});
     user.layout().set(&draft);
     assert_eq!(user.get("oci:layout").unwrap().config.volumes, ["/a"]);
+    draft.configuration["config"]["Entrypoint"] = json!([""]);
+    user.layout().set(&draft);
+    assert!(user.get("oci:layout").unwrap().config.entrypoint.is_empty());
     draft.configuration["rootfs"]["type"] = "other".into();
     user.layout().set(&draft);
     assert_error(user.get("oci:layout"), &["`rootfs.type` is `other`"]);

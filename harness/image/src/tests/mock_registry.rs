@@ -209,7 +209,7 @@ fn credentials_come_from_the_environment_then_a_helper_then_the_file() {
         if is_known { proper } else { response(401, "WWW-Authenticate: Basic", b"") }
     });
     let auths = |auth| json!({&server.host: {"auth": auth}});
-    let helper = r#"cat >/dev/null; echo '{"Username":"user","Secret":"secret"}'"#;
+    let helper = r#"echo '{"Username":"user","Secret":"secret"}'"#;
     user.install("docker-credential-good", helper);
     for stale in ["", "YTpi"] {
         user.configure_docker(&json!({"auths": auths(stale), "credsStore": "good"}));

@@ -85,7 +85,8 @@ pub(super) fn operations(input: &Input<'_>) -> Option<CheckReport> {
 pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     let keys = &run.plan.keys;
     match input.model {
-        Model::Described if keys.is_empty() => None, // No operation shows their state.
+        Model::Availability if keys.is_empty() => None, // A suite of commands has no objects.
+        Model::Described if keys.is_empty() => None,    // No operation shows their state.
         Model::Described => Some(final_reads::check_described(input.history, keys)),
         _ => Some(final_reads::check(input.history, keys)),
     }

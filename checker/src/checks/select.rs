@@ -82,6 +82,11 @@ fn named<'a>(name: &'a str, own: Task<'static>) -> Task<'a> {
     {
         return of_model(property, own.consistency);
     }
+    if let Some((_, check)) =
+        CHECKS.iter().find(|it| matches!(it.0, When::Named(own) if own == name))
+    {
+        return Task { name, check: *check, reads: Reads::Run, ..own };
+    }
     match row(When::NamedRule).filter(|_| raft::PROPERTIES.iter().any(|rule| rule.0 == name)) {
         Some(check) => Task { name, check, reads: Reads::Traces, ..own },
         None => Task { name, check: &Missing, reads: Reads::Run, ..own },

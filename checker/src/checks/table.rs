@@ -8,9 +8,9 @@ use super::traces::{OptionalRule, Rule, StateDigests, WireRule};
 use crate::models::{Family, Model};
 use crate::power;
 use crate::properties::{
-    adapters, availability, bank, bounded_staleness, convergence, counter_bounds, disk_repairs,
-    durable_copies, echo, evidence, faults_effective, final_reads, follower_reads, host,
-    invariants, lease, long_fork, messages_per_operation, monotonic_ids, monotonic_reads,
+    adapters, availability, bank, bounded_staleness, commands, convergence, counter_bounds,
+    disk_repairs, durable_copies, echo, evidence, faults_effective, final_reads, follower_reads,
+    host, invariants, lease, long_fork, messages_per_operation, monotonic_ids, monotonic_reads,
     node_logs, nodes_alive, operations, progress, raft, recovery, run_complete, session_guarantees,
     split_votes, stream, total_queue, unique_ids, wire_leaders,
 };
@@ -22,6 +22,8 @@ pub(super) enum When {
     Model(Model),
     /// The same for the models of a family that no earlier row has.
     Family(Family),
+    /// If a run names it.
+    Named(&'static str),
     /// For each rule of Raft that a run names.
     NamedRule,
     /// For each rule of Raft that a run names as optional.
@@ -79,6 +81,7 @@ pub(super) static CHECKS: &[(When, &dyn Check)] = &[
     (When::Model(Model::Latency), &AtEnd(adapters::latency)),
     (When::Model(Model::StateDigests), &StateDigests),
 
+    (When::Named(commands::NAME), &OfRun(|i, _| Some(commands::check(i.history)))),
     (When::NamedRule, &Rule),
     (When::OptionalRule, &OptionalRule),
     (When::Run(&[wire_leaders::NAME]), &OfRun(|i, _| wire_leaders::check(i.history, i.traces))),

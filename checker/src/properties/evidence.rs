@@ -155,7 +155,7 @@ fn cause_of_crash(crash: &Violation, history: &History) -> Option<String> {
 }
 
 /// Names what the harness refused.
-fn unsupported(history: &History, counts: impl Fn(&Event) -> bool) -> Option<String> {
+pub(super) fn unsupported(history: &History, counts: impl Fn(&Event) -> bool) -> Option<String> {
     let lines = Note::Unsupported.lines(history).filter(|line| counts(line));
     let what: BTreeSet<_> = lines.filter_map(|event| FaultLine::of(event).what()).collect();
     let what: Vec<_> = what.into_iter().map(escaped).collect();

@@ -6,6 +6,7 @@
 pub mod availability;
 pub mod bank;
 pub mod bounded_staleness;
+pub mod commands;
 pub mod convergence;
 pub mod counter_bounds;
 pub mod delivery;

@@ -1,0 +1,175 @@
+//! The lines that a run of commands adds to its history (`docs/formats.md`).
+
+use std::collections::BTreeSet;
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::history::History;
+
+/// What a suite consists of, and what it must show.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Outline {
+    /// The template that the seed chose.
+    pub template: Option<String>,
+    /// Whether its only driver runs once.
+    pub is_singleton: bool,
+    /// Whether it has a driver, and not only `anytime_` commands.
+    pub has_drivers: bool,
+    /// Whether it has a final command.
+    pub has_final: bool,
+    /// Whether `ok_output` tells which drivers did work.
+    pub has_ok_output: bool,
+    /// The messages of the assertions that must be reached.
+    pub required: BTreeSet<String>,
+    /// Whether all assertions must be reached.
+    pub requires_all: bool,
+}
+
+/// One execution of a command.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Execution {
+    /// Its number, which is also the value of its operation.
+    pub id: u64,
+    /// The name of its operation.
+    pub f: String,
+    /// The name of the command.
+    pub command: String,
+    /// The node in which it ran.
+    pub node: Option<String>,
+    /// When it began, in nanoseconds since the run began.
+    pub began: u64,
+    /// When it ended.
+    pub ended: u64,
+    /// How it ended.
+    pub end: End,
+    /// The same in words: `exit code 2`.
+    pub status: String,
+    /// The end of its output.
+    pub output: String,
+    /// Whether its output matched `ok_output`.
+    pub has_ok_output: bool,
+    /// Whether it wrote any SDK record.
+    pub uses_sdk: bool,
+    /// Whether a fault made one of its file operations fail.
+    pub had_disk_error: bool,
+    /// Whether all voters were down while it ran.
+    pub without_cluster: bool,
+    /// The messages of the Always assertions that it found true.
+    pub held: BTreeSet<String>,
+    /// Those of the Sometimes and Reachable assertions that it reached.
+    pub reached: BTreeSet<String>,
+    /// Those of the Sometimes assertions that it found false.
+    pub missed: BTreeSet<String>,
+}
+
+/// How an execution ended.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum End {
+    /// It exited with 0.
+    Ok,
+    /// It exited with another code, or crashed.
+    Failed,
+    /// It failed in a way that the workload or a disk fault explains.
+    Excused,
+    /// It was killed with its node, or before the final command.
+    Killed,
+    /// It was killed at its time limit.
+    TimedOut,
+    /// Something other than the system and the faults kept it from a result.
+    #[default]
+    Disturbed,
+}
+
+/// The first time in a run that an assertion was seen in a state.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Assertion {
+    /// Its message, which identifies it.
+    pub message: String,
+    /// `Always`, `AlwaysOrUnreachable`, `Unreachable`, `Sometimes` or `Reachable`.
+    pub kind: String,
+    /// What its record says.
+    pub state: State,
+    /// Its place in the source code.
+    pub location: String,
+    /// The details of a violation, as JSON.
+    pub details: String,
+    /// The command or node that wrote the record.
+    pub source: String,
+    /// The execution, if it was a command.
+    pub execution: Option<u64>,
+}
+
+/// What a record says about an assertion.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum State {
+    /// It exists, and should be reached.
+    #[default]
+    Declared,
+    /// A Sometimes was false.
+    Missed,
+    /// A Sometimes was true, or a Reachable was hit.
+    Reached,
+    /// An Always was true.
+    Held,
+    /// An Always was false, or an Unreachable was hit.
+    Violated,
+}
+
+impl Outline {
+    /// The name of its line.
+    pub const F: &str = "suite";
+}
+
+impl Assertion {
+    /// The name of its lines.
+    pub const F: &str = "assertion";
+}
+
+impl Execution {
+    /// The name of its lines.
+    pub const F: &str = "command";
+
+    /// Reads the executions of a run, in the order of their ends.
+    ///
+    /// # Errors
+    ///
+    /// If one of their lines is malformed.
+    pub fn all(history: &History) -> Result<Vec<Self>, String> {
+        Ok(read(history, Self::F)?.into_iter().map(|(_, execution)| execution).collect())
+    }
+
+    /// Whether it did not end by itself.
+    pub fn was_killed(&self) -> bool {
+        matches!(self.end, End::Killed | End::TimedOut)
+    }
+
+    pub(super) fn is_final(&self) -> bool {
+        matches!(self.f.as_str(), "eventually" | "finally")
+    }
+
+    /// Returns the messages of the assertions that it found true.
+    pub(super) fn satisfied(&self) -> impl Iterator<Item = &String> {
+        self.held.iter().chain(&self.reached)
+    }
+}
+
+/// Reads the values of the lines with a name, each with its time.
+pub(super) fn read<T: DeserializeOwned>(
+    history: &History,
+    f: &str,
+) -> Result<Vec<(u64, T)>, String> {
+    let lines = history.nemesis().iter().filter(|line| line.f == f);
+    let read = lines.map(|line| T::deserialize(&line.value).map(|value| (line.time, value)));
+    read.collect::<Result<_, _>>().map_err(|error| format!("a `{f}` line is malformed: {error}"))
+}

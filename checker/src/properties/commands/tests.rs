@@ -1,0 +1,126 @@
+use serde_json::{Value, json};
+
+use super::*;
+
+/// Checks a run of steps: `fault`, `heal`, a line as `[f, value]`, or how an execution differs from
+/// a successful driver.
+fn report(outline: Value, steps: Value) -> CheckReport {
+    let line =
+        |f: &str, value| json!({ "process": "nemesis", "type": "info", "f": f, "value": value });
+    let with = |mut base: Value, more: &Value| {
+        base.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
+        base
+    };
+    let mut lines = vec![line("suite", with(json!({ "has_drivers": true }), &outline))];
+    for step in steps.as_array().unwrap() {
+        let id = lines.len();
+        if step == "fault" {
+            lines.push(with(line("kill", json!({})), &json!({ "stage": "done", "fault": "f1" })));
+        } else if step == "heal" {
+            lines.push(line("phase", json!({ "phase": "heal" })));
+        } else if let Some(f) = step[0].as_str() {
+            lines.push(line(f, step[1].clone()));
+        } else {
+            let ok = json!({ "id": id, "f": "driver", "command": "d", "began": id, "ended": id, "end": "ok" });
+            let operation =
+                |kind| json!({ "process": id, "type": kind, "f": "driver", "value": id });
+            lines.extend([operation("invoke"), operation("ok"), line("command", with(ok, step))]);
+        }
+    }
+    let event =
+        |(at, line)| serde_json::from_value(with(line, &json!({ "index": at, "time": at })));
+    let events: Result<Vec<Event>, _> = lines.into_iter().enumerate().map(event).collect();
+    check(&History::pair(events.unwrap()).unwrap())
+}
+
+#[track_caller]
+fn passes(outline: Value, steps: Value) {
+    let report = report(outline, steps);
+    assert_eq!(report.verdict, Verdict::Valid, "{}", report.detail);
+}
+
+#[track_caller]
+fn is_unknown(outline: Value, steps: Value, why: &str) {
+    let CheckReport { verdict, detail, .. } = report(outline, steps);
+    assert!(verdict == Verdict::Unknown && detail.contains(why), "{verdict:?}: {detail}");
+}
+
+#[test]
+fn pass_needs_a_successful_driver_after_the_heal_and_the_final_command() {
+    passes(json!({}), json!(["fault", { "end": "killed" }, { "end": "timed-out" }, "heal", {}]));
+    is_unknown(json!({}), json!([{}, "heal", { "end": "excused" }]), "no driver succeeded");
+    is_unknown(json!({ "has_ok_output": true }), json!(["heal", {}]), "`ok_output`");
+    is_unknown(json!({ "has_final": true }), json!(["heal", {}]), "final command did not run");
+    let hangs = json!({ "f": "eventually", "end": "timed-out" });
+    is_unknown(json!({ "has_final": true }), json!(["heal", {}, hangs]), "has no result");
+}
+
+#[test]
+fn successes_do_not_make_up_for_a_command_without_a_result() {
+    is_unknown(json!({}), json!([{ "end": "disturbed" }, "heal", {}]), "has no result");
+    let hangs = json!({ "command": "check", "end": "timed-out" });
+    is_unknown(json!({}), json!([hangs, "heal", {}]), "never succeeded: `check`");
+    is_unknown(json!({}), json!([[DOUBT, "a torn record"], "heal", {}]), "a torn record");
+}
+
+#[test]
+fn driver_that_succeeds_without_a_cluster_needs_other_evidence() {
+    let run = |last: Value| json!(["fault", { "without_cluster": true }, "heal", last]);
+    is_unknown(json!({}), run(json!({})), "while the cluster is down");
+    passes(json!({}), run(json!({ "reached": ["wrote"] })));
+    passes(json!({ "has_ok_output": true }), run(json!({ "has_ok_output": true })));
+}
+
+#[test]
+fn suite_that_gives_up_with_zero_is_unknown() {
+    let works =
+        json!({ "uses_sdk": true, "held": ["sum"], "reached": ["put"], "missed": ["error"] });
+    let idles = json!({ "held": ["sum"], "reached": ["error"], "missed": ["put"] });
+    passes(json!({}), json!([works, "fault", idles, "heal", works]));
+    is_unknown(json!({}), json!([works, "fault", "heal", idles]), "`put` always held before");
+    is_unknown(json!({}), json!([works, "fault", "heal", {}]), "no assertion held");
+    is_unknown(json!({}), json!(["heal", { "held": ["sum"], "missed": ["put"] }]), "every Some");
+}
+
+#[test]
+fn cluster_that_stays_down_neither_passes_nor_fails() {
+    let down = json!(["conditions", { "voters": [["n1"]], "down": ["n1"], "impaired": [], "clients_impaired": [] }]);
+    for end in ["ok", "failed"] {
+        is_unknown(
+            json!({}),
+            json!([{}, ["kill", { "forever": true }], down, "heal", { "end": end }]),
+            "majority",
+        );
+    }
+}
+
+#[test]
+fn singleton_must_meet_a_fault_and_something_must_succeed_after_the_last() {
+    let (once, last) = (json!({ "is_singleton": true }), json!({ "f": "eventually" }));
+    passes(once.clone(), json!(["fault", {}, "heal"]));
+    passes(once.clone(), json!(["fault", { "end": "killed" }, "heal", last]));
+    is_unknown(once.clone(), json!([{}, "fault", "heal", last]), "before the first fault");
+    is_unknown(once, json!(["fault", { "end": "killed" }, "heal"]), "no command succeeded");
+}
+
+#[test]
+fn unreached_assertion_counts_only_if_it_is_required() {
+    let seen = |message, state| json!(["assertion", { "message": message, "state": state }]);
+    let run = json!([seen("a", "declared"), seen("b", "missed"), seen("a", "reached"), "heal", {}]);
+    assert_eq!(report(json!({}), run.clone()).figures["reached"], json!({ "a": true, "b": false }));
+    passes(json!({ "required": ["a"] }), run.clone());
+    is_unknown(json!({ "required": ["c"] }), run.clone(), "not reached: `c`");
+    is_unknown(json!({ "requires_all": true }), run, "not reached: `b`");
+}
+
+#[test]
+fn failure_is_shown_as_a_claim_with_its_output_and_earlier_kills() {
+    let failed = json!({ "end": "failed", "status": "exit code 1", "output": "lost \u{1b}7\n" });
+    let killed = |name| json!({ "command": name, "end": "killed" });
+    let report = report(json!({}), json!(["fault", killed("early"), failed, killed("late")]));
+    let [violation] = &report.violations[..] else { panic!("{report:?}") };
+    assert!(violation.summary.starts_with("`d` failed with exit code 1 at"));
+    let text = violation.explanation.join("\n");
+    assert!(text.contains("> lost \\u001b7") && text.contains("not a proof"), "{text}");
+    assert!(text.contains("`early`") && !text.contains("`late`"), "{text}");
+}

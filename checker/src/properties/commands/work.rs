@@ -1,0 +1,143 @@
+//! Decides whether a suite did real work after the last fault.
+//!
+//! Exit code 0 does not show that: drivers absorb errors, and an Always holds over zero writes. So
+//! a suite is compared with what it did before the first fault, and while the cluster was down.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::lines::{End, Execution, Outline};
+use super::{last_words, quoted};
+
+const ADVICE: &str = "`ok_output` can define what counts as work";
+
+/// Says what the executions lack to show work. `first_fault` is when the first fault began, and
+/// `healed` when the last had ended. The harness keeps the drivers running until nothing is missing.
+pub fn missing_work(
+    outline: &Outline,
+    all: &[Execution],
+    first_fault: Option<u64>,
+    healed: u64,
+) -> Option<String> {
+    let all: Vec<_> = all.iter().filter(|it| it.f != "first").collect();
+    let is_after =
+        |it: &&Execution| healed <= if outline.is_singleton { it.ended } else { it.began };
+    let is_before = |it: &&Execution| it.end == End::Ok && Some(it.ended) < first_fault;
+    let after = all.iter().copied().filter(is_after).collect();
+    let before = all.iter().copied().filter(is_before).collect();
+    let work = Work { outline, all, before, after };
+    let missing = if outline.is_singleton { work.idle_singleton() } else { work.idle_drivers() };
+    missing.or_else(|| work.never_succeeded()).or_else(|| {
+        let missing = work.no_assertion().or_else(|| work.lost_assertion());
+        let missing = missing.or_else(|| work.no_goal()).filter(|_| !outline.has_ok_output)?;
+        Some(format!("{missing} ({ADVICE})"))
+    })
+}
+
+struct Work<'a> {
+    outline: &'a Outline,
+    all: Vec<&'a Execution>,
+    /// Those that succeeded before the first fault.
+    before: Vec<&'a Execution>,
+    /// Those after the last fault.
+    after: Vec<&'a Execution>,
+}
+
+impl Work<'_> {
+    fn idle_drivers(&self) -> Option<String> {
+        let f = if self.outline.has_drivers { "driver" } else { "anytime" };
+        let drivers = || self.after.iter().filter(|it| it.f == f);
+        let Some(last) = drivers().rfind(|it| self.has_worked(it)) else {
+            let what = match self.outline.has_ok_output {
+                true => "succeeded with output that matches `ok_output`",
+                false => "succeeded",
+            };
+            let last = drivers().next_back().map(|it| format!("; the last: {}", last_words(it)));
+            return Some(format!("no driver {what} after the heal{}", last.unwrap_or_default()));
+        };
+        let blind = self.all.iter().filter(|it| it.without_cluster && it.end == End::Ok);
+        let blind: BTreeSet<_> = blind.map(|it| &it.command).collect();
+        let is_shown = self.outline.has_ok_output
+            || self.after.iter().any(|it| it.satisfied().next().is_some())
+            || drivers().any(|it| self.has_worked(it) && !blind.contains(&it.command));
+        let command = quoted(&last.command);
+        (!is_shown).then(|| {
+            format!("{command} also exits with 0 while the cluster is down, so that shows nothing ({ADVICE})")
+        })
+    }
+
+    /// A singleton is not restarted, so another command may have to show that the system works.
+    fn idle_singleton(&self) -> Option<String> {
+        let Some(driver) = self.all.iter().find(|it| it.f == "driver") else {
+            return Some("the singleton driver did not run".into());
+        };
+        let missing = if self.before.iter().any(|it| it.id == driver.id) {
+            "the singleton driver ended before the first fault"
+        } else if self.outline.has_ok_output && !driver.has_ok_output {
+            "the output of the singleton driver does not match `ok_output`"
+        } else if !self.after.iter().any(|it| it.end == End::Ok) {
+            "no command succeeded after the last fault"
+        } else {
+            return None;
+        };
+        Some(format!("{missing}: {}", last_words(driver)))
+    }
+
+    /// A load generator may never exit.
+    fn has_worked(&self, execution: &Execution) -> bool {
+        let is_ok = execution.end == End::Ok;
+        match self.outline.has_ok_output {
+            true => execution.has_ok_output && (is_ok || execution.was_killed()),
+            false => is_ok || execution.was_killed() && execution.satisfied().next().is_some(),
+        }
+    }
+
+    /// Names a command that always hangs or gives up. It may be the one that checks.
+    fn never_succeeded(&self) -> Option<String> {
+        let worked = self.all.iter().filter(|it| it.end == End::Ok || self.has_worked(it));
+        let worked: BTreeSet<_> = worked.map(|it| &it.command).collect();
+        let stuck = self.all.iter().rfind(|it| {
+            let is_stuck = match it.f.as_str() {
+                "driver" => !self.outline.is_singleton && it.end != End::Killed,
+                _ => !it.is_final(),
+            };
+            is_stuck && !worked.contains(&it.command)
+        })?;
+        Some(format!("a command never succeeded: {}", last_words(stuck)))
+    }
+
+    fn no_assertion(&self) -> Option<String> {
+        let is_silent = self.all.iter().any(|it| it.uses_sdk)
+            && self.after.iter().all(|it| it.satisfied().next().is_none());
+        is_silent.then(|| "the commands use an SDK, but no assertion held after the heal".into())
+    }
+
+    /// Names an assertion that a command always satisfied before the faults, and none did after.
+    fn lost_assertion(&self) -> Option<String> {
+        let (mut executions, mut usual) = (BTreeMap::new(), BTreeMap::new());
+        for execution in &self.before {
+            *executions.entry(&execution.command).or_insert(0) += 1;
+            for message in execution.satisfied() {
+                *usual.entry((&execution.command, message)).or_insert(0) += 1;
+            }
+        }
+        let satisfied: BTreeSet<_> = self.after.iter().flat_map(|it| it.satisfied()).collect();
+        let missed: BTreeSet<_> = self.after.iter().flat_map(|it| &it.missed).collect();
+        let ((_, lost), _) = usual.into_iter().find(|((command, message), count)| {
+            // A message that was seen once may have a run-time value in it.
+            let is_usual =
+                *count >= executions[command] && (*count > 1 || missed.contains(message));
+            is_usual && !satisfied.contains(message)
+        })?;
+        Some(format!(
+            "{} always held before the first fault, and never after the heal",
+            quoted(lost)
+        ))
+    }
+
+    fn no_goal(&self) -> Option<String> {
+        let missed = self.all.iter().find_map(|it| it.missed.first())?;
+        self.all.iter().all(|it| it.reached.is_empty()).then(|| {
+            format!("every Sometimes of the commands was false, such as {}", quoted(missed))
+        })
+    }
+}

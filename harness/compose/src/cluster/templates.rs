@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use anyhow::Result;
-use faultline_image::{Image, is_file_reference};
+use faultline_image::{Image, local_path};
 
 use crate::service::Service;
 
@@ -28,7 +28,8 @@ pub(super) fn find(
         services.iter().filter(|it| mounts_template(it)).map(|it| it.name.clone()),
     );
     let mut loaded = BTreeMap::new();
-    for service in services.iter_mut().filter(|it| are_expected || is_file_reference(&it.image)) {
+    for service in services.iter_mut().filter(|it| are_expected || local_path(&it.image).is_some())
+    {
         match loaded.entry(service.image.clone()).or_insert_with_key(|name| load(name, images)) {
             Ok((reference, image)) => {
                 let has_template = image.root.join(&TEMPLATES[1..]).symlink_metadata().is_ok();
@@ -67,7 +68,7 @@ pub(super) fn mark_clients(nodes: &mut [Service], with_templates: &BTreeSet<Stri
 /// Prefers the engine's image, as Compose does: those with templates are rarely published.
 fn load(reference: &str, images: Images<'_>) -> Result<(String, Image)> {
     let load = |reference: String| images(&reference).map(|image| (reference, image));
-    if is_file_reference(reference) || reference.starts_with(DAEMON) {
+    if local_path(reference).is_some() || reference.starts_with(DAEMON) {
         return load(reference.into());
     }
     load(format!("{DAEMON}{reference}")).or_else(|_| load(reference.into()))

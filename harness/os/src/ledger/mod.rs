@@ -1,8 +1,8 @@
 //! `ledger.jsonl` of a run directory: what `faultline cleanup` must undo if this harness is killed.
 //!
-//! The ledger is written ahead: a line is on the disk before the harness does what the line undoes,
+//! The ledger is written ahead: a line is in the file before the harness does what the line undoes,
 //! and another line crosses it out when it is undone. (A process has no pid before it is started,
-//! so its line is on the disk before anybody is told of it.) `faultline cleanup`, and every run in
+//! so its line is in the file before anybody is told of it.) `faultline cleanup`, and every run in
 //! the same directory of runs, undoes what was never crossed out.
 //!
 //! The kernel ends nodes with the harness anyway (`cli/guard.rs`). The ledger is for processes that
@@ -166,7 +166,9 @@ impl Ledger {
     fn open(&self, undo: Undo) -> io::Result<u64> {
         let mut book = self.book.lock().expect(NO_PANIC);
         let id = book.next_id;
-        append(&mut book.file, &Line::Undo { id, by: undo.clone() })?;
+        // No process survives a crash of the machine, so its line needs no sync.
+        let store = if undo.process().is_some() { write } else { append };
+        store(&mut book.file, &Line::Undo { id, by: undo.clone() })?;
         book.next_id += 1;
         book.open.insert(id, undo);
         Ok(id)

@@ -20,6 +20,7 @@ mod journal;
 mod loss;
 mod memory;
 mod objects;
+mod sink;
 mod torn;
 mod tree;
 mod unsupported;
@@ -46,6 +47,7 @@ pub use self::followed::Follower;
 pub use self::journal::DirectoryEntries;
 pub use self::loss::{Loss, Torn};
 pub use self::memory::MemoryDisk;
+pub use self::sink::serve_sink;
 pub use self::torn::{Draw, TornWrite};
 pub use self::unsupported::Unsupported;
 

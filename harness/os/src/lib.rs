@@ -13,4 +13,5 @@ mod installed;
 pub mod keeper;
 pub mod ledger;
 pub mod processes;
+pub mod sink;
 pub mod spawner;

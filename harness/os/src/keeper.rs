@@ -13,7 +13,7 @@
 
 use std::ffi::OsString;
 use std::io::{self, PipeReader, Read, Write};
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::Path;
@@ -131,9 +131,21 @@ impl Kept {
         Report::Program(status)
     }
 
+    /// Whether the program or anything that it has started is left.
+    pub fn has_processes(&self) -> bool {
+        !children(self.keeper.id()).is_empty()
+    }
+
     /// Kills the program and all that it has started.
     pub fn kill(&self) {
         signal_each(trees(children(self.keeper.id())), Signal::KILL);
+    }
+}
+
+/// It is readable when there is a report.
+impl AsFd for Kept {
+    fn as_fd(&self) -> BorrowedFd<'_> {
+        self.socket.as_fd()
     }
 }
 

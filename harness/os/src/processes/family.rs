@@ -34,6 +34,9 @@ struct Members {
     ending: Option<Signal>,
     /// The process groups that have got it.
     signalled: Vec<Pid>,
+    is_paused: bool,
+    /// How many programs are about to be added.
+    joining: usize,
 }
 
 impl Family {
@@ -55,7 +58,25 @@ impl Family {
             lock(&FAMILIES).insert(program, self.clone());
         }
         members.keepers.insert(keeper);
+        if members.is_paused {
+            members.pause();
+        }
         members.repeat_signal();
+    }
+
+    /// Whether the processes are neither paused nor being ended.
+    pub fn is_running(&self) -> bool {
+        let members = lock(&self.0);
+        !members.is_paused && members.ending.is_none()
+    }
+
+    /// Calls a function that adds a program, unless the processes are being ended. They do not
+    /// count as gone meanwhile, so the program cannot slip past a kill.
+    pub fn join<T>(&self, add: impl FnOnce() -> T) -> Option<T> {
+        Some(lock(&self.0)).filter(|members| members.ending.is_none())?.joining += 1;
+        let added = add();
+        lock(&self.0).joining -= 1;
+        Some(added)
     }
 
     /// Notes that a pid may be reused from now on.
@@ -72,7 +93,8 @@ impl Family {
     /// Whether all processes are gone, with their threads, files and locks.
     pub fn is_gone(&self) -> bool {
         let mut members = lock(&self.0);
-        let is_gone = members.keepers.is_empty() && members.roots().is_empty();
+        let is_gone =
+            members.joining == 0 && members.keepers.is_empty() && members.roots().is_empty();
         // What hooks start from now on belongs to the next start of the node.
         members.hooks.take_if(|_| is_gone);
         is_gone
@@ -80,12 +102,16 @@ impl Family {
 
     /// Stops all processes (SIGSTOP).
     pub fn pause(&self) {
-        lock(&self.0).pause();
+        let mut members = lock(&self.0);
+        members.is_paused = true;
+        members.pause();
     }
 
     /// Resumes all processes, children first: no parent finds its child stopped.
     pub fn resume(&self) {
-        signal_each(lock(&self.0).pids().into_iter().rev(), Signal::CONT);
+        let mut members = lock(&self.0);
+        members.is_paused = false;
+        signal_each(members.pids().into_iter().rev(), Signal::CONT);
     }
 
     /// Begins to end the processes. SIGKILL goes to all. Another signal is a request, and goes to

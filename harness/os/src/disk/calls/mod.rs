@@ -33,6 +33,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use faultline_spec::workload::{Disk, DiskError, Disturbance, FileEvent, FileOperation};
@@ -99,9 +100,16 @@ impl FileCalls {
 
     /// Returns the arguments with which `faultline` starts a program whose calls are held.
     pub fn arguments(&self, program: &Path, arguments: &[String], has_input: bool) -> Vec<String> {
+        let flags = [has_input.then_some("--input"), self.follows_opens.then_some("--opens")];
+        let mut all = self.command_arguments(program, arguments);
+        all.splice(1..1, flags.into_iter().flatten().map(String::from));
+        all
+    }
+
+    /// The same for a test command in the node. Its files outside the data directory are not
+    /// followed: that is where a test keeps what it expects.
+    pub fn command_arguments(&self, program: &Path, arguments: &[String]) -> Vec<String> {
         let mut all = vec!["intercept".to_string()];
-        all.extend(has_input.then(|| "--input".into()));
-        all.extend(self.follows_opens.then(|| "--opens".into()));
         for operation in &self.operations {
             all.extend(["--operation".into(), operation.name().into()]);
         }
@@ -140,7 +148,14 @@ impl FileCalls {
     pub fn supervise(self: &Arc<Self>, input: Option<Arc<OwnedFd>>) -> io::Result<Stdio> {
         self.note_start();
         let (ours, theirs) = UnixStream::pair()?;
-        supervisor::start(ours, input, self.clone())?;
+        supervisor::start(ours, input, self.clone(), None)?;
+        Ok(Stdio::from(OwnedFd::from(theirs)))
+    }
+
+    /// The same for a test command. `had_error` is set when a fault makes one of its calls fail.
+    pub fn supervise_command(self: &Arc<Self>, had_error: Arc<AtomicBool>) -> io::Result<Stdio> {
+        let (ours, theirs) = UnixStream::pair()?;
+        supervisor::start(ours, None, self.clone(), Some(had_error))?;
         Ok(Stdio::from(OwnedFd::from(theirs)))
     }
 

@@ -4,7 +4,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -25,6 +25,7 @@ pub(super) fn start(
     socket: UnixStream,
     input: Option<Arc<OwnedFd>>,
     calls: Arc<FileCalls>,
+    had_error: Option<Arc<AtomicBool>>,
 ) -> io::Result<()> {
     std::thread::Builder::new().name("file-calls".into()).spawn(move || {
         // An error leaves the program without answers: it sees that its calls fail, and the log of
@@ -36,7 +37,7 @@ pub(super) fn start(
         }
         let listener = Arc::new(listener);
         let (waiting, stopped, returning) = Default::default();
-        let _ = Supervisor { listener, calls, waiting, stopped, returning }.run();
+        let _ = Supervisor { listener, calls, had_error, waiting, stopped, returning }.run();
     })?;
     Ok(())
 }
@@ -44,6 +45,8 @@ pub(super) fn start(
 struct Supervisor {
     listener: Arc<Listener>,
     calls: Arc<FileCalls>,
+    /// Only for a test command: whether a fault has made one of its calls fail.
+    had_error: Option<Arc<AtomicBool>>,
     waiting: Vec<Waiting>,
     /// The calls at breakpoints.
     stopped: Vec<(Notification, Vec<Weak<Breakpoint>>)>,
@@ -132,6 +135,9 @@ impl Supervisor {
         else {
             return self.carry_out(&held);
         };
+        if let (Some(had_error), Disturbance::Fail(_)) = (&self.had_error, &disturbance) {
+            had_error.store(true, Ordering::SeqCst);
+        }
         let loses = self.calls.rules().is_losing(&fault);
         let due = match disturbance {
             Disturbance::Fail(error) if loses => {
@@ -182,7 +188,9 @@ impl Supervisor {
     /// Carries out a call as always.
     fn carry_out(&self, held: &Notification) -> io::Result<()> {
         self.calls.follow(held, None);
-        self.calls.follow_open(held);
+        if self.had_error.is_none() {
+            self.calls.follow_open(held);
+        }
         let syncs_data = Call::all(held.number).any(|call| self.syncs_data(held, call));
         match self.calls.lossy_disk().filter(|_| syncs_data) {
             Some(disk) => sync::sync_disk(&self.listener, *held, disk),

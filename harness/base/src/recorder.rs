@@ -325,7 +325,7 @@ impl State {
             self.phase = phase.to_string();
         }
         if event.process == Process::Nemesis {
-            event.stage.into_iter().for_each(|stage| self.nodes.note_fault(stage));
+            event.stage.into_iter().for_each(|stage| self.nodes.note_fault(stage, event.time));
             return;
         }
         if event.event_type == EventType::Invoke {

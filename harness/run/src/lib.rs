@@ -10,6 +10,7 @@ mod faults;
 mod observer;
 mod run;
 pub mod simulation;
+mod suite;
 mod watch;
 
 pub use self::run::{Finished, Options, Simulated, judge_run, run, simulate};

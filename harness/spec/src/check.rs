@@ -60,6 +60,8 @@ checks! {
     /// Reads of a register may be stale, within the bound set by `expect.staleness`.
     BoundedStaleness: properties::bounded_staleness::NAME,
         Models(&[Model::Register, Model::CasRegister]);
+    /// No command of the suite fails, no SDK assertion is violated, and the suite does real work.
+    Commands: properties::commands::NAME, Models(&[Model::Availability]);
     /// Each term has at most one leader.
     ElectionSafety: raft::election_safety::NAME, Terms;
     /// A majority of the voters has voted for each leader.

@@ -60,6 +60,13 @@ pub(super) fn plan(arguments: &PlanArguments) -> Exit {
 
 fn heading(workload: &Workload, seed: u64) -> String {
     let Workload { name, system, clients, workload: work, duration, .. } = workload;
+    if work.suite().is_some() {
+        let (nodes, count, duration) =
+            (system.node_names().len(), clients.count, duration_words(*duration));
+        return format!(
+            "{name} with seed {seed}: {nodes} nodes; {count} clients run commands for {duration}"
+        );
+    }
     let mix: Vec<_> = work.functions().iter().map(|(f, weight)| format!("{f} {weight}")).collect();
     format!(
         "{name} with seed {seed}: {} nodes; {} clients send {}/s for {} to {} {} ({})",

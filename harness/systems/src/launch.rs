@@ -6,6 +6,7 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use faultline_os::container::Container;
@@ -57,6 +58,8 @@ pub struct Program {
     pub container: Option<Arc<Container>>,
     /// Its file operations, if the harness may disturb them.
     pub calls: Option<Arc<FileCalls>>,
+    /// Only for a test command: set when a fault makes one of its file operations fail.
+    pub had_disk_error: Option<Arc<AtomicBool>>,
     /// What it reads from its standard input, if anything.
     pub input: Option<Arc<OwnedFd>>,
 }
@@ -91,7 +94,10 @@ impl Program {
             path = Path::new(OURSELVES);
         }
         if let Some(calls) = &self.calls {
-            arguments = calls.arguments(path, &arguments, self.input.is_some());
+            arguments = match self.had_disk_error {
+                Some(_) => calls.command_arguments(path, &arguments),
+                None => calls.arguments(path, &arguments, self.input.is_some()),
+            };
             path = Path::new(OURSELVES);
         }
         (self.user, path.into(), arguments)
@@ -112,6 +118,9 @@ impl Program {
     /// Returns the standard input with which it must start: its own or none, or the way by which
     /// the harness gets hold of its file operations.
     pub fn stdin(&self) -> io::Result<Stdio> {
+        if let (Some(calls), Some(had_error)) = (&self.calls, &self.had_disk_error) {
+            return calls.supervise_command(had_error.clone());
+        }
         match (&self.calls, &self.input) {
             (Some(calls), input) => calls.supervise(input.clone()),
             (None, Some(input)) => Ok(input.try_clone()?.into()),

@@ -12,6 +12,7 @@ use faultline_net::MessageLinks;
 
 use super::client::Client;
 use super::described::fault_commands::FaultCommands;
+use super::described::suite::InstalledSuite;
 use super::described::{Runbook, Sampler};
 use super::launch::{Launch, NodeStart};
 use super::status::{Members, StateDigest, Status};
@@ -94,6 +95,11 @@ pub trait System: Debug + Send + Sync {
 
     /// Opens the connections of a client process. Numbers count from 0.
     fn client(&self, number: usize) -> Box<dyn Client>;
+
+    /// Returns the test commands that run in place of clients, if the workload has any.
+    fn suite(&self) -> Option<&Arc<InstalledSuite>> {
+        None
+    }
 
     /// Opens a connection that asks a node for its status.
     fn monitor(&self, node: &str) -> Box<dyn Monitor>;

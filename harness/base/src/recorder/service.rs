@@ -42,7 +42,7 @@ pub(super) struct Nodes {
     nodes: BTreeMap<String, Node>,
     /// By kind of operation.
     turns: BTreeMap<String, Turns>,
-    has_faults: bool,
+    first_fault: Option<u64>,
     active_faults: u32,
 }
 
@@ -84,6 +84,11 @@ struct Kind {
 }
 
 impl Recorder {
+    /// When the first fault began, in nanoseconds since the run began.
+    pub fn first_fault(&self) -> Option<u64> {
+        self.lock().nodes.first_fault
+    }
+
     /// How many operations clients have begun on some nodes so far.
     pub fn begun_on(&self, nodes: &[String]) -> u64 {
         let state = self.lock();
@@ -144,8 +149,8 @@ impl Recorder {
 }
 
 impl Nodes {
-    pub(super) fn note_fault(&mut self, stage: Stage) {
-        self.has_faults = true;
+    pub(super) fn note_fault(&mut self, stage: Stage, time: u64) {
+        self.first_fault.get_or_insert(time);
         self.active_faults += u32::from(stage == Stage::Plan);
         if stage == Stage::End {
             self.active_faults = self.active_faults.saturating_sub(1);
@@ -165,7 +170,7 @@ impl Nodes {
         if end.event_type == EventType::Ok && self.active_faults == 0 {
             let turns = self.turns.entry(end.f.clone()).or_default();
             turns.seen = turns.seen.saturating_add(1);
-            if turns.last_node != *name && (!self.has_faults || turns.seen <= SAMPLE) {
+            if turns.last_node != *name && (self.first_fault.is_none() || turns.seen <= SAMPLE) {
                 turns.last_node.clone_from(name);
                 turns.changes = turns.changes.saturating_add(1);
             }

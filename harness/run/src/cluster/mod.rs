@@ -10,6 +10,7 @@ mod control;
 mod disk;
 mod elsewhere;
 mod first_start;
+mod hosts;
 mod limits;
 mod log_watch;
 mod node_log;
@@ -40,6 +41,7 @@ use tokio::sync::mpsc;
 pub(crate) use self::clock::{ClockReport, Measurements};
 use self::clocks::ChangedClocks;
 pub use self::disk::Copies;
+pub(crate) use self::hosts::{Host, Hosts};
 pub(crate) use self::limits::Limited;
 pub(crate) use self::log_watch::{LogWatch, LogWatches};
 pub(crate) use self::power::PowerLost;
@@ -151,6 +153,7 @@ pub struct Cluster {
     /// The intercepted file operations of nodes whose disk may be disturbed.
     pub(crate) intercepted: BTreeMap<String, Arc<FileCalls>>,
     pub(crate) log_watches: LogWatches,
+    pub(crate) hosts: Hosts,
     /// The node from which an operator forms the cluster anew, during a start for that.
     bootstrap: Option<String>,
     is_over: bool,
@@ -188,6 +191,7 @@ impl Cluster {
             clocks: BTreeMap::new(),
             intercepted: BTreeMap::new(),
             log_watches: LogWatches::default(),
+            hosts: Hosts::default(),
             bootstrap: None,
             is_over: false,
             sabotage,
@@ -423,7 +427,7 @@ impl Cluster {
             calls.set_volumes(launch.main.container.as_ref().map_or(&[], |it| &it.volumes));
         }
         launch.sidecars.iter_mut().for_each(|(_, sidecar)| sidecar.calls.clone_from(&calls));
-        launch.main.calls = calls;
+        launch.main.calls.clone_from(&calls);
         let namespace = self.links.namespace_of(name);
         let (system, log_watches) = (&self.system, &self.log_watches);
         let starter = Starter { spawner, system, start, exits, namespace, log_watches };
@@ -431,6 +435,8 @@ impl Cluster {
         if let Some(ChangedClocks::OfProcesses(clocks)) = self.clocks.get(name) {
             clocks.follow(process.pid());
         }
+        let host = Host { family: process.family().clone(), calls, incarnation };
+        self.hosts.lock().insert(name.into(), host);
         let node = self.node_mut(name);
         node.family = process.family().clone();
         // As in Docker, the next start of an image has empty memory.

@@ -80,7 +80,10 @@ impl FaultInjector {
     /// clients. While any node runs, a client may have turned to that one by itself, and it may
     /// always answer a read from a buffer.
     pub(super) fn serves_without_nodes(&self) -> bool {
-        self.is_stopped() && self.writes_without_nodes.as_ref().is_some_and(|it| it.get() > 0)
+        // A test command may absorb errors, which the check `commands` takes into account.
+        self.system.system.suite().is_none()
+            && self.is_stopped()
+            && self.writes_without_nodes.as_ref().is_some_and(|it| it.get() > 0)
     }
 
     fn is_stopped(&self) -> bool {

@@ -98,6 +98,8 @@ fn binary_info(binary: &Path) -> anyhow::Result<BTreeMap<String, String>> {
 /// kind in the mix, unless the workload has another number.
 pub(super) fn required_successes(workload: &Workload) -> BTreeMap<String, u64> {
     let in_mix = workload.workload.functions().into_iter().filter(|(_, weight)| *weight > 0);
+    // Which commands a suite has is known only in the run, and its own check requires work.
+    let in_mix = in_mix.filter(|_| workload.workload.suite().is_none());
     let mut required: BTreeMap<_, _> = in_mix.map(|(name, _)| (name.to_string(), 1)).collect();
     required.extend(workload.expect.ok.clone());
     required

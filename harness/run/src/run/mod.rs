@@ -42,6 +42,7 @@ use self::prepared::Preparation;
 pub use self::simulate::{Simulated, simulate};
 use self::test_bed::TestBed;
 use crate::cluster::ELECTION_TIMEOUT_MS;
+use crate::suite;
 use crate::watch::Watch;
 
 /// How long the cluster may take to elect its first leader.
@@ -262,6 +263,7 @@ fn deadline(workload: &Workload) -> Duration {
         + retrying
         + final_reads_limit(workload)
         + if workload.workload.has_queues() { 2 * workload.drains_within() } else { Duration::ZERO }
+        + suite::time_limit(workload)
         + SLACK
 }
 
@@ -327,18 +329,19 @@ async fn record(
     let mut bed = bed.map_err(|error| with_unsupported(error, &recorder))?;
     let progress = options.progress.then(|| bed.show_progress(workload));
     let sampler = bed.system.sample_status(&recorder);
+    let suite_watch = options.fail_fast.then(|| bed.stop_at_failure(&stop)).flatten();
     let ran = run_phases(&mut bed, workload, seed, schedule, &stop).await;
     if let Some(sampler) = sampler {
         sampler.finish().await;
     }
     let interrupted = ran.map(|()| stop.is_cancelled());
-    bed.injector.shut_down().await;
+    bed.shut_down().await;
     if let Some(noise) = noise {
         noise.finish();
     }
     let mut end = json!({ "phase": "end", "interrupted": interrupted? });
     if let Some((watch, feed)) = watch.zip(recorder.take_feed())
-        && watch.finish(feed)
+        && (watch.finish(feed) || suite_watch.is_some_and(|task| task.is_finished()))
     {
         end["stopped_by"] = "violation".into();
     }
@@ -371,6 +374,12 @@ async fn run_phases(
     }
     if workload.system.sync_after_start {
         bed.injector.cluster().sync_disks()?;
+    }
+    // After the sync, which would hide bugs in the creation of files.
+    if let Some(suite) = &bed.suite
+        && !suite.run_first().await
+    {
+        return Ok(());
     }
     let first_digest = bed.first_digest(workload).await;
     let driving = bed.drive(workload, seed, schedule, stop).await;

@@ -65,6 +65,9 @@ impl TestBed {
     /// Creates the objects that clients will use, where the system needs that. Returns whether the
     /// run can go on.
     pub(super) async fn prepare(&self, workload: &Workload) -> bool {
+        if let Some(suite) = &self.suite {
+            return suite.await_setup().await;
+        }
         let prepared = self.clients.prepare(workload, PREPARE_LIMIT).await;
         if let Err(error) = &prepared {
             self.recorder.record_problem(&format!("the objects could not be prepared: {error}"));
@@ -81,13 +84,16 @@ impl TestBed {
         schedule: Schedule,
         interrupt: &CancellationToken,
     ) -> Driving {
-        let clients = self.clients.open(workload, seed).await;
-        phase(&self.recorder, "drive");
         let stop = CancellationToken::new();
-        let clients = AbortOnDropHandle::new(tokio::spawn({
+        let clients = AbortOnDropHandle::new(if let Some(suite) = &self.suite {
+            phase(&self.recorder, "drive");
+            tokio::spawn(suite.clone().drive(seed, stop.clone()))
+        } else {
+            let clients = self.clients.open(workload, seed).await;
+            phase(&self.recorder, "drive");
             let (pool, workload, stop) = (self.clients.clone(), workload.clone(), stop.clone());
-            async move { pool.run(clients, &workload, seed, &stop).await }
-        }));
+            tokio::spawn(async move { pool.run(clients, &workload, seed, &stop).await })
+        });
         let end = Instant::now() + workload.duration;
         let recovery = RecoveryWait {
             limit: recovery_wait(workload),
@@ -126,23 +132,34 @@ impl TestBed {
     ) -> anyhow::Result<()> {
         let passed = self.injector.network().passed();
         phase(&self.recorder, "heal");
+        self.suite.iter().for_each(|suite| suite.note_heal());
         self.await_operator(workload, interrupt).await;
         self.recover(workload, interrupt).await;
         if self.has_stalled(workload) {
             self.give_up(workload, interrupt);
-        } else {
-            self.verify_links(&passed, interrupt).await;
-            if !workload.system.is_reference() {
-                self.await_responses(workload, interrupt).await;
-            }
+            driving.stop.cancel();
+            return driving.clients.await.context("a client panicked");
+        }
+        self.verify_links(&passed, interrupt).await;
+        if let Some(suite) = self.suite.clone() {
+            // Nothing else tells when the nodes are back, and a final command may not retry.
+            self.await_readiness(workload, interrupt).await;
+            suite.await_work(recovery_limit(workload)).await;
+            driving.stop.cancel();
+            return suite.stop_drivers(driving.clients).await.context("a client panicked");
+        }
+        if !workload.system.is_reference() {
+            self.await_responses(workload, interrupt).await;
         }
         driving.stop.cancel();
         driving.clients.await.context("a client panicked")
     }
 
-    /// Whether the healed cluster has used up `stall_limit` without serving.
+    /// Whether the healed cluster has used up `stall_limit` without serving. The final command of
+    /// a suite runs anyway.
     pub(super) fn has_stalled(&self, workload: &Workload) -> bool {
         workload.expect.stall_limit.is_some()
+            && self.suite.is_none()
             && workload.clients.rate > 0.0
             && !self.serves_again(workload)
     }
@@ -164,11 +181,15 @@ impl TestBed {
         first_digest: Option<&StateDigest>,
         stop: &CancellationToken,
     ) {
-        match workload.workload.is_eventual() {
-            true => self.read_every_node(workload, stop).await,
-            false => self.read_every_object(workload, stop).await,
+        match &self.suite {
+            Some(suite) => {
+                phase(&self.recorder, "final-reads");
+                suite.run_final().await;
+            }
+            None if workload.workload.is_eventual() => self.read_every_node(workload, stop).await,
+            None => self.read_every_object(workload, stop).await,
         }
-        if workload.system.described.is_some() {
+        if workload.system.described.is_some() && self.suite.is_none() {
             self.await_readiness(workload, stop).await;
         }
         match SystemFile::of(&workload.system) {
@@ -209,6 +230,27 @@ impl TestBed {
         self.clients.read_every_node(workload, &nodes, limit, stop).await;
     }
 
+    /// Ends the commands and the nodes.
+    pub(super) async fn shut_down(&mut self) {
+        if let Some(suite) = &self.suite {
+            suite.stop().await;
+        }
+        self.injector.shut_down().await;
+        self.system.suite().into_iter().for_each(|suite| suite.sdk.finish());
+    }
+
+    /// Stops the run at the first failure of its suite, until the task is dropped.
+    pub(super) fn stop_at_failure(
+        &self,
+        stop: &CancellationToken,
+    ) -> Option<AbortOnDropHandle<()>> {
+        let (violated, stop) = (self.suite.as_ref()?.violated().clone(), stop.clone());
+        Some(AbortOnDropHandle::new(tokio::spawn(async move {
+            violated.cancelled().await;
+            stop.cancel();
+        })))
+    }
+
     /// Waits until nodes agree on a leader, where they tell of one.
     async fn settled(&self, nodes: &[String], limit: Duration) -> bool {
         !self.system.has_leaders() || self.observer.settled(nodes, limit).await.is_some()
@@ -233,6 +275,9 @@ impl TestBed {
     }
 
     fn serves_again(&self, workload: &Workload) -> bool {
+        if self.suite.as_ref().is_some_and(|suite| suite.is_singleton()) {
+            return true; // It does not start again.
+        }
         let mut wanted = self.recorder.served("drive");
         wanted.extend(required_successes(workload).into_keys());
         let served = self.recorder.served("heal");

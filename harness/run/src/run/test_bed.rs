@@ -38,11 +38,14 @@ use crate::cluster::{Cluster, Platform};
 use crate::faults::{FaultInjector, OperatorActions, ScheduleLog, TestedSystem};
 use crate::observer::Observer;
 use crate::simulation::{Simulation, SimulationSetup};
+use crate::suite::SuiteRunner;
 
 /// The processes, links and clients of a run.
 pub(super) struct TestBed {
     pub(super) injector: FaultInjector,
     pub(super) clients: Arc<ClientPool>,
+    /// The test commands that run in place of the clients.
+    pub(super) suite: Option<Arc<SuiteRunner>>,
     pub(super) system: Arc<dyn System>,
     pub(super) observer: Arc<Observer>,
     pub(super) recorder: Arc<Recorder>,
@@ -97,6 +100,9 @@ impl TestBed {
             connect,
             workload.system.layout().serving(),
         ));
+        let runner =
+            |suite| SuiteRunner::new(suite, workload, &cluster, (directory, recorder), stop);
+        let suite = system.suite().cloned().map(runner).transpose()?;
         let tested = TestedSystem {
             operator: OperatorActions::new(system.clone(), observer.clone(), recorder.clone()),
             system: system.clone(),
@@ -114,6 +120,7 @@ impl TestBed {
         Ok(Self {
             injector,
             clients,
+            suite,
             system,
             observer,
             recorder,

@@ -13,6 +13,7 @@ mod work;
 
 mod bank;
 mod broker;
+mod commands;
 mod counter;
 mod custom;
 mod echo;
@@ -35,6 +36,7 @@ use checker::properties::Options;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+pub use self::commands::{Names, Suite};
 pub(crate) use self::generator::{Extras, Generator};
 pub use self::operation::{Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation};
 pub use self::register::WrongCas;
@@ -49,18 +51,22 @@ macro_rules! kinds {
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, JsonSchema)]
         pub enum ObjectKind {
             $($(#[$doc])* #[serde(rename = $name)] $kind,)*
+            /// Your own test programs, checked by their exit codes and SDK assertions.
+            #[serde(rename = "commands")]
+            Commands,
             /// An object of this name, which a file describes.
             #[serde(skip)]
             Described(LastingName),
         }
 
         impl ObjectKind {
-            /// The kinds that `kind` can name.
+            /// The kinds of built-in objects, which clients operate on.
             pub const BUILT_IN: &[Self] = &[$(Self::$kind),*];
 
             fn row(self) -> (&'static str, &'static dyn Kind) {
                 match self {
                     $(Self::$kind => ($name, &$module::$kind),)*
+                    Self::Commands => ("commands", &commands::Commands),
                     Self::Described(name) => (name, &custom::Custom),
                 }
             }

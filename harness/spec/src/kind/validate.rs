@@ -70,13 +70,15 @@ impl Work {
         macro_rules! given {
             ($($option:ident),*; $($flag:ident),*) => {{
                 let Self {
-                    kind: _, object: _, described: _, keys: _, mix: _, initial: _,
+                    kind: _, object: _, described: _, keys: _, mix: _, initial: _, suite: _,
                     $($option,)* $($flag,)*
                 } = self;
                 [$((stringify!($option), $option.is_some()),)* $((stringify!($flag), *$flag),)*]
             }};
         }
         let keys = given! {
+            template, first, drivers, eventually, on, directory, environment, await_setup,
+            info_exits, info_output, ok_output, require,
             zero, elements, txn_length, writes_per_key, active_keys, accounts, balance, consistency,
             delivery, ttl, drift; eventual, grow_only, commits
         };

@@ -14,9 +14,10 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use super::ObjectKind;
 use super::generator::key_name;
+use super::{Names, ObjectKind, Suite};
 use crate::objects::ObjectFile;
+use crate::template::Template;
 use crate::yaml::units;
 
 /// The `workload` section: the objects and the operations on them.
@@ -32,7 +33,8 @@ pub struct Work {
     /// What that file says.
     #[serde(skip)]
     pub described: Option<Arc<ObjectFile>>,
-    /// The number of independent objects, named k0, k1, …
+    /// The number of independent objects, named k0, k1, …; needed except for `commands`.
+    #[serde(default = "one")]
     pub keys: u32,
     /// The relative weight of each operation, or of each step type in transactions. If `mix` is
     /// given, an operation that it leaves out has weight 0. Without `mix`, all weights are equal.
@@ -83,6 +85,38 @@ pub struct Work {
     /// set or a list, give a list of elements. The run initializes empty objects; if one holds
     /// another value, the verdict is unknown.
     pub initial: Option<Value>,
+    /// `commands`: an Antithesis test template, or a directory of templates.
+    pub(super) template: Option<Template>,
+    /// `commands`: commands that run once, in order, before the faults.
+    pub(super) first: Option<Vec<Vec<Template>>>,
+    /// `commands`: commands that run repeatedly and concurrently, under faults.
+    pub(super) drivers: Option<Vec<Vec<Template>>>,
+    /// `commands`: commands that run once, in order, after the heal.
+    pub(super) eventually: Option<Vec<Vec<Template>>>,
+    /// `commands`: the roles or nodes in which they run, and whose faults they share.
+    pub(super) on: Option<Names>,
+    /// `commands`: where relative paths begin; default the directory of the file that names them.
+    pub(super) directory: Option<PathBuf>,
+    /// `commands`: more environment variables.
+    pub(super) environment: Option<BTreeMap<String, Template>>,
+    /// `commands`: how long to wait for the setup record of an SDK. By default none is needed.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub(super) await_setup: Option<Duration>,
+    /// `commands`: the exit codes that are *info*, such as that of a broken connection.
+    pub(super) info_exits: Option<Vec<u8>>,
+    /// `commands`: a nonzero exit is *info* if the output matches this regular expression.
+    pub(super) info_output: Option<String>,
+    /// `commands`: a driver did real work only if its output matches this regular expression.
+    pub(super) ok_output: Option<String>,
+    /// `commands`: the messages of the assertions that every run must reach, or `all`.
+    pub(super) require: Option<Names>,
+    /// These keys, merged with those of the system file.
+    #[serde(skip)]
+    pub suite: Option<Arc<Suite>>,
+}
+
+fn one() -> u32 {
+    1
 }
 
 fn guarantees(_: &mut SchemaGenerator) -> Schema {
@@ -106,9 +140,15 @@ pub(super) fn undecided() -> ObjectKind {
 }
 
 impl Work {
+    /// Returns the commands of `kind: commands`.
+    pub fn suite(&self) -> Option<&Suite> {
+        self.suite.as_deref()
+    }
+
     /// Returns the names of the objects.
     pub fn key_names(&self) -> Vec<String> {
-        (0..self.keys.into()).map(key_name).collect()
+        let count = if self.kind == ObjectKind::Commands { 0 } else { self.keys };
+        (0..count.into()).map(key_name).collect()
     }
 
     /// Returns all operations that a mix of this kind can weigh, with their weights.

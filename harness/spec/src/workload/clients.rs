@@ -15,8 +15,9 @@ use super::units;
 pub struct Clients {
     /// The number of clients; each has one operation in flight at a time.
     pub count: u32,
-    /// The total rate of operations of all clients, such as `500/s`.
-    #[serde(with = "units::RateText")]
+    /// The total rate of operations of all clients, such as `500/s`. Only `kind: commands` has a
+    /// default.
+    #[serde(default = "default_rate", with = "units::RateText")]
     pub rate: f64,
     /// Which node a client sends its operations to. Default `pinned`, or `leader` if there are
     /// fewer clients than nodes: pinned clients would fail every operation while another node is
@@ -32,7 +33,7 @@ pub struct Clients {
     #[serde(default, with = "units::ShareText")]
     pub read_after_write: f64,
     /// How long a client waits for a response; default 1s. After that the operation is *info*, or
-    /// is retried if `retry_for` is given.
+    /// is retried if `retry_for` is given. Drivers have 1m by default, and other commands 5m.
     #[serde(default = "default_timeout", with = "units::DurationText")]
     pub timeout: Duration,
     /// How long a client retries an operation without a response on other nodes, counted from its
@@ -51,6 +52,10 @@ pub struct Clients {
 /// a new one, so that stored runs still replay.
 pub fn latest_generator() -> u32 {
     2
+}
+
+fn default_rate() -> f64 {
+    100.0
 }
 
 fn default_timeout() -> Duration {

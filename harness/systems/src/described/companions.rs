@@ -32,7 +32,11 @@ impl SystemFile {
     /// Copies the files into a run directory, and records which ones it omits.
     pub fn keep_companions(&self, workload: &Workload, run: &Path) -> io::Result<()> {
         let filter = Filter::new(self, &workload.system).with_values(self, &workload.system);
-        let omitted = self.copy(workload, &filter, &self.folder, &run.join(COPIES))?;
+        let mut omitted = Omissions::new();
+        let suite = workload.workload.suite().map(|suite| suite.directory());
+        for from in suite.into_iter().chain([self.folder.as_path()]) {
+            omitted.extend(self.copy(workload, &filter, from, &run.join(COPIES))?);
+        }
         if omitted.is_empty() {
             return Ok(());
         }
@@ -84,6 +88,7 @@ impl SystemFile {
         let names = [self.text.as_str(), workload].into_iter().flat_map(|it| named(it, &scopes));
         let files = names.map(|name| folder.join(name)).filter(|file| file.is_file());
         let files = files.flat_map(|file| with_imports(&file)).chain(self.mounted(system, folder));
+        let files = files.chain(self.suite_files(workload, folder));
         files.filter_map(|file| Some(plain(file.strip_prefix(folder).ok()?))).collect()
     }
 

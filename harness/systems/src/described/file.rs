@@ -1,5 +1,6 @@
 //! The system file: how to run a system, and how to speak to it (`docs/system-files.md`).
 
+mod commands;
 mod dry_run;
 mod node;
 mod prepare;
@@ -16,7 +17,7 @@ use std::time::Duration;
 use faultline_spec::shipped::ReadyMade;
 use faultline_spec::template::{Expression, Template};
 use faultline_spec::workload::{
-    Check, ObjectKind, Protocol, Role, SystemFacts, SystemSection, units,
+    Check, ObjectKind, Protocol, Role, Suite, SystemFacts, SystemSection, units,
 };
 use faultline_spec::yaml::{self, Diagnostics, schema};
 use schemars::{JsonSchema, json_schema};
@@ -96,9 +97,11 @@ pub struct SystemFile {
     #[serde(default)]
     pub search: SearchRules,
     /// How clients perform operations, by object kind or by the name of a custom object.
-    #[serde(deserialize_with = "clients::by_kind")]
+    #[serde(default, deserialize_with = "clients::by_kind")]
     #[schemars(with = "BTreeMap<String, ClientSpec>")]
     pub clients: BTreeMap<ObjectKind, ClientSpec>,
+    /// Your own tests, for workloads of `kind: commands`. With them, `clients` is optional.
+    pub commands: Option<Suite>,
     /// The folder of the file. Templates know it as `here`.
     #[serde(skip)]
     pub folder: PathBuf,

@@ -19,6 +19,7 @@ use super::file::{NodeSpec, SystemFile};
 use super::program::find_program;
 use super::shared::Share;
 use super::site::Site;
+use super::suite::Files;
 use crate::launch::{Launch, Program, Stop};
 
 /// A node in one of its versions.
@@ -146,6 +147,13 @@ impl Installation<'_> {
         let command = [&config.entrypoint[..], arguments].concat();
         let message = "the image has no entrypoint and no command: set `program`";
         if command.is_empty() { Err(message.into()) } else { Ok(command) }
+    }
+
+    /// Returns the files of its image and its mounts, if it has an image.
+    pub(super) fn files(&self) -> anyhow::Result<Option<Files>> {
+        let Some(blueprint) = self.blueprint() else { return Ok(None) };
+        let (root, container) = blueprint.build(&self.folder, &self.directory.file("hosts"))?;
+        Ok(Some(Files { image: Some(root.image), binds: container.binds }))
     }
 
     fn blueprint(&self) -> Option<Blueprint<'_>> {

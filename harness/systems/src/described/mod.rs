@@ -27,6 +27,7 @@ mod secrets;
 mod shared;
 mod site;
 mod steps;
+pub mod suite;
 mod topology;
 
 use std::collections::BTreeMap;
@@ -63,6 +64,7 @@ use self::request::{Asked, Request};
 use self::requester::{Requester, Unanswered};
 pub use self::runbook::Runbook;
 pub use self::secrets::Secret;
+use self::suite::InstalledSuite;
 use super::{Client, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System};
 
 /// How long a node may take to answer a request of the harness.
@@ -82,7 +84,9 @@ pub struct SystemFromFile {
     /// What the workload says of the system.
     section: SystemSection,
     nodes: Nodes,
-    client: ClientSpec,
+    /// None for `kind: commands`, which has a suite instead.
+    client: Option<ClientSpec>,
+    suite: Option<Arc<InstalledSuite>>,
     context: ClientContext,
     output: Output,
     /// The incarnation of each node that was last awaited.
@@ -106,12 +110,13 @@ impl SystemFromFile {
     pub fn open(setup: &Setup<'_>, file: &SystemFile, links: &dyn Links) -> anyhow::Result<Self> {
         let file = &Arc::new(file.clone());
         let kind = setup.workload.workload.kind;
-        let client = file.clients.get(&kind).context("validation found the kind of object")?;
+        let client = file.clients.get(&kind);
         let launcher = Launcher::new(setup.spawner.clone());
         let nodes = Nodes::new(setup, file, links, &launcher)?;
+        let suite = InstalledSuite::find(setup, &nodes)?;
         let logs = setup.directory.path().join("logs");
         let context = ClientContext { kind, scopes: nodes.scopes(), launcher, logs };
-        for scope in context.scopes.values() {
+        for (client, scope) in context.scopes.values().filter_map(|scope| Some((client?, scope))) {
             client.check(scope).map_err(anyhow::Error::msg).context("in the system file")?;
         }
         let output = Output::new(file, setup.recorder.clone());
@@ -123,7 +128,7 @@ impl SystemFromFile {
         // Names of runs are unique in their folder only.
         let run = || format!("{} {}", setup.directory.path().display(), setup.recorder.epoch());
         let own_keys = file.runs_already().then(|| own_keys::ending(&run()));
-        let (file, client, last_answer) = (file.clone(), client.clone(), Mutex::default());
+        let (file, client, last_answer) = (file.clone(), client.cloned(), Mutex::default());
         let messages = links.messages().cloned();
         let section = setup.workload.system.clone();
         Ok(Self {
@@ -131,6 +136,7 @@ impl SystemFromFile {
             section,
             nodes,
             client,
+            suite,
             context,
             output,
             commands,
@@ -284,11 +290,16 @@ impl System for SystemFromFile {
     }
 
     fn client(&self, number: usize) -> Box<dyn Client> {
-        let client = self.client.client(number, &self.context);
+        let spec = self.client.as_ref().expect("validation found the kind of object");
+        let client = spec.client(number, &self.context);
         match &self.own_keys {
             Some(ending) => Box::new(OwnKeys::new(client, ending)),
             None => client,
         }
+    }
+
+    fn suite(&self) -> Option<&Arc<InstalledSuite>> {
+        self.suite.as_ref()
     }
 
     fn monitor(&self, node: &str) -> Box<dyn Monitor> {

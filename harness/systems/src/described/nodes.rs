@@ -22,6 +22,7 @@ use super::installation::{Installation, data_folder};
 use super::program::{Launcher, find_program};
 use super::shared::Share;
 use super::site::Site;
+use super::suite::{Files, Sdk};
 use super::{hosts, images, topology};
 use crate::launch::{Launch, NodeStart, Program};
 use crate::setup::Setup;
@@ -46,6 +47,8 @@ pub(super) struct Nodes {
     system: SystemSection,
     spawner: Spawner,
     namespaces: BTreeMap<String, Arc<Namespace>>,
+    /// Collects SDK records, if the workload has commands.
+    sdk: Option<Arc<Sdk>>,
 }
 
 impl Nodes {
@@ -81,7 +84,9 @@ impl Nodes {
             values.insert(name.clone(), versions);
         }
         let namespace = |name: &String| Some((name.clone(), links.namespace_of(name)?));
+        let sdk = setup.workload.workload.suite().map(|_| Sdk::open(setup).map(Arc::new));
         let nodes = Self {
+            sdk: sdk.transpose().context("cannot prepare the files for SDK records")?,
             file: file.clone(),
             directory: setup.directory.clone(),
             launcher: launcher.clone(),
@@ -128,6 +133,7 @@ impl Nodes {
         let node = self.installation(start.node, spec, &scope)?;
         let is_first = !node.folder.exists();
         let site = node.install(self.namespaces.get(start.node).cloned(), start.memory.cloned())?;
+        let site = self.with_sdk(site, &node, start.node)?;
         self.launcher.sites().insert(start.node.into(), site.clone());
         for command in spec.initialize.iter().filter(|_| is_first) {
             self.run("initialize", &site, command, &scope).await?;
@@ -135,7 +141,49 @@ impl Nodes {
         for command in &spec.before_start {
             self.run("before_start", &site, command, &scope).await?;
         }
-        node.launch(&site)
+        let mut launch = node.launch(&site)?;
+        if let Some(sdk) = &self.sdk {
+            for (name, sidecar) in &mut launch.sidecars {
+                sdk.attach(sidecar, format!("{} ({name})", start.node), None)?;
+            }
+        }
+        Ok(launch)
+    }
+
+    pub(super) fn sdk(&self) -> Option<Arc<Sdk>> {
+        self.sdk.clone()
+    }
+
+    /// Returns the files of those among some nodes that have an image.
+    pub(super) fn images(&self, names: &[String]) -> anyhow::Result<Vec<(String, Files)>> {
+        let mut images = Vec::new();
+        for (node, spec) in names.iter().filter_map(|node| Some((node, self.spec(node)?))) {
+            let scope = self.first_scope(node, false);
+            images.extend(
+                self.installation(node, spec, &scope)?.files()?.map(|it| (node.clone(), it)),
+            );
+        }
+        Ok(images)
+    }
+
+    /// Lets the programs of a site write SDK records under a name.
+    fn with_sdk(
+        &self,
+        mut site: Site,
+        node: &Installation<'_>,
+        name: &str,
+    ) -> anyhow::Result<Site> {
+        let Some(sdk) = &self.sdk else { return Ok(site) };
+        if let Some((container, files)) = site.base.container.as_mut().zip(node.files()?) {
+            sdk.mount(Arc::make_mut(container), &files);
+        }
+        sdk.attach(&mut site.base, name.into(), None)?;
+        Ok(site)
+    }
+
+    fn first_scope(&self, node: &str, upgraded: bool) -> Scope {
+        let (bootstrap, memory) = (None, None);
+        self.scope(NodeStart { node, incarnation: 1, upgraded, joins: false, bootstrap, memory })
     }
 
     /// Runs a program or an image to its end, beside the clients. `folder` names its directory.
@@ -150,6 +198,7 @@ impl Nodes {
         let scope = with_folders(scope, &std::path::absolute(self.directory.data(folder))?);
         let installation = self.installation(folder, spec, &scope)?;
         let site = installation.install(None, None)?;
+        let site = self.with_sdk(site, &installation, folder)?;
         let command = installation.command(&site).map_err(Error::msg)?;
         let running = self.launcher.start_at(&site, &command, scope.text("here"));
         running.map_err(Error::msg)?.succeeds(limit).await.map_err(Error::msg)
@@ -248,16 +297,7 @@ impl Nodes {
         let Some(spec) = self.spec(node) else { return Ok(()) };
         let needs_switch = spec.image.is_some() || !spec.aliases.is_empty();
         ensure!(!needs_switch || self.namespaces.contains_key(node), NEEDS_SWITCH);
-        let [original, next] = [false, true].map(|upgraded| {
-            self.scope(NodeStart {
-                node,
-                incarnation: 1,
-                upgraded,
-                joins: false,
-                bootstrap: None,
-                memory: None,
-            })
-        });
+        let [original, next] = [false, true].map(|upgraded| self.first_scope(node, upgraded));
         let original = self.installation(node, spec, &original)?;
         original.check()?;
         if loses_power {

@@ -5,6 +5,7 @@ mod draft;
 mod find;
 mod maelstrom_draft;
 mod objection;
+mod suite;
 #[cfg(test)]
 mod tests;
 mod validate;
@@ -27,7 +28,7 @@ pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::objection::object;
 use self::validate::{is_plain, validate};
 pub use self::validate::{objection_to, objection_to_name, unsupported_in_simulation};
-use crate::described::file::SystemFile;
+use crate::described::file::{COPIES, SystemFile};
 use crate::described::image_digests;
 
 /// Loads a workload from a file.
@@ -85,7 +86,15 @@ pub fn load_recorded(
     let settings = settings.collect::<Result<_, _>>().map_err(|message| {
         Diagnostics::new(path, &text, vec![Diagnostic { place: None, message }])
     })?;
-    let source = Source { system, settings, is_recorded: true, ..Source::new(path, &text, folder) };
+    let mut source =
+        Source { system, settings, is_recorded: true, ..Source::new(path, &text, folder) };
+    let workload = parse_all(source.clone(), None)?;
+    let Some(suite) = workload.workload.suite() else { return Ok(workload) };
+    // So does the place of the commands: the copies of the run, if the originals are gone.
+    let copies = path.with_file_name(COPIES).canonicalize().ok();
+    let copies = copies.filter(|_| !suite.directory().is_dir());
+    let directory = json!(copies.as_deref().unwrap_or_else(|| suite.directory()).to_string_lossy());
+    source.settings.extend(Setting::parse(&format!("workload.directory={directory}")));
     parse_all(source, None)
 }
 
@@ -193,7 +202,11 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
         workload.adapt_to_no_leader();
     }
     workload.drawn = parsed.drawn;
+    suite::complete(&mut workload, &parsed.map, folder);
     let mut problems = validate(&workload, &parsed.map);
+    if problems.is_empty() && !is_recorded {
+        problems.extend(suite::file_error(&workload, &parsed.map));
+    }
     if let (Some(first), false) = (problems.first_mut(), workload.drawn.is_empty()) {
         first.message += &format!(" (with the values chosen by seed {seed})");
     }

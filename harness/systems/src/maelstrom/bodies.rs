@@ -47,6 +47,7 @@ impl Api {
             | ObjectKind::Lock
             | ObjectKind::Bank
             | ObjectKind::Lease
+            | ObjectKind::Commands
             | ObjectKind::Described(_) => Self::Adapter,
         }
     }

@@ -58,6 +58,9 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     for (check, promise) in &file.promises {
         tried.push((vec!["promises", check.name()], promise.render(&scope).map(drop)));
     }
+    for (key, message) in file.commands.iter().flat_map(|suite| file.suite_errors(suite)) {
+        tried.push((vec!["commands", key], Err(message)));
+    }
     for (kind, spec) in &file.clients {
         for (operation, result) in spec.try_operations(*kind, &scope) {
             tried.push((vec!["clients", kind.name(), operation], result));
@@ -103,7 +106,7 @@ fn with_fields(scope: &Scope, fields: Value) -> Scope {
 }
 
 /// Every name that does not depend on an operation.
-fn scope(file: &SystemFile) -> Scope {
+pub(super) fn scope(file: &SystemFile) -> Scope {
     scope_of(file, None)
 }
 

@@ -5,6 +5,7 @@ mod faults;
 mod maelstrom;
 mod sections;
 mod sequences;
+mod suites;
 mod syntax;
 
 use std::path::Path;

@@ -26,6 +26,7 @@ pub(super) fn validate(workload: &Workload, map: &Node) -> Vec<Diagnostic> {
     check.system();
     check.sizes();
     check.work();
+    check.suite();
     for number in 0..workload.faults.len() {
         check.rule(number);
     }
@@ -74,6 +75,7 @@ mod expectations;
 mod faults;
 mod maelstrom;
 mod sequence;
+mod suite;
 mod support;
 mod system;
 
@@ -183,7 +185,9 @@ impl Validation<'_> {
 
     fn work(&mut self) {
         let work = &self.workload.workload;
-        self.mix();
+        if work.suite().is_none() {
+            self.mix();
+        }
         for (keys, message) in work.objections() {
             self.require(false, &[&path!["workload"], &keys[..]].concat(), message);
         }

@@ -122,7 +122,9 @@ impl Validation<'_> {
             let is_there = system.node_names().contains(node);
             self.require(is_there, &path!["system", "versions"], message);
         }
-        self.operations(file);
+        if self.workload.workload.suite().is_none() {
+            self.operations(file);
+        }
         self.values(file);
     }
 
@@ -188,7 +190,8 @@ impl Validation<'_> {
         }
         let Some(clients) = file.clients.get(&kind) else {
             let known: Vec<_> = file.clients.keys().map(|kind| kind.name()).collect();
-            let known = known.join(", ");
+            let known =
+                if known.is_empty() { "only `kind: commands`".into() } else { known.join(", ") };
             let message = format!(
                 "{} defines no client for `{}`; it supports {known}",
                 file.name,

@@ -1,0 +1,83 @@
+//! Schedules the commands that run under faults.
+
+use std::sync::Arc;
+
+use faultline_base::random::{Random, stream};
+use faultline_systems::described::suite::{Command, Prefix};
+use tokio::sync::{Mutex, RwLock};
+use tokio::task::JoinSet;
+use tokio::time::{Interval, MissedTickBehavior, interval};
+use tokio_util::sync::CancellationToken;
+
+use super::SuiteRunner;
+
+/// Commands that several clients take turns with.
+struct Pool {
+    deck: Mutex<Deck>,
+    /// A serial driver holds it alone.
+    turn: RwLock<()>,
+}
+
+/// Deals every command once, in random order, before any is repeated.
+struct Deck {
+    all: Vec<Command>,
+    left: Vec<Command>,
+    random: Random,
+    pace: Interval,
+}
+
+impl SuiteRunner {
+    /// Starts drivers until `stop`, and waits for those that still run.
+    pub(crate) async fn drive(self: Arc<Self>, seed: u64, stop: CancellationToken) {
+        let (mut clients, count) = (JoinSet::new(), self.clients);
+        let of_anytime = if self.outline.has_drivers { count..count + 1 } else { 0..count };
+        for (prefixes, numbers) in
+            [(&[Prefix::Parallel, Prefix::Serial][..], 0..count), (&[Prefix::Anytime], of_anytime)]
+        {
+            let Some(pool) = self.pool(prefixes, seed) else { continue };
+            for client in numbers {
+                clients.spawn(self.clone().repeat(pool.clone(), client, stop.clone()));
+            }
+        }
+        for singleton in self.suite.with(&[Prefix::Singleton]) {
+            self.run_once(singleton, &self.drivers).await;
+        }
+        clients.join_all().await;
+    }
+
+    fn pool(&self, prefixes: &[Prefix], seed: u64) -> Option<Arc<Pool>> {
+        let all: Vec<_> = self.suite.with(prefixes).into_iter().cloned().collect();
+        let (random, mut pace) = (stream(seed, all.first()?.prefix.f()), interval(self.interval));
+        pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let deck = Mutex::new(Deck { all, left: Vec::new(), random, pace });
+        Some(Arc::new(Pool { deck, turn: RwLock::new(()) }))
+    }
+
+    async fn repeat(self: Arc<Self>, pool: Arc<Pool>, client: usize, stop: CancellationToken) {
+        let next = async || pool.deck.lock().await.next().await;
+        while let Some(command) = stop.run_until_cancelled(next()).await {
+            let _turn = match command.prefix {
+                Prefix::Serial => (None, Some(pool.turn.write().await)),
+                _ => (Some(pool.turn.read().await), None),
+            };
+            let is_over = stop.is_cancelled() || self.drivers.kill.is_cancelled();
+            if let Some(job) = self.job(&command, client, &self.drivers).filter(|_| !is_over) {
+                job.run().await;
+            }
+        }
+    }
+}
+
+impl Deck {
+    /// Waits as the rate demands, and returns a command with its nodes in random order.
+    async fn next(&mut self) -> Command {
+        self.pace.tick().await;
+        if self.left.is_empty() {
+            self.left.clone_from(&self.all);
+            self.random.shuffle(&mut self.left);
+        }
+        let mut command = self.left.pop().expect("a pool has commands");
+        self.random.shuffle(&mut command.nodes);
+        command
+    }
+}

@@ -1,0 +1,127 @@
+//! Executes one command, on a thread of its own that stays until its last process has ended.
+
+use std::process::ExitStatus;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
+
+use checker::properties::commands::{End, Execution, LEFTOVERS};
+use faultline_base::recorder::Line;
+use faultline_systems::described::suite::{Command, Prefix};
+use tokio::sync::oneshot;
+
+use super::outcome::Circumstances;
+use super::process::Processes;
+use super::{Group, SuiteRunner};
+use crate::cluster::Host;
+
+/// The most commands that have ended and still have background processes.
+const LINGERING_MAX: usize = 32;
+const WITH_NODE: &str = "killed with its node";
+
+/// A command that is to be executed.
+pub(super) struct Job {
+    pub(super) runner: Arc<SuiteRunner>,
+    pub(super) command: Command,
+    pub(super) client: usize,
+    pub(super) node: Option<String>,
+    pub(super) host: Host,
+    pub(super) group: Group,
+    pub(super) had_disk_error: Arc<AtomicBool>,
+    /// The outage of the whole cluster in which it begins, if any.
+    pub(super) outage: Option<u64>,
+}
+
+impl Job {
+    /// Executes and records it. Returns when the command itself has ended.
+    pub(super) async fn run(self) -> End {
+        let (done, end) = oneshot::channel();
+        let (runner, tracked) = (self.runner.clone(), self.group.threads.token());
+        let started = std::thread::Builder::new().name("command".into()).spawn(move || {
+            self.execute(done);
+            drop(tracked);
+        });
+        if let Err(error) = started {
+            runner.doubt(&format!("cannot start a command: {error}"));
+        }
+        end.await.unwrap_or(End::Disturbed)
+    }
+
+    fn execute(&self, done: oneshot::Sender<End>) {
+        let mut execution =
+            self.runner.journal().begin(self.client, &self.command, self.node.clone());
+        (execution.end, execution.status) = match self.host.family.join(|| self.start(&execution)) {
+            Some(Ok((processes, file))) => return self.follow(processes, file, done),
+            Some(Err(error)) if self.host.family.ending().is_none() => {
+                (End::Disturbed, format!("not started: {error:#}"))
+            }
+            _ => (End::Killed, WITH_NODE.into()),
+        };
+        self.complete(execution, done);
+    }
+
+    /// Returns the processes, and the number of the file with their SDK records.
+    fn start(&self, execution: &Execution) -> anyhow::Result<(Processes, u64)> {
+        let (suite, node) = (&self.runner.suite, self.node.as_deref());
+        let program = suite.program(&self.command, node, self.client);
+        let (mut program, placement) = program.map_err(anyhow::Error::msg)?;
+        program.calls.clone_from(&self.host.calls);
+        program.had_disk_error = Some(self.had_disk_error.clone());
+        program.environment.push(("FAULTLINE_EXECUTION".into(), execution.id.to_string()));
+        let place = node.map(|node| format!(" on {node}")).unwrap_or_default();
+        let name = format!("`{}`{place}", self.command.name);
+        let file = suite.sdk.attach(&mut program, name, Some(execution.clone()))?;
+        let started = Processes::start(&suite.spawner, &program, placement, &self.host.family);
+        Ok((started.inspect_err(|_| suite.sdk.detach(file))?, file))
+    }
+
+    fn follow(&self, mut processes: Processes, file: u64, done: oneshot::Sender<End>) {
+        let (runner, prefix, began) = (&self.runner, self.command.prefix, Instant::now());
+        let is_late = || runner.timeout(prefix).is_some_and(|limit| began.elapsed() > limit);
+        let status = processes.wait(|| self.group.kill.is_cancelled() || is_late());
+        let mut execution = runner.suite.sdk.execution(file).unwrap_or_default();
+        execution.output = processes.output();
+        execution.has_ok_output = runner.rules.shows_work(&execution.output);
+        execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
+        execution.without_cluster = self.outage.is_some() && self.outage == runner.outage();
+        (execution.end, execution.status) = self.classify(status, &execution);
+        self.complete(execution, done);
+        let is_crowded = self.group.threads.len() > runner.clients + LINGERING_MAX;
+        // What `first` starts may serve the whole run.
+        let is_up =
+            || self.group.kill.is_cancelled() || is_crowded || prefix != Prefix::First && is_late();
+        if processes.finish(is_up) {
+            runner.recorder.record(Line::nemesis(LEFTOVERS, self.command.name.as_str().into()));
+        }
+        runner.suite.sdk.detach(file);
+    }
+
+    fn classify(&self, status: Option<ExitStatus>, execution: &Execution) -> (End, String) {
+        let runner = &self.runner;
+        let status = match status {
+            _ if self.host.family.ending().is_some() => return (End::Killed, WITH_NODE.into()),
+            None if self.group.kill.is_cancelled() => {
+                return (End::Killed, "killed at the end".into());
+            }
+            None => return (End::TimedOut, "timed out".into()),
+            Some(status) => status,
+        };
+        let circumstances = Circumstances {
+            // A final command has no excuse if the system serves.
+            may_lose_connection: self.command.prefix.meets_faults() || runner.lacks_work(),
+            had_disk_error: execution.had_disk_error,
+            is_intercepted: self.host.calls.is_some(),
+            may_be_limited: runner.limits_files && self.node.is_some(),
+        };
+        runner.rules.classify(status, &execution.output, circumstances)
+    }
+
+    fn complete(&self, execution: Execution, done: oneshot::Sender<End>) {
+        let end = execution.end;
+        self.runner.journal().end(self.client, execution);
+        if end == End::Failed {
+            self.runner.suite.sdk.violated().cancel();
+        }
+        let _ = done.send(end);
+    }
+}

@@ -1,0 +1,106 @@
+//! Records executions: in the history, and with more of their output in `logs/commands.log`.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Write;
+use std::sync::Arc;
+
+use checker::history::{EventType, Process};
+use checker::properties::commands::{End, Execution};
+use faultline_base::recorder::{Line, Recorder};
+use faultline_systems::described::suite::Command;
+use serde_json::json;
+
+/// The most bytes of output in the history, for a success and for any other end.
+const OF_SUCCESS_MAX: usize = 500;
+const OF_OTHERS_MAX: usize = 2_000;
+/// From this size on, the log takes only failures. At twice that, it ends.
+const LOG_MAX: usize = 32 << 20;
+
+pub(super) struct Journal {
+    /// Those that have ended, without their output.
+    pub(super) executions: Vec<Execution>,
+    recorder: Arc<Recorder>,
+    log: File,
+    logged: usize,
+    begun: u64,
+    clients: u64,
+    /// The process of each client. It changes after an *info*.
+    processes: BTreeMap<usize, u64>,
+}
+
+impl Journal {
+    pub(super) fn new(recorder: Arc<Recorder>, log: File, clients: u64) -> Self {
+        let (executions, processes) = Default::default();
+        Self { executions, recorder, log, logged: 0, begun: 0, clients, processes }
+    }
+
+    /// Records an invocation.
+    pub(super) fn begin(
+        &mut self,
+        client: usize,
+        command: &Command,
+        node: Option<String>,
+    ) -> Execution {
+        self.begun += 1;
+        let mut execution = Execution::default();
+        (execution.id, execution.node) = (self.begun, node);
+        (execution.f, execution.command) = (command.prefix.f().into(), command.name.clone());
+        execution.began = self.record(client, &execution, EventType::Invoke);
+        execution
+    }
+
+    /// Records a completion.
+    pub(super) fn end(&mut self, client: usize, mut execution: Execution) {
+        let (outcome, kept) = match execution.end {
+            End::Ok => (EventType::Ok, OF_SUCCESS_MAX),
+            End::Failed => (EventType::Fail, OF_OTHERS_MAX),
+            _ => (EventType::Info, OF_OTHERS_MAX),
+        };
+        execution.ended = self.record(client, &execution, outcome);
+        self.log(&execution);
+        let output = &mut execution.output;
+        let start = (output.len().saturating_sub(kept)..).find(|at| output.is_char_boundary(*at));
+        if let Some(start @ 1..) = start {
+            output.replace_range(..start, "…");
+        }
+        self.recorder.record(Line::nemesis(Execution::F, json!(execution)));
+        execution.output = String::new();
+        self.executions.push(execution);
+    }
+
+    /// Records an event of an operation, and returns its time. It names no node, because only the
+    /// command knows which ones it asks.
+    fn record(&mut self, client: usize, execution: &Execution, event_type: EventType) -> u64 {
+        let process = self.processes.entry(client).or_insert(client as u64);
+        let has_error = matches!(event_type, EventType::Fail | EventType::Info);
+        let time = self.recorder.record(Line {
+            process: Process::Client(*process),
+            event_type,
+            key: Some(execution.command.clone()),
+            error: has_error.then(|| execution.status.clone()),
+            ..Line::nemesis(&execution.f, execution.id.into())
+        });
+        if event_type == EventType::Info {
+            *process += self.clients;
+        }
+        time.as_nanos() as u64
+    }
+
+    fn log(&mut self, execution: &Execution) {
+        let Execution { id, command, status, output, .. } = execution;
+        let limit = if execution.end == End::Failed { 2 * LOG_MAX } else { LOG_MAX };
+        if self.logged >= limit {
+            return;
+        }
+        let [began, ended] = [execution.began, execution.ended].map(|time| time as f64 / 1e9);
+        let mut text =
+            format!("=== {id}: {command}, {began:.3} to {ended:.3} s, {status}\n{output}\n");
+        self.logged += text.len();
+        if self.logged >= limit {
+            text += "=== the log is full, and omits executions from here on\n";
+        }
+        // No check reads the log.
+        let _ = self.log.write_all(text.as_bytes());
+    }
+}

@@ -1,0 +1,310 @@
+//! Runs the user's own tests in place of clients (`docs/own-tests.md`).
+
+mod connections;
+mod drivers;
+mod execution;
+mod journal;
+mod outcome;
+mod process;
+
+use std::fs::File;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use anyhow::Context;
+use checker::properties::commands::{DOUBT, End, Execution, Outline, missing_work};
+use faultline_base::recorder::{Line, Recorder};
+use faultline_base::run_directory::RunDirectory;
+use faultline_spec::workload::{Fault, FaultRule, Workload, duration_words};
+use faultline_systems::described::suite::{Command, InstalledSuite, Prefix};
+use serde_json::json;
+use tokio::time::{Instant, sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use self::connections::Connections;
+use self::execution::Job;
+use self::journal::Journal;
+use self::outcome::Rules;
+use crate::cluster::{Cluster, Host, Hosts, StartingNodes};
+
+/// How long background processes may go on after the last command of their group.
+const BACKGROUND_GRACE: Duration = Duration::from_secs(3);
+/// How long drivers may go on before an `eventually_` command kills them.
+const DRIVER_GRACE: Duration = Duration::from_secs(10);
+/// How long a command that runs once waits for its node.
+const NODE_LIMIT: Duration = Duration::from_secs(10);
+const PAUSE: Duration = Duration::from_millis(100);
+
+/// The suite of a run.
+pub(crate) struct SuiteRunner {
+    suite: Arc<InstalledSuite>,
+    outline: Outline,
+    rules: Rules,
+    recorder: Arc<Recorder>,
+    journal: Mutex<Journal>,
+    hosts: Hosts,
+    starting: StartingNodes,
+    voters: Vec<String>,
+    clients: usize,
+    /// The least time between the starts of two drivers.
+    interval: Duration,
+    timeout: Duration,
+    /// Whether a fault limits the open files of nodes.
+    limits_files: bool,
+    first: Group,
+    drivers: Group,
+    last: Group,
+    /// The time of the heal, and the connections until then.
+    healed: OnceLock<(u64, Connections)>,
+}
+
+/// Commands that are killed together.
+#[derive(Clone)]
+struct Group {
+    threads: TaskTracker,
+    kill: CancellationToken,
+}
+
+impl Group {
+    /// Kills what is left after a time, and waits until it is gone.
+    async fn end(&self, grace: Duration) {
+        self.threads.close();
+        let _ = timeout(grace, self.threads.wait()).await;
+        self.kill.cancel();
+        self.threads.wait().await;
+    }
+}
+
+/// Returns how much longer a run may take because of its suite.
+pub(crate) fn time_limit(workload: &Workload) -> Duration {
+    workload.workload.suite().map_or(Duration::ZERO, |suite| {
+        let once = (suite.listed().count() as u32 + 2) * (suite.long_timeout + NODE_LIMIT);
+        suite.await_setup.unwrap_or_default() + once + 3 * workload.clients.timeout
+    })
+}
+
+impl SuiteRunner {
+    /// `stop` kills all commands.
+    pub(crate) fn new(
+        suite: Arc<InstalledSuite>,
+        workload: &Workload,
+        cluster: &Cluster,
+        (directory, recorder): (&RunDirectory, &Arc<Recorder>),
+        stop: &CancellationToken,
+    ) -> anyhow::Result<Arc<Self>> {
+        let log = File::create(directory.file("logs/commands.log"))
+            .context("cannot create the log of the commands")?;
+        let group = || Group { threads: TaskTracker::new(), kill: stop.child_token() };
+        let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
+        let clients = workload.clients.count as usize;
+        Ok(Arc::new(Self {
+            outline: suite.outline(),
+            rules: Rules::of(&suite.spec),
+            suite,
+            recorder: recorder.clone(),
+            journal: Mutex::new(Journal::new(recorder.clone(), log, clients as u64 + 1)),
+            hosts: cluster.hosts.clone(),
+            starting: cluster.starting().clone(),
+            voters: workload.system.layout().voters(),
+            clients,
+            interval: Duration::from_secs_f64(1.0 / workload.clients.rate),
+            timeout: workload.clients.timeout,
+            limits_files: faults.any(|fault| matches!(fault, Fault::Limit(_))),
+            first: group(),
+            drivers: group(),
+            last: group(),
+            healed: OnceLock::new(),
+        }))
+    }
+
+    /// Waits for the setup record if one is needed. Returns whether the run can go on.
+    pub(crate) async fn await_setup(&self) -> bool {
+        self.recorder.record(Line::nemesis(Outline::F, json!(self.outline)));
+        let Some(limit) = self.suite.spec.await_setup else { return true };
+        let set_up =
+            timeout(limit, self.first.kill.run_until_cancelled(self.suite.sdk.set_up())).await;
+        if set_up.is_err() {
+            let limit = duration_words(limit);
+            self.doubt(&format!(
+                "no process wrote the setup record within {limit} (`await_setup`)"
+            ));
+        }
+        set_up == Ok(Some(()))
+    }
+
+    /// Runs the first commands. Returns whether the run can go on.
+    pub(crate) async fn run_first(self: &Arc<Self>) -> bool {
+        self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await
+    }
+
+    /// Notes that the faults have ended.
+    pub(crate) fn note_heal(&self) {
+        self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
+    }
+
+    /// Lets the drivers go on until they have shown work, or have had `patience` and a full
+    /// execution for that.
+    pub(crate) async fn await_work(&self, patience: Duration) {
+        let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
+        while !self.is_singleton()
+            && (self.lacks_work() || self.is_refused())
+            && !(deadline.has_passed() && self.has_tried_all())
+            && began.elapsed() < patience.max(2 * self.timeout)
+            && !self.drivers.kill.is_cancelled()
+            && !self.violated().is_cancelled()
+        {
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Waits for the drivers that still run, whose task ends with `ended`. They get time even
+    /// before an `eventually_` command, because many check their work at their end.
+    pub(crate) async fn stop_drivers<T>(&self, ended: impl Future<Output = T>) -> T {
+        let kills = self.suite.template.is_some()
+            && self.final_commands().iter().any(|it| it.prefix == Prefix::Eventually);
+        let mut ended = std::pin::pin!(ended);
+        let in_time = timeout(
+            if kills { DRIVER_GRACE.min(self.timeout) } else { self.timeout + PAUSE },
+            &mut ended,
+        )
+        .await;
+        self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
+        if !self.is_singleton() && self.is_refused() {
+            self.doubt(
+                "after the heal, every TCP connection that the commands tried to open failed",
+            );
+        }
+        match in_time {
+            Ok(result) => result,
+            Err(_) => ended.await,
+        }
+    }
+
+    /// Runs the final commands.
+    pub(crate) async fn run_final(self: &Arc<Self>) {
+        let commands = self.final_commands();
+        if commands.is_empty() && self.outline.has_final {
+            self.doubt(
+                "a command was killed, so no `finally_` command may run: add an `eventually_` one",
+            );
+        }
+        self.run_in_order(&commands, &self.last).await;
+        self.last.end(BACKGROUND_GRACE).await;
+    }
+
+    /// Kills all that is left of the commands.
+    pub(crate) async fn stop(&self) {
+        for group in [&self.last, &self.drivers, &self.first] {
+            group.end(Duration::ZERO).await;
+        }
+    }
+
+    /// Returns what the first failed command or violated assertion cancels.
+    pub(crate) fn violated(&self) -> &CancellationToken {
+        self.suite.sdk.violated()
+    }
+
+    /// Whether its only driver runs once.
+    pub(crate) fn is_singleton(&self) -> bool {
+        self.outline.is_singleton
+    }
+
+    /// A template gets only one, because each may destroy the data.
+    fn final_commands(&self) -> Vec<&Command> {
+        let mut commands = match self.journal().executions.iter().any(Execution::was_killed) {
+            true => self.suite.with(&[Prefix::Eventually]),
+            false => self.suite.with(&[Prefix::Eventually, Prefix::Finally]),
+        };
+        if self.suite.template.is_some() {
+            commands.truncate(1);
+        }
+        commands
+    }
+
+    /// Runs commands until one does not succeed. Returns whether all did.
+    async fn run_in_order(self: &Arc<Self>, commands: &[&Command], group: &Group) -> bool {
+        for command in commands {
+            if !self.run_once(command, group).await {
+                return false;
+            }
+        }
+        true
+    }
+
+    async fn run_once(self: &Arc<Self>, command: &Command, group: &Group) -> bool {
+        let began = Instant::now();
+        while !group.kill.is_cancelled() {
+            if let Some(job) = self.job(command, 0, group) {
+                return job.run().await == End::Ok;
+            }
+            if began.elapsed() > NODE_LIMIT && !command.prefix.meets_faults() {
+                self.doubt(&format!("`{}` did not run, because its node was down", command.name));
+                break;
+            }
+            sleep(PAUSE).await;
+        }
+        false
+    }
+
+    /// Prepares an execution in the first node of the command that is up. None if none is.
+    fn job(self: &Arc<Self>, command: &Command, client: usize, group: &Group) -> Option<Job> {
+        let up = |node: &String| {
+            let host = self.hosts.running(node).filter(|_| !self.starting.is_unready(node))?;
+            Some((Some(node.clone()), host))
+        };
+        let (node, host) = match command.nodes.is_empty() {
+            true => (None, Host::default()),
+            false => command.nodes.iter().find_map(up)?,
+        };
+        let (runner, command, group) = (self.clone(), command.clone(), group.clone());
+        let (outage, had_disk_error) = (self.outage(), Arc::default());
+        Some(Job { runner, command, client, node, host, group, had_disk_error, outage })
+    }
+
+    /// A singleton driver runs for the whole duration.
+    fn timeout(&self, prefix: Prefix) -> Option<Duration> {
+        let limit = if prefix.meets_faults() { self.timeout } else { self.suite.spec.long_timeout };
+        (prefix != Prefix::Singleton).then_some(limit)
+    }
+
+    fn lacks_work(&self) -> bool {
+        let first_fault = self.recorder.first_fault();
+        self.healed.get().is_none_or(|(healed, _)| {
+            missing_work(&self.outline, &self.journal().executions, first_fault, *healed).is_some()
+        })
+    }
+
+    /// Whether every repeated command has had a whole execution since the heal, or has no node.
+    fn has_tried_all(&self) -> bool {
+        let healed = self.healed.get().map_or(0, |(healed, _)| *healed);
+        self.suite.commands.iter().filter(|it| it.prefix.meets_faults()).all(|command| {
+            let is_down = |node: &String| self.hosts.running(node).is_none();
+            let is_try = |it: &Execution| it.began >= healed && it.command == command.name;
+            !command.nodes.is_empty() && command.nodes.iter().all(is_down)
+                || self.journal().executions.iter().rev().any(is_try)
+        })
+    }
+
+    fn is_refused(&self) -> bool {
+        let healed = self.healed.get().filter(|_| !self.outline.has_ok_output);
+        healed.is_some_and(|(_, earlier)| Connections::of(&self.suite).all_failed_since(*earlier))
+    }
+
+    fn outage(&self) -> Option<u64> {
+        self.hosts.outage(&self.voters)
+    }
+
+    /// Records why the suite cannot pass.
+    fn doubt(&self, why: &str) {
+        self.recorder.record(Line::nemesis(DOUBT, why.into()));
+    }
+
+    fn now(&self) -> u64 {
+        self.recorder.now().as_nanos() as u64
+    }
+
+    fn journal(&self) -> MutexGuard<'_, Journal> {
+        self.journal.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,131 @@
+//! Decides what the exit status of a command means, if Faultline did not kill it.
+
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
+
+use checker::properties::commands::End;
+use faultline_spec::workload::Suite;
+use regex::{Regex, RegexBuilder};
+use rustix::process::Signal;
+
+/// The signals that come from outside, as from the OOM killer. Any other is a crash.
+const EXTERNAL: [Signal; 4] = [Signal::KILL, Signal::TERM, Signal::INT, Signal::HUP];
+/// How the programs that start a command begin their errors.
+const STARTERS: [&str; 3] = ["faultline guard: ", "faultline intercept: ", "faultline enter: "];
+
+/// What the workload says about outcomes.
+pub(super) struct Rules {
+    info_exits: Vec<u8>,
+    info_output: Option<Regex>,
+    ok_output: Option<Regex>,
+}
+
+/// What may explain a failure.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Circumstances {
+    /// Whether `info_exits` and `info_output` apply.
+    pub(super) may_lose_connection: bool,
+    pub(super) had_disk_error: bool,
+    pub(super) is_intercepted: bool,
+    /// Whether a fault may have limited its open files.
+    pub(super) may_be_limited: bool,
+}
+
+impl Rules {
+    pub(super) fn of(suite: &Suite) -> Self {
+        let compile = |pattern: &String| {
+            RegexBuilder::new(pattern)
+                .multi_line(true)
+                .crlf(true)
+                .build()
+                .expect("it was validated")
+        };
+        Self {
+            info_exits: suite.info_exits.clone().unwrap_or_default(),
+            info_output: suite.info_output.as_ref().map(compile),
+            ok_output: suite.ok_output.as_ref().map(compile),
+        }
+    }
+
+    pub(super) fn shows_work(&self, output: &str) -> bool {
+        self.ok_output.as_ref().is_some_and(|pattern| pattern.is_match(output))
+    }
+
+    /// Returns how a command ended, also in words.
+    pub(super) fn classify(
+        &self,
+        status: ExitStatus,
+        output: &str,
+        circumstances: Circumstances,
+    ) -> (End, String) {
+        let (end, cause) = self.cause(status, output, circumstances);
+        match status.code() {
+            Some(code) => (end, format!("exit code {code}{cause}")),
+            None => (end, format!("signal {}{cause}", status.signal().unwrap_or_default())),
+        }
+    }
+
+    fn cause(&self, status: ExitStatus, output: &str, given: Circumstances) -> (End, &'static str) {
+        // A shell adds 128 to the signal of its child.
+        let of_child =
+            status.code().filter(|code| (129..160).contains(code)).map(|code| code - 128);
+        let signal = status.signal().or(of_child).and_then(Signal::from_named_raw);
+        let says = |words| output.to_lowercase().contains(words);
+        let is_listed = self.info_exits.iter().any(|code| status.code() == Some((*code).into()));
+        let matches =
+            || signal.is_none() && self.info_output.as_ref().is_some_and(|it| it.is_match(output));
+        if status.success() {
+            (End::Ok, "")
+        } else if signal.is_some_and(|signal| EXTERNAL.contains(&signal)) && !is_listed {
+            (End::Disturbed, ", a kill that did not come from Faultline")
+        } else if given.had_disk_error
+            && !matches!(signal, Some(Signal::SEGV | Signal::ILL | Signal::FPE))
+        {
+            (End::Excused, " after an injected disk error")
+        } else if given.may_be_limited && says("too many open files") {
+            (End::Excused, " at an injected limit of open files")
+        } else if matches!(status.code(), Some(126 | 127))
+            || STARTERS.iter().any(|it| output.starts_with(it))
+        {
+            (End::Disturbed, ", a program could not be started")
+        } else if given.may_lose_connection && (is_listed || matches()) {
+            (End::Excused, "")
+        } else if given.is_intercepted && says("interrupted system call") {
+            (End::Disturbed, " after an EINTR that Faultline may have caused")
+        } else {
+            (End::Failed, "")
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_stated_cause_excuses_a_failure_and_none_excuses_a_crash_or_a_foreign_kill() {
+        let (info_exits, info_output) = (Some(vec![2]), Some("^refused$".into()));
+        let rules = Rules::of(&Suite { info_exits, info_output, ..Suite::default() });
+        let last = Circumstances::default();
+        let driver = Circumstances { may_lose_connection: true, ..last };
+        let on_bad_disk = Circumstances { had_disk_error: true, ..driver };
+        let (exit, signal) = (|code: i32| ExitStatus::from_raw(code << 8), ExitStatus::from_raw);
+        for (status, output, circumstances, end) in [
+            (exit(0), "refused", driver, End::Ok),
+            (exit(1), "Too many open files", driver, End::Failed),
+            (exit(2), "", driver, End::Excused),
+            (exit(2), "", last, End::Failed),
+            (exit(1), "a\nrefused\r\nb", driver, End::Excused),
+            (exit(1), "", on_bad_disk, End::Excused),
+            (signal(6), "", on_bad_disk, End::Excused),
+            (signal(11), "refused", on_bad_disk, End::Failed),
+            (exit(139), "refused", driver, End::Failed),
+            (signal(9), "refused", on_bad_disk, End::Disturbed),
+            (exit(137), "refused", driver, End::Disturbed),
+            (exit(127), "refused", driver, End::Disturbed),
+            (exit(4), "faultline guard: cannot run x", driver, End::Disturbed),
+        ] {
+            assert_eq!(rules.classify(status, output, circumstances).0, end, "{status} {output}");
+        }
+    }
+}

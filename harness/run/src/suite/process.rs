@@ -1,0 +1,122 @@
+//! The processes of one command, and the end of their output.
+
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::process::ExitStatusExt;
+use std::process::ExitStatus;
+use std::time::{Duration, Instant};
+
+use faultline_os::keeper::{Kept, Report};
+use faultline_os::processes::Family;
+use faultline_os::spawner::{Placement, Spawner};
+use faultline_systems::Program;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::io::{Errno, ioctl_fionbio, read};
+use rustix::process::Signal;
+
+/// How much of the output is kept, from its end.
+const OUTPUT_MAX: usize = 64 * 1024;
+/// The most reads of a pipe in a row. They empty the largest one.
+const READS_MAX: usize = 16;
+/// How often a wait looks at its condition.
+const POLL: Timespec = Timespec { tv_sec: 0, tv_nsec: 20_000_000 };
+/// How long killed processes may take to end.
+const KILL_LIMIT: Duration = Duration::from_secs(5);
+
+pub(super) struct Processes {
+    kept: Kept,
+    pipes: Vec<OwnedFd>,
+    output: Vec<u8>,
+    /// The number of bytes before `output`.
+    omitted: usize,
+    status: Option<ExitStatus>,
+    are_gone: bool,
+}
+
+impl Processes {
+    pub(super) fn start(
+        spawner: &Spawner,
+        program: &Program,
+        placement: Placement,
+        family: &Family,
+    ) -> anyhow::Result<Self> {
+        let (mut command, invocation) = program.kept_command();
+        command.stdin(program.stdin()?);
+        let (kept, stdout, stderr) = Kept::start(spawner, placement, command, &invocation, family)?;
+        let pipes: Vec<OwnedFd> = vec![stdout.into(), stderr.into()];
+        pipes.iter().try_for_each(|pipe| ioctl_fionbio(pipe, true))?;
+        Ok(Self { kept, pipes, output: Vec::new(), omitted: 0, status: None, are_gone: false })
+    }
+
+    /// Waits for the command itself. None if it was killed because its time `is_up`.
+    pub(super) fn wait(&mut self, is_up: impl Fn() -> bool) -> Option<ExitStatus> {
+        while self.status.is_none() {
+            self.step();
+            if self.status.is_none() && is_up() {
+                self.kill();
+                return None;
+            }
+        }
+        self.status
+    }
+
+    /// Waits for its background processes. Returns whether any were killed because their time
+    /// `is_up`.
+    pub(super) fn finish(mut self, is_up: impl Fn() -> bool) -> bool {
+        while !self.are_gone && !is_up() {
+            self.step();
+        }
+        let has_leftovers = !self.are_gone && self.kept.has_processes();
+        self.kill();
+        has_leftovers
+    }
+
+    /// Returns the end of standard output and standard error.
+    pub(super) fn output(&self) -> String {
+        let text = String::from_utf8_lossy(&self.output);
+        match self.omitted {
+            0 => text.into(),
+            omitted => format!("[{omitted} bytes omitted]\n{text}"),
+        }
+    }
+
+    fn kill(&mut self) {
+        let began = Instant::now();
+        while !self.are_gone && began.elapsed() < KILL_LIMIT {
+            self.kept.kill();
+            self.step();
+        }
+    }
+
+    /// Waits briefly for output or an exit. Output is read last, so it is complete after an exit.
+    fn step(&mut self) {
+        let all = [self.kept.as_fd()].into_iter().chain(self.pipes.iter().map(AsFd::as_fd));
+        let mut polled: Vec<_> =
+            all.map(|it| PollFd::from_borrowed_fd(it, PollFlags::IN)).collect();
+        if poll(&mut polled, Some(&POLL)).is_ok() && !polled[0].revents().is_empty() {
+            match self.kept.next_report(None) {
+                Report::Program(status) => self.status = Some(status),
+                Report::Orphan(_) | Report::Nothing => {}
+                Report::Done => {
+                    self.are_gone = true;
+                    // The kernel kills a program whose keeper was killed.
+                    self.status.get_or_insert_with(|| ExitStatus::from_raw(Signal::KILL.as_raw()));
+                }
+            }
+        }
+        self.pipes.retain(|pipe| drain(pipe, &mut self.output));
+        self.omitted += self.output.drain(..self.output.len().saturating_sub(OUTPUT_MAX)).len();
+    }
+}
+
+/// Reads what a pipe has. Returns whether more may come.
+fn drain(pipe: &OwnedFd, output: &mut Vec<u8>) -> bool {
+    let mut bytes = [0; OUTPUT_MAX];
+    for _ in 0..READS_MAX {
+        match read(pipe, &mut bytes) {
+            Ok(0) => return false,
+            Ok(count) => output.extend(&bytes[..count]),
+            Err(error) => return matches!(error, Errno::AGAIN | Errno::INTR),
+        }
+    }
+    true
+}

@@ -1,0 +1,18 @@
+//! Compiles the replacement for `libvoidstar.so`, which the binary carries with it.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+const SOURCE: &str = "src/described/suite/voidstar.c";
+
+fn main() {
+    println!("cargo:rerun-if-changed={SOURCE}");
+    let out = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets it"));
+    // Without the flags of the target, which may ask for a static program.
+    let status = Command::new(cc::Build::new().get_compiler().path())
+        .args(["-shared", "-fPIC", "-nostdlib", "-fno-stack-protector", "-U_FORTIFY_SOURCE"])
+        .args(["-O1", "-s", SOURCE, "-o"])
+        .arg(out.join("libvoidstar.so"))
+        .status();
+    assert!(status.is_ok_and(|status| status.success()), "cannot compile {SOURCE}");
+}

@@ -1,0 +1,166 @@
+//! Collects the SDK records of all processes of a run, and writes what is new into the history.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use checker::properties::commands::{Assertion, DOUBT, Execution, State};
+use faultline_base::recorder::{Line, Recorder};
+use faultline_os::sink::Receiver;
+use serde_json::json;
+use tokio_util::sync::CancellationToken;
+
+use super::records::{Parser, Record};
+
+/// The most messages of a run in each state, and the most of one execution.
+const MESSAGES_MAX: usize = 20_000;
+const OF_EXECUTION_MAX: usize = 100;
+/// The most writers of one file that are in the middle of a record.
+const WRITERS_MAX: usize = 64;
+const DOUBTS_MAX: usize = 10;
+
+pub(super) struct Collector {
+    recorder: Arc<Recorder>,
+    collected: Mutex<Collected>,
+    /// Cancelled by the setup record.
+    pub(super) set_up: CancellationToken,
+    /// Cancelled by the first violation.
+    pub(super) violated: CancellationToken,
+}
+
+#[derive(Default)]
+struct Collected {
+    /// By the number of their file.
+    sources: BTreeMap<u64, Source>,
+    seen: BTreeMap<State, BTreeSet<String>>,
+    doubts: BTreeSet<String>,
+}
+
+/// A start of a node, or an execution of a command.
+#[derive(Default)]
+struct Source {
+    name: String,
+    /// With what its records have said so far.
+    execution: Option<Execution>,
+    writers: BTreeMap<u64, Parser>,
+}
+
+impl Collector {
+    pub(super) fn new(recorder: Arc<Recorder>) -> Self {
+        let (collected, set_up, violated) = Default::default();
+        Self { recorder, collected, set_up, violated }
+    }
+
+    pub(super) fn add(&self, file: u64, name: String, execution: Option<Execution>) {
+        self.lock().sources.insert(file, Source { name, execution, ..Source::default() });
+    }
+
+    /// Returns the execution that writes a file, with the assertions that it has evaluated.
+    pub(super) fn execution(&self, file: u64) -> Option<Execution> {
+        self.lock().sources.get(&file)?.execution.clone()
+    }
+
+    pub(super) fn files(&self) -> Vec<u64> {
+        self.lock().sources.keys().copied().collect()
+    }
+
+    /// Reads the rest of a file whose writers are gone.
+    pub(super) fn remove(&self, file: u64) {
+        let mut collected = self.lock();
+        let writers = std::mem::take(&mut collected.source(file).writers);
+        for record in writers.into_values().flat_map(Parser::finish) {
+            self.note(&mut collected, file, record);
+        }
+        collected.sources.remove(&file);
+    }
+
+    fn note(&self, collected: &mut Collected, file: u64, record: Record) {
+        let source = collected.source(file);
+        source.execution.iter_mut().for_each(|execution| execution.uses_sdk = true);
+        match record {
+            Record::Setup => self.set_up.cancel(),
+            Record::Other => {}
+            Record::Unreadable(text) => {
+                let doubt =
+                    format!("{} wrote an SDK record that cannot be read: {text}", source.name);
+                self.doubt(collected, doubt);
+            }
+            Record::Assertion(mut assertion) => {
+                source.attribute(&mut assertion);
+                self.note_assertion(collected, &assertion);
+            }
+        }
+    }
+
+    fn note_assertion(&self, collected: &mut Collected, assertion: &Assertion) {
+        let seen = collected.seen.entry(assertion.state).or_default();
+        if seen.len() > MESSAGES_MAX {
+            let doubt = format!("assertions have more than {MESSAGES_MAX} different messages");
+            return self.doubt(collected, doubt + ": move run-time values into their details");
+        }
+        if seen.insert(assertion.message.clone()) {
+            self.recorder.record(Line::nemesis(Assertion::F, json!(assertion)));
+        }
+        if assertion.state == State::Violated {
+            self.violated.cancel();
+        }
+    }
+
+    fn doubt(&self, collected: &mut Collected, doubt: String) {
+        if collected.doubts.len() < DOUBTS_MAX && collected.doubts.insert(doubt.clone()) {
+            self.recorder.record(Line::nemesis(DOUBT, doubt.into()));
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Collected> {
+        self.collected.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Receiver for Collector {
+    fn written(&self, file: u64, writer: u64, bytes: &[u8]) {
+        let mut collected = self.lock();
+        let writers = &mut collected.source(file).writers;
+        let mut parser = writers.remove(&writer).unwrap_or_default();
+        let mut records = parser.push(bytes);
+        match parser.is_empty() || writers.len() >= WRITERS_MAX {
+            true => records.extend(parser.finish()),
+            false => drop(writers.insert(writer, parser)),
+        }
+        records.into_iter().for_each(|record| self.note(&mut collected, file, record));
+    }
+
+    fn lost(&self, file: u64) {
+        let mut collected = self.lock();
+        let doubt = format!(
+            "{} truncated its SDK records before they were read: append to the file, as current \
+             SDKs do, or allow access to /dev/fuse",
+            collected.source(file).name
+        );
+        self.doubt(&mut collected, doubt);
+    }
+}
+
+impl Collected {
+    fn source(&mut self, file: u64) -> &mut Source {
+        self.sources
+            .entry(file)
+            .or_insert_with(|| Source { name: "a process".into(), ..Source::default() })
+    }
+}
+
+impl Source {
+    fn attribute(&mut self, assertion: &mut Assertion) {
+        assertion.source.clone_from(&self.name);
+        let Some(execution) = &mut self.execution else { return };
+        assertion.execution = Some(execution.id);
+        let messages = match assertion.state {
+            State::Held => &mut execution.held,
+            State::Reached => &mut execution.reached,
+            State::Missed => &mut execution.missed,
+            _ => return,
+        };
+        if messages.len() < OF_EXECUTION_MAX {
+            messages.insert(assertion.message.clone());
+        }
+    }
+}

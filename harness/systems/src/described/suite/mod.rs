@@ -1,0 +1,217 @@
+//! The user's own tests: which commands a run has, how each one starts, and their SDK records.
+
+mod catalog;
+mod collector;
+mod records;
+mod sdk;
+mod template;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::Error;
+use checker::properties::commands::Outline;
+use faultline_base::random::stream;
+use faultline_os::container::Bind;
+use faultline_os::spawner::{Placement, Spawner};
+use faultline_spec::template::{Scope, Template};
+use faultline_spec::workload::{Names, Suite};
+use netns::Namespace;
+
+pub use self::catalog::Command;
+use self::catalog::Origin;
+pub use self::sdk::Sdk;
+pub(super) use self::template::Files;
+pub use self::template::Prefix;
+use super::nodes::Nodes;
+use super::program::{Launcher, find_program};
+use super::site::Site;
+use super::steps::select;
+use crate::{Program, Setup};
+
+/// Where an image sees the directory of the suite, and a template of the host.
+const DIRECTORY: &str = "/faultline/tests";
+const TEMPLATES: &str = "/opt/antithesis/test/v1";
+
+/// A suite whose commands can be started.
+#[derive(Debug)]
+pub struct InstalledSuite {
+    pub spec: Suite,
+    pub commands: Vec<Command>,
+    pub sdk: Arc<Sdk>,
+    pub spawner: Spawner,
+    /// The name of the template, if the commands are those of one.
+    pub template: Option<String>,
+    launcher: Launcher,
+    scopes: Arc<BTreeMap<String, Scope>>,
+    serving: Vec<String>,
+}
+
+impl InstalledSuite {
+    /// Finds the commands of the workload, if it has any.
+    pub(super) fn find(setup: &Setup<'_>, nodes: &Nodes) -> anyhow::Result<Option<Arc<Self>>> {
+        let Some((spec, sdk)) = setup.workload.workload.suite().zip(nodes.sdk()) else {
+            return Ok(None);
+        };
+        let layout = nodes.layout();
+        let on = spec.on.iter().flat_map(Names::as_slice);
+        let on: Vec<_> = on.flat_map(|name| select(name, &layout)).collect();
+        let mut suite = Self {
+            // The record was written when the cluster was prepared.
+            spec: Suite {
+                await_setup: spec.await_setup.filter(|_| !setup.is_prepared),
+                ..spec.clone()
+            },
+            commands: catalog::listed(spec, &on),
+            sdk,
+            spawner: setup.spawner.clone(),
+            template: None,
+            launcher: nodes.launcher().clone(),
+            scopes: nodes.scopes(),
+            serving: layout.serving(),
+        };
+        if let Some(path) = &spec.template {
+            let images = nodes.images(if on.is_empty() { &layout.nodes } else { &on })?;
+            suite.choose_template(path, &images, &on, setup.seed).map_err(Error::msg)?;
+        }
+        Ok(Some(Arc::new(suite)))
+    }
+
+    fn choose_template(
+        &mut self,
+        path: &Template,
+        images: &[(String, Files)],
+        on: &[String],
+        seed: u64,
+    ) -> Result<(), String> {
+        let scope = self.scopes[&self.serving[0]].clone().with("here", self.spec.directory());
+        let path = PathBuf::from(path.render(&scope)?);
+        let images = if path.is_absolute() { images } else { &[] };
+        let all = catalog::templates(&self.spec.directory().join(path), images, on)?;
+        // Consecutive seeds cover all templates.
+        let place = (seed % all.len() as u64) as usize;
+        let (name, commands) = all.into_iter().nth(place).expect("it is below their number");
+        self.commands = catalog::choose(commands, &mut stream(seed, "suite"));
+        self.template = Some(name);
+        Ok(())
+    }
+
+    /// Returns the commands with one of these prefixes.
+    pub fn with(&self, prefixes: &[Prefix]) -> Vec<&Command> {
+        self.commands.iter().filter(|command| prefixes.contains(&command.prefix)).collect()
+    }
+
+    /// Describes the suite for its check.
+    pub fn outline(&self) -> Outline {
+        let mut outline = Outline::default();
+        outline.template.clone_from(&self.template);
+        outline.is_singleton = !self.with(&[Prefix::Singleton]).is_empty();
+        outline.has_drivers = self.commands.iter().any(|it| it.prefix.f() == "driver");
+        outline.has_final = !self.with(&[Prefix::Eventually, Prefix::Finally]).is_empty();
+        outline.has_ok_output = self.spec.ok_output.is_some();
+        outline.requires_all =
+            matches!(&self.spec.require, Some(Names::One(word)) if word == "all");
+        let required = self.spec.require.iter().filter(|_| !outline.requires_all);
+        outline.required =
+            required.flat_map(Names::as_slice).map(|it| records::message(it)).collect();
+        outline
+    }
+
+    /// Returns the network namespace of a node, if it has one.
+    pub fn network(&self, node: &str) -> Option<Arc<Namespace>> {
+        self.launcher.sites().get(node)?.namespace.clone()
+    }
+
+    /// Returns how a client starts a command, in a node or beside the cluster.
+    pub fn program(
+        &self,
+        command: &Command,
+        node: Option<&str>,
+        client: usize,
+    ) -> Result<(Program, Placement), String> {
+        let site =
+            node.and_then(|node| self.launcher.sites().get(node).cloned()).unwrap_or_default();
+        let scope = self.scope(&site, node, client);
+        let mut program = site.base.clone();
+        program.environment.extend(self.variables(&scope, client)?);
+        let directory = self.spec.directory();
+        mount(&mut program, directory, Path::new(DIRECTORY));
+        program.path = match &command.origin {
+            Origin::Image(template) => template.join(&command.name),
+            Origin::Host(template) => {
+                let usual = Path::new(TEMPLATES).join(self.template.as_deref().unwrap_or_default());
+                mount(&mut program, template, &usual).join(&command.name)
+            }
+            Origin::List(words) => {
+                let arguments = words[1..].iter().map(|word| word.render(&scope));
+                program.arguments = arguments.collect::<Result<_, _>>()?;
+                locate(&words[0].render(&scope)?, &program, directory)?
+            }
+        };
+        // Templates keep state in their working directory, which the next run must not find.
+        program.directory.get_or_insert_with(|| {
+            match (&command.origin, &program.container, node) {
+                (Origin::Host(_), None, Some(_)) => field(&scope, "data").into(),
+                (Origin::List(_), None, _) => directory.into(),
+                _ => self.sdk.shared(),
+            }
+        });
+        let placement = program.placement(site.namespace, site.memory.as_ref());
+        Ok((program, placement))
+    }
+
+    /// Beside the cluster, `node` is the one that the client is pinned to.
+    fn scope(&self, site: &Site, node: Option<&str>, client: usize) -> Scope {
+        let pinned = self.serving[client % self.serving.len()].as_str();
+        let here = if site.base.container.is_some() {
+            Path::new(DIRECTORY)
+        } else {
+            self.spec.directory()
+        };
+        site.scope(&self.scopes[node.unwrap_or(pinned)]).with("here", here).with("process", client)
+    }
+
+    fn variables(&self, scope: &Scope, client: usize) -> Result<Vec<(String, String)>, String> {
+        let addresses = self.serving.iter().map(|node| field(&self.scopes[node], "address"));
+        let mut variables = vec![
+            ("FAULTLINE_NODES".into(), Vec::from_iter(addresses).join(",")),
+            ("FAULTLINE_CLIENT".into(), client.to_string()),
+        ];
+        for (name, value) in self.spec.environment.iter().flatten() {
+            variables.push((name.clone(), value.render(scope)?));
+        }
+        Ok(variables)
+    }
+}
+
+/// Returns what is wrong with the templates in a directory of the host.
+pub(crate) fn template_error(directory: &Path) -> Option<String> {
+    catalog::templates(directory, &[], &[]).err()
+}
+
+/// Makes a directory of the host visible to a program, and returns where it sees it.
+fn mount<'a>(program: &mut Program, source: &'a Path, target: &'a Path) -> &'a Path {
+    let Some(container) = &mut program.container else { return source };
+    let bind = Bind { source: source.into(), target: target.into(), is_writable: false };
+    Arc::make_mut(container).binds.push(bind);
+    target
+}
+
+/// Resolves a relative path from the directory of the suite. A bare name is left to the PATH that
+/// the command has.
+fn locate(name: &str, program: &Program, directory: &Path) -> Result<PathBuf, String> {
+    if !name.contains('/') || name.starts_with('/') {
+        return Ok(name.into());
+    }
+    match (find_program(name, Some(directory)), &program.container) {
+        (Some(path), None) => Ok(path),
+        (Some(_), Some(_)) => Ok(Path::new(DIRECTORY).join(name)),
+        (None, Some(_)) => Ok(name.into()),
+        (None, None) => Err(format!("there is no executable `{name}` in {}", directory.display())),
+    }
+}
+
+fn field(scope: &Scope, name: &str) -> String {
+    scope.value("node").unwrap_or_default()[name].as_str().unwrap_or_default().into()
+}

@@ -1,0 +1,210 @@
+//! Parses the records of the Antithesis SDKs from the bytes of one writer.
+
+use std::sync::LazyLock;
+
+use checker::properties::commands::{Assertion, State};
+use regex::{Captures, Regex};
+use serde_json::{Deserializer, Value};
+
+const RECORD_BYTES_MAX: usize = 4 << 20;
+/// The most characters that are kept of a message or a location, and of details.
+const TEXT_MAX: usize = 500;
+const DETAILS_MAX: usize = 1_800;
+const ASSERT: &str = "antithesis_assert";
+
+/// A JSON string, or a number that only Python writes.
+static NOT_FINITE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r#""(?:[^"\\]|\\.)*"|(NaN|-?Infinity)"#).expect("it is valid"));
+/// The beginning of a record, up to the end of its key.
+static KEY: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r#"^\{\s*"[^"]*""#).expect("it is valid"));
+
+#[derive(Debug, PartialEq)]
+pub(super) enum Record {
+    Setup,
+    Assertion(Assertion),
+    /// An event, or anything else that is no verdict.
+    Other,
+    /// The beginning of something that may have been a violation.
+    Unreadable(String),
+}
+
+/// The bytes that are no complete record yet. Scripts also write records over several lines, or
+/// without a newline.
+#[derive(Debug, Default)]
+pub(super) struct Parser {
+    pending: Vec<u8>,
+}
+
+impl Parser {
+    /// Returns the records that these bytes complete.
+    pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<Record> {
+        self.pending.extend(bytes);
+        let (mut records, mut rest) = (Vec::new(), self.pending.trim_ascii_start());
+        if bytes.contains(&b'\n') || bytes.ends_with(b"}") {
+            while let Some((record, length)) = first(rest) {
+                records.push(record);
+                rest = rest[length..].trim_ascii_start();
+            }
+        }
+        self.pending.drain(..self.pending.len() - rest.len());
+        if self.pending.len() > RECORD_BYTES_MAX {
+            self.pending.clear();
+            records.push(Record::Unreadable("it exceeds 4 MiB".into()));
+        }
+        records
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.pending.is_empty()
+    }
+
+    /// Returns what is left when the writer is gone.
+    pub(super) fn finish(self) -> Vec<Record> {
+        self.pending.trim_ascii().split_inclusive(|byte| *byte == b'\n').map(lenient).collect()
+    }
+}
+
+/// Shortens a message as those of records are.
+pub(super) fn message(text: &str) -> String {
+    shortened(text, TEXT_MAX)
+}
+
+/// Returns the first record and its length, if it is complete.
+fn first(bytes: &[u8]) -> Option<(Record, usize)> {
+    let mut values = Deserializer::from_slice(bytes).into_iter();
+    match values.next()? {
+        Ok(value) => Some((record(&value), values.byte_offset())),
+        Err(error) if error.is_eof() => None,
+        Err(_) => {
+            let end = bytes.iter().position(|byte| *byte == b'\n')?;
+            Some((lenient(&bytes[..end]), end))
+        }
+    }
+}
+
+/// Reads a line that is not valid JSON.
+fn lenient(line: &[u8]) -> Record {
+    let line = String::from_utf8_lossy(line);
+    let quote = |found: &Captures<'_>| match found.get(1) {
+        Some(number) => format!("\"{}\"", number.as_str()),
+        None => found[0].to_string(),
+    };
+    match serde_json::from_str(&NOT_FINITE.replace_all(line.trim_start_matches('\u{feff}'), quote))
+    {
+        Ok(value) => record(&value),
+        Err(_) if KEY.is_match(&line) && !line.contains(ASSERT) => Record::Other,
+        Err(_) => Record::Unreadable(message(&line)),
+    }
+}
+
+fn record(value: &Value) -> Record {
+    let read = match value.get(ASSERT) {
+        Some(fields) => assertion(fields),
+        None if value["antithesis_setup"]["status"] == "complete" => Some(Record::Setup),
+        None => value.is_object().then_some(Record::Other),
+    };
+    read.unwrap_or_else(|| Record::Unreadable(message(&value.to_string())))
+}
+
+fn assertion(fields: &Value) -> Option<Record> {
+    let must_hit = fields["must_hit"].as_bool();
+    let by_condition = |yes, no| fields["condition"].as_bool().map(|it| if it { yes } else { no });
+    let (kind, when_hit) = match (fields["assert_type"].as_str()?, must_hit) {
+        ("always", Some(false)) => {
+            ("AlwaysOrUnreachable", by_condition(State::Held, State::Violated))
+        }
+        ("always", _) => ("Always", by_condition(State::Held, State::Violated)),
+        ("sometimes", _) => ("Sometimes", by_condition(State::Reached, State::Missed)),
+        // SDKs disagree about the condition of these.
+        ("reachability", Some(true)) => ("Reachable", Some(State::Reached)),
+        ("reachability", Some(false)) => ("Unreachable", Some(State::Violated)),
+        _ => return None,
+    };
+    let mut assertion = Assertion::default();
+    assertion.state = match fields["hit"].as_bool()? {
+        true => when_hit?,
+        false if must_hit == Some(false) => return Some(Record::Other),
+        false => State::Declared,
+    };
+    assertion.kind = kind.into();
+    assertion.message = message(fields["message"].as_str().or_else(|| fields["id"].as_str())?);
+    assertion.location = message(&location(&fields["location"]));
+    if assertion.state == State::Violated && !fields["details"].is_null() {
+        assertion.details = shortened(&fields["details"].to_string(), DETAILS_MAX);
+    }
+    Some(Record::Assertion(assertion))
+}
+
+/// Formats a location: `bank.py:4 in check`.
+fn location(fields: &Value) -> String {
+    let text = |name: &str| fields[name].as_str().filter(|text| !text.is_empty());
+    let line = fields["begin_line"].as_u64().filter(|line| *line > 0);
+    let line = line.map(|line| format!(":{line}"));
+    let function = text("function").map(|function| format!(" in {function}"));
+    [text("file").map(String::from), line, function].into_iter().flatten().collect()
+}
+
+fn shortened(text: &str, chars_max: usize) -> String {
+    match text.char_indices().nth(chars_max) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text.into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn line(kind: &str, must_hit: bool, hit: bool, condition: bool) -> String {
+        let flags = format!(r#""must_hit":{must_hit},"hit":{hit},"condition":{condition}"#);
+        format!(r#"{{"{ASSERT}":{{"message":"NaN","details":7,"assert_type":"{kind}",{flags}}}}}"#)
+    }
+
+    /// Names the records of a text that arrives in pieces of a size.
+    fn read(text: &str, size: usize) -> String {
+        let mut parser = Parser::default();
+        let records = Vec::from_iter(text.as_bytes().chunks(size).flat_map(|it| parser.push(it)));
+        let name = |record| match record {
+            Record::Assertion(assertion) => format!("{:?}", assertion.state),
+            Record::Unreadable(_) => "?".into(),
+            other => format!("{other:?}"),
+        };
+        Vec::from_iter(records.into_iter().chain(parser.finish()).map(name)).join(" ")
+    }
+
+    #[test]
+    fn each_kind_of_assertion_has_its_states() {
+        for (line, state) in [
+            (line("always", true, true, true), "Held"),
+            (line("always", false, true, false), "Violated"),
+            (line("always", true, false, false), "Declared"),
+            (line("sometimes", true, true, false), "Missed"),
+            (line("sometimes", true, true, true), "Reached"),
+            (line("reachability", true, true, false), "Reached"),
+            (line("reachability", false, true, true), "Violated"),
+            (line("reachability", false, false, false), "Other"),
+            (line("never", true, true, false), "?"),
+        ] {
+            assert_eq!(read(&line, 999), state, "{line}");
+        }
+    }
+
+    #[test]
+    fn no_violation_is_dropped_however_it_is_written() {
+        let bad = line("always", true, true, false);
+        for (text, records) in [
+            (format!("{bad}{bad}\r\n\n"), "Violated Violated"),
+            (bad.replace(',', ",\n  "), "Violated"),
+            (bad.replace('7', "[NaN,-Infinity]") + "\n", "Violated"),
+            (format!("{}\n{bad}\n", &bad[..40]), "? Violated"),
+            (format!("{{\"event\":\n{bad}\n"), "Other Violated"),
+            (bad[..9].into(), "?"),
+            (r#"{"antithesis_setup":{"status":"complete"}}{"event":{"a"#.into(), "Setup Other"),
+        ] {
+            assert_eq!([read(&text, 1), read(&text, 999)], [records; 2], "{text}");
+        }
+        let huge = bad.replace('7', &"7".repeat(2 * RECORD_BYTES_MAX));
+        assert!(read(&huge, RECORD_BYTES_MAX).starts_with('?'));
+    }
+}

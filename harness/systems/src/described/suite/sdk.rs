@@ -1,0 +1,155 @@
+//! Gives nodes and commands the files, variables and library that the Antithesis SDKs look for.
+//!
+//! ```text
+//! records/N          the records of one start of a node, or of one command
+//! output/N/sdk.jsonl a link to them, for scripts
+//! shared/            for the suite's own state
+//! ```
+//!
+//! No fault touches this directory.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::{fmt, io};
+
+use anyhow::Context;
+use checker::properties::commands::Execution;
+use faultline_base::bounded_file::read_bytes;
+use faultline_os::container::{Bind, Container};
+use faultline_os::sink::{Receiver, Sink};
+use tokio_util::sync::CancellationToken;
+
+use super::collector::Collector;
+use super::template::Files;
+use crate::{Program, Setup};
+
+/// Where an image sees the directory. `voidstar.c` knows it, too.
+const IN_IMAGE: &str = "/faultline/suite";
+const LIBRARY: &str = "/usr/lib/libvoidstar.so";
+const REPLACEMENT: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/libvoidstar.so"));
+/// The most that is read of a file that was moved over the link, in MiB.
+const MOVED_MIB_MAX: u64 = 64;
+
+/// The SDK records of a run.
+pub struct Sdk {
+    directory: PathBuf,
+    sink: Sink,
+    collector: Arc<Collector>,
+    next_file: AtomicU64,
+}
+
+impl Sdk {
+    pub(in super::super) fn open(setup: &Setup<'_>) -> anyhow::Result<Self> {
+        let directory = std::path::absolute(setup.directory.data("suite+"))?;
+        let _ = fs::remove_dir_all(&directory); // A prepared cluster brings its own.
+        fs::create_dir_all(directory.join("records"))?;
+        create_for_all_users(&directory.join("shared"))?;
+        let library = directory.join("libvoidstar.so");
+        fs::write(&library, REPLACEMENT)?;
+        if Path::new(LIBRARY).exists() {
+            let bind = move || {
+                netns::leave_mounts()
+                    .and_then(|()| Ok(rustix::mount::mount_bind(library, LIBRARY)?))
+            };
+            let bound = setup.spawner.call(bind);
+            bound.with_context(|| format!("cannot hide {LIBRARY}, which discards SDK records"))?;
+        }
+        let collector = Arc::new(Collector::new(setup.recorder.clone()));
+        let sink = Sink::open(setup.spawner, &directory.join("records"), collector.clone())?;
+        sink.create(0)?;
+        Ok(Self { directory, sink, collector, next_file: 1.into() })
+    }
+
+    /// Makes the directory visible in a container, and replaces the library if it has one.
+    pub(in super::super) fn mount(&self, container: &mut Container, files: &Files) {
+        let source = self.directory.clone();
+        container.binds.push(Bind { source, target: IN_IMAGE.into(), is_writable: true });
+        if files.on_host(Path::new(LIBRARY)).exists() {
+            let source = self.directory.join("libvoidstar.so");
+            container.binds.push(Bind { source, target: LIBRARY.into(), is_writable: false });
+        }
+    }
+
+    /// Gives a program a file for its records, and returns the number of that file.
+    pub fn attach(
+        &self,
+        program: &mut Program,
+        name: String,
+        execution: Option<Execution>,
+    ) -> io::Result<u64> {
+        let file = self.next_file.fetch_add(1, Ordering::Relaxed);
+        let (records, output) = (format!("records/{file}"), format!("output/{file}"));
+        self.sink.create(file)?;
+        create_for_all_users(&self.directory.join(&output))?;
+        symlink(format!("../../{records}"), self.directory.join(&output).join("sdk.jsonl"))?;
+        self.collector.add(file, name, execution);
+        let base = if program.container.is_some() { Path::new(IN_IMAGE) } else { &self.directory };
+        let paths = [
+            ("ANTITHESIS_SDK_LOCAL_OUTPUT", records),
+            ("ANTITHESIS_OUTPUT_DIR", output),
+            ("FAULTLINE_SHARED", "shared".into()),
+        ];
+        program
+            .environment
+            .extend(paths.map(|(name, path)| (name.into(), base.join(path).display().to_string())));
+        Ok(file)
+    }
+
+    /// Returns the execution that has a file, with the assertions that it has evaluated so far.
+    pub fn execution(&self, file: u64) -> Option<Execution> {
+        self.sink.flush();
+        self.collector.execution(file)
+    }
+
+    /// Reads the rest of a file whose writers are gone.
+    pub fn detach(&self, file: u64) {
+        self.sink.remove(file);
+        let output = self.directory.join(format!("output/{file}"));
+        let link = output.join("sdk.jsonl");
+        if link.symlink_metadata().is_ok_and(|found| found.is_file()) {
+            match read_bytes(&link, MOVED_MIB_MAX) {
+                Ok(bytes) => self.collector.written(file, u64::MAX, &bytes),
+                Err(_) => self.collector.lost(file),
+            }
+        }
+        self.collector.remove(file);
+        // The directory stays if it has other output.
+        let _ = fs::remove_file(link).and_then(|()| fs::remove_dir(output));
+    }
+
+    /// Reads the rest of all files, when the nodes have stopped.
+    pub fn finish(&self) {
+        self.sink.flush();
+        self.collector.files().into_iter().for_each(|file| self.detach(file));
+    }
+
+    /// Waits for the setup record.
+    pub async fn set_up(&self) {
+        self.collector.set_up.cancelled().await;
+    }
+
+    /// Returns what the first violation cancels.
+    pub fn violated(&self) -> &CancellationToken {
+        &self.collector.violated
+    }
+
+    pub(super) fn shared(&self) -> PathBuf {
+        self.directory.join("shared")
+    }
+}
+
+impl fmt::Debug for Sdk {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Sdk").field("directory", &self.directory).finish_non_exhaustive()
+    }
+}
+
+/// Creates a directory that nodes can write to. Only those of root run as other users.
+fn create_for_all_users(directory: &Path) -> io::Result<()> {
+    fs::create_dir_all(directory)?;
+    let mode = if rustix::process::geteuid().is_root() { 0o1777 } else { 0o755 };
+    fs::set_permissions(directory, Permissions::from_mode(mode))
+}

@@ -1,0 +1,170 @@
+//! Finds the commands of Antithesis test templates, on the host or in an image.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use faultline_os::container::{Bind, resolve};
+
+/// When a command runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Prefix {
+    First,
+    Parallel,
+    Serial,
+    Singleton,
+    Anytime,
+    Eventually,
+    Finally,
+}
+
+const PREFIXES: [(&str, Prefix); 7] = [
+    ("first_", Prefix::First),
+    ("parallel_driver_", Prefix::Parallel),
+    ("serial_driver_", Prefix::Serial),
+    ("singleton_driver_", Prefix::Singleton),
+    ("anytime_", Prefix::Anytime),
+    ("eventually_", Prefix::Eventually),
+    ("finally_", Prefix::Finally),
+];
+
+impl Prefix {
+    /// Returns the name of its operations in the history.
+    pub fn f(self) -> &'static str {
+        match self {
+            Self::First => "first",
+            Self::Parallel | Self::Serial | Self::Singleton => "driver",
+            Self::Anytime => "anytime",
+            Self::Eventually => "eventually",
+            Self::Finally => "finally",
+        }
+    }
+
+    /// Whether it runs while faults are injected.
+    pub fn meets_faults(self) -> bool {
+        !matches!(self, Self::First | Self::Eventually | Self::Finally)
+    }
+
+    fn of(name: &str) -> Option<Self> {
+        PREFIXES.iter().find(|(prefix, _)| name.starts_with(prefix)).map(|(_, prefix)| *prefix)
+    }
+}
+
+/// The names of the commands of each template, by its directory.
+pub(super) type Templates = BTreeMap<PathBuf, Vec<(Prefix, String)>>;
+
+/// The files that a process sees: those of the host, or an image with its mounts.
+#[derive(Debug, Default)]
+pub(in super::super) struct Files {
+    pub(in super::super) image: Option<PathBuf>,
+    pub(in super::super) binds: Vec<Bind>,
+}
+
+impl Files {
+    /// Returns the template that a directory is, or else those that it contains.
+    pub(super) fn templates(&self, directory: &Path) -> Result<Templates, String> {
+        let is_template = |path: &PathBuf| {
+            let is_command =
+                |name: &String| Prefix::of(name).is_some() && !self.is_dir(&path.join(name));
+            self.names(path).iter().any(is_command)
+        };
+        let candidates = match is_template(&directory.into()) {
+            true => vec![directory.into()],
+            false => Vec::from_iter(self.names(directory).iter().map(|name| directory.join(name))),
+        };
+        let found = candidates.into_iter().filter(is_template);
+        found.map(|path| Ok((path.clone(), self.commands(&path)?))).collect()
+    }
+
+    /// Returns the path under which the harness finds a file.
+    pub(super) fn on_host(&self, path: &Path) -> PathBuf {
+        let Some(image) = &self.image else { return path.into() };
+        let resolved = resolve(image, path).unwrap_or_else(|_| path.into());
+        let mounted = self.binds.iter().filter_map(|bind| {
+            let rest =
+                path.strip_prefix(&bind.target).or_else(|_| resolved.strip_prefix(&bind.target));
+            Some((&bind.target, PathBuf::from_iter(bind.source.iter().chain(rest.ok()?))))
+        });
+        let in_image = || image.join(resolved.strip_prefix("/").unwrap_or(&resolved));
+        mounted.max().map_or_else(in_image, |(_, source)| source)
+    }
+
+    fn commands(&self, template: &Path) -> Result<Vec<(Prefix, String)>, String> {
+        let mut commands = Vec::new();
+        for name in self.names(template).into_iter().filter(|it| !self.is_dir(&template.join(it))) {
+            let path = template.join(&name);
+            let found = self.on_host(&path).metadata();
+            // A link in a mount may lead somewhere only within the image.
+            let is_executable = found.ok().is_none_or(|it| it.permissions().mode() & 0o111 != 0);
+            match (Prefix::of(&name), is_executable) {
+                (Some(prefix), true) => commands.push((prefix, name)),
+                (Some(_), false) => return Err(format!("{} is not executable", path.display())),
+                (None, false) => {}
+                (None, true) => {
+                    let (path, known) = (path.display(), PREFIXES.map(|it| it.0).join(", "));
+                    return Err(format!(
+                        "{path} would never run: begin its name with {known} or helper_"
+                    ));
+                }
+            }
+        }
+        Ok(commands)
+    }
+
+    fn is_dir(&self, path: &Path) -> bool {
+        self.on_host(path).is_dir()
+    }
+
+    /// Lists a directory, without what templates ignore.
+    fn names(&self, directory: &Path) -> BTreeSet<String> {
+        let entries = self.on_host(directory).read_dir().into_iter().flatten().flatten();
+        let mounted = self
+            .binds
+            .iter()
+            .filter_map(|it| it.target.strip_prefix(directory).ok()?.iter().next());
+        let names = entries.map(|entry| entry.file_name()).chain(mounted.map(Into::into));
+        let names = names.map(|name| name.to_string_lossy().into_owned());
+        names.filter(|name| !name.starts_with("helper_") && !name.starts_with('.')).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    fn tree(files: &[(&str, u32)]) -> tempfile::TempDir {
+        let root = tempfile::tempdir().unwrap();
+        for (name, mode) in files {
+            let path = root.path().join(name);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(&path, "").unwrap();
+            fs::set_permissions(path, fs::Permissions::from_mode(*mode)).unwrap();
+        }
+        root
+    }
+
+    #[test]
+    fn templates_are_found_in_an_image_through_its_links_and_mounts() {
+        let image = tree(&[("bin/x", 0o755), ("v1/a/helper_x", 0o755), ("v1/a/README", 0o644)]);
+        std::os::unix::fs::symlink("/bin/x", image.path().join("v1/a/anytime_x")).unwrap();
+        let (source, target) = (image.path().join("bin/x"), "/v1/b/finally_y".into());
+        let binds = vec![Bind { source, target, is_writable: false }];
+        let files = Files { image: Some(image.path().into()), binds };
+        let a = ("/v1/a".into(), vec![(Prefix::Anytime, "anytime_x".into())]);
+        let b = ("/v1/b".into(), vec![(Prefix::Finally, "finally_y".into())]);
+        assert_eq!(files.templates(Path::new("/v1")), Ok([a.clone(), b].into()));
+        assert_eq!(files.templates(Path::new("/v1/a")), Ok([a].into()));
+    }
+
+    #[test]
+    fn command_that_would_never_run_is_refused() {
+        for (file, why) in
+            [(("eventualy_x", 0o755), "never run"), (("finally_x", 0o644), "not executable")]
+        {
+            let root = tree(&[("anytime_x", 0o755), file]);
+            assert!(Files::default().templates(root.path()).unwrap_err().contains(why));
+        }
+    }
+}

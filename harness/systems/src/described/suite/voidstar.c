@@ -1,0 +1,41 @@
+/*
+ * Replaces /usr/lib/libvoidstar.so. Every Antithesis SDK prefers that library to
+ * ANTITHESIS_SDK_LOCAL_OUTPUT, and the placeholder that many images ship discards all records.
+ *
+ * It is linked against no C library, and so uses that of the process, glibc or musl.
+ */
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+/* The file is opened each time, because a daemon closes descriptors that it does not know. */
+void fuzz_json_data(const char *record, size_t length) {
+    const char *path = getenv("ANTITHESIS_SDK_LOCAL_OUTPUT");
+    struct iovec line[] = {{(void *)record, length}, {"\n", 1}};
+    int output;
+    do {
+        /* The default serves a process of an image whose environment was cleared. */
+        output = open(path ? path : "/faultline/suite/records/0", O_WRONLY | O_APPEND | O_CLOEXEC);
+    } while (output < 0 && errno == EINTR);
+    while (writev(output, line, 2) < 0 && errno == EINTR) {}
+    close(output);
+}
+
+void fuzz_flush(void) {}
+
+uint64_t fuzz_get_random(void) {
+    uint64_t value = 0;
+    while (getentropy(&value, sizeof value) < 0 && errno == EINTR) {}
+    return value;
+}
+
+/* Instrumented programs need these. Coverage is not used. */
+size_t init_coverage_module(size_t edges, const char *symbols) { return 0; }
+bool notify_coverage(size_t edge) { return false; }
+void __sanitizer_cov_trace_pc_guard_init(uint32_t *start, uint32_t *stop) {}
+void __sanitizer_cov_trace_pc_guard(uint32_t *guard) {}

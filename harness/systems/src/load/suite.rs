@@ -1,0 +1,45 @@
+//! Completes a workload of `kind: commands` from its system file.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use faultline_spec::workload::{ObjectKind, Suite, Workload};
+use faultline_spec::yaml::{Diagnostic, Node};
+
+use crate::described::file::SystemFile;
+use crate::described::suite::template_error;
+
+/// The default time limit of drivers, and that of the first and the final commands.
+const TIMEOUT: Duration = Duration::from_secs(60);
+const LONG_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// Merges the keys of both files, and sets the defaults. `here` is the directory of the workload.
+pub(super) fn complete(workload: &mut Workload, map: &Node, here: &Path) {
+    let file = SystemFile::of(&workload.system);
+    let Some(file) = file.filter(|_| workload.workload.kind == ObjectKind::Commands) else {
+        return;
+    };
+    let base = file.commands.clone().unwrap_or_default();
+    let mut suite = Suite::merged(workload.workload.clone(), here, base, &file.folder);
+    suite.directory =
+        Path::new(".").join(suite.directory()).canonicalize().ok().or(suite.directory);
+    suite.long_timeout = workload.clients.timeout;
+    if map.key_at(&["clients", "timeout"]).is_none() {
+        (workload.clients.timeout, suite.long_timeout) = (TIMEOUT, LONG_TIMEOUT);
+    }
+    workload.workload.suite = Some(Arc::new(suite));
+}
+
+/// Returns what is wrong with the files of a suite, as far as that needs no image.
+pub(super) fn file_error(workload: &Workload, map: &Node) -> Option<Diagnostic> {
+    let suite = workload.workload.suite()?;
+    let (key, message) = if suite.directory().is_dir() {
+        let path = suite.template.as_ref()?.source();
+        let path = Some(path).filter(|path| !path.starts_with('/') && !path.contains('{'))?;
+        ("template", template_error(&suite.directory().join(path))?)
+    } else {
+        ("directory", format!("there is no directory {}", suite.directory().display()))
+    };
+    Some(Diagnostic { place: Some(map.at(&["workload".into(), key.into()]).place), message })
+}

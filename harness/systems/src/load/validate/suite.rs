@@ -1,0 +1,52 @@
+//! Validates `kind: commands`, and the keys that only it may leave out.
+
+use faultline_spec::workload::{Names, ObjectKind, Suite};
+use faultline_spec::yaml::{Segment, suggest};
+
+use super::Validation;
+use crate::described::file::SystemFile;
+
+impl Validation<'_> {
+    pub(super) fn suite(&mut self) {
+        let (workload, map) = (self.workload, self.map);
+        let has = |section, key| map.key_at(&[section, key]).is_some();
+        if workload.workload.kind != ObjectKind::Commands {
+            for (section, key) in [("clients", "rate"), ("workload", "keys")] {
+                let message = format!("missing key `{key}` in `{section}`");
+                self.require(has(section, key), &path![section], message);
+            }
+            return;
+        }
+        for (section, key) in [("workload", "keys"), ("workload", "mix"), ("expect", "notices")] {
+            let message = format!("`{key}` does not apply to `kind: commands`");
+            self.require(!has(section, key), &path![section, key], message);
+        }
+        let Some((suite, file)) = workload.workload.suite().zip(SystemFile::of(&workload.system))
+        else {
+            let message =
+                "`kind: commands` needs a system file, or a built-in system such as `etcd`";
+            return self.require(false, &path!["workload", "kind"], message);
+        };
+        for (key, message) in file.suite_errors(suite) {
+            self.require(false, &path!["workload", key], message);
+        }
+        self.suite_nodes(suite);
+    }
+
+    fn suite_nodes(&mut self, suite: &Suite) {
+        let (system, layout) = (&self.workload.system, self.workload.system.layout());
+        for (key, is_given) in
+            [("on", suite.on.is_some()), ("await_setup", suite.await_setup.is_some())]
+        {
+            let message = format!("`{key}` applies only to nodes that Faultline starts");
+            self.require(!is_given || !system.runs_already(), &path!["workload", key], message);
+        }
+        let known = layout.nodes.iter().chain(layout.roles.iter().map(|role| &role.name));
+        let known: Vec<_> = known.map(String::as_str).collect();
+        for name in suite.on.iter().flat_map(Names::as_slice) {
+            let message =
+                format!("`on: {name}` is neither a node nor a role{}", suggest(name, &known));
+            self.require(known.contains(&name.as_str()), &path!["workload", "on"], message);
+        }
+    }
+}

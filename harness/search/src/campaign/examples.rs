@@ -32,6 +32,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         figures: BTreeMap::new(),
         notices: BTreeMap::new(),
         faults: BTreeSet::new(),
+        assertions: BTreeMap::new(),
         reached: BTreeSet::new(),
         recording: None,
     }

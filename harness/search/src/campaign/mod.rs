@@ -5,6 +5,7 @@
 //! files call a run a *trial*.
 
 mod archive;
+mod assertions;
 mod difference;
 #[doc(hidden)]
 pub mod examples;
@@ -19,6 +20,7 @@ mod shard;
 mod starts;
 mod summary;
 
+pub use self::assertions::Assertions;
 pub use crate::runner::TRIALS;
 pub use archive::{Archive, is_campaign};
 pub use difference::{Change, Difference, Effect};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use checker::History;
 use checker::fingerprint::first_fingerprint;
 use checker::power::{self, Noticed};
-use checker::properties::{availability, host, latency, skipped_checks};
+use checker::properties::{availability, commands, host, latency, skipped_checks};
 use checker::verdict::{CheckReport, ExitCode, Judgement, Verdict};
 use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
@@ -55,6 +55,9 @@ pub struct Record {
     /// The situations that the run reached ([`checker::coverage`]).
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reached: BTreeSet<String>,
+    /// Whether the run reached each SDK assertion, by its message.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub assertions: BTreeMap<String, bool>,
     /// The run directory, if it was kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recording: Option<PathBuf>,
@@ -85,6 +88,7 @@ impl Record {
             notices: judgement.map(notices).unwrap_or_default(),
             faults: faults.collect(),
             reached: info.map(|info| info.coverage).unwrap_or_default(),
+            assertions: judgement.map(commands::reached).unwrap_or_default(),
             recording,
         }
     }

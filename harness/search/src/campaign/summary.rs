@@ -10,6 +10,7 @@ use faultline_base::sanitize;
 use faultline_spec::shipped;
 use serde::Serialize;
 
+use super::assertions::Assertions;
 use super::gap::Gap;
 use super::known::Known;
 use super::plan::unchanged;
@@ -39,6 +40,8 @@ pub struct Summary {
     pub errors: Vec<Group>,
     /// The situations that no trial reached.
     pub never: Vec<Gap>,
+    #[serde(skip_serializing_if = "Assertions::is_empty")]
+    pub assertions: Assertions,
     /// What the trials without a violation would have noticed together, by the name of the mistake.
     pub notices: BTreeMap<String, Noticed>,
     /// In how many trials each check was violated that their workload leaves out.
@@ -98,6 +101,7 @@ impl Summary {
             known: groups(known),
             undecided: groups(with(RunOutcome::Undecided).copied()),
             errors: groups(with(RunOutcome::Failed).copied()),
+            assertions: Assertions::sum(trials.iter().map(|trial| trial.assertions.clone())),
             never: Gap::all(&trials),
             notices: notices(with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied()),
             skipped_violations: skipped_violations(&trials),

@@ -86,6 +86,10 @@ impl Case {
     pub fn text_with_system(&self, system: &Path) -> String {
         let mut file = self.file.clone();
         set_system(&mut file, system);
+        if let Some(directory) = file.pointer_mut("/workload/directory") {
+            // The files of a suite were copied beside it.
+            *directory = system.with_file_name("").display().to_string().into();
+        }
         text(&file)
     }
 

@@ -39,6 +39,8 @@ pub(super) fn simpler(file: &Value, workload: &Workload) -> Vec<Value> {
     }
     files.extend(without_idle_time(file, workload));
     files.extend(parts(file));
+    // A suite without one of its words or rules would fail for another reason.
+    files.retain(|it| workload.workload.suite().is_none() || it["workload"] == file["workload"]);
     // The word `none` is the one form of a workload without faults.
     files.retain(|file| !file["faults"].is_null() && file["faults"] != json!([]));
     files

@@ -1,0 +1,66 @@
+//! The SDK assertions that several runs reached together.
+
+use std::collections::BTreeMap;
+
+use faultline_base::sanitize;
+use serde::Serialize;
+
+/// The most assertions that a summary lists.
+const LISTED_MAX: usize = 30;
+
+/// In how many runs each assertion was reached, by its message.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct Assertions(BTreeMap<String, u64>);
+
+impl Assertions {
+    /// Stands above the lines in reports.
+    pub const MEANING: &str = "Runs that reached each assertion:";
+
+    /// Sums up what [`checker::properties::commands::reached`] returns for each run.
+    pub fn sum(runs: impl Iterator<Item = BTreeMap<String, bool>>) -> Self {
+        let mut sums = BTreeMap::new();
+        for (message, is_reached) in runs.flatten() {
+            *sums.entry(message).or_default() += u64::from(is_reached);
+        }
+        Self(sums)
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Returns a line for each of the rarest assertions.
+    pub fn lines(&self) -> Vec<String> {
+        let mut all = Vec::from_iter(&self.0);
+        all.sort_by_key(|(_, runs)| **runs);
+        let line = |(message, runs): &(&String, &u64)| match runs {
+            0 => format!("none: {}", sanitize::line(message)),
+            runs => format!("{runs}: {}", sanitize::line(message)),
+        };
+        let more = (all.len() > LISTED_MAX).then(|| format!("and {} more", all.len() - LISTED_MAX));
+        all.iter().take(LISTED_MAX).map(line).chain(more).collect()
+    }
+
+    /// Returns a paragraph for the terminal, or nothing.
+    pub fn text(&self) -> String {
+        match self.is_empty() {
+            true => String::new(),
+            false => format!("{}\n  {}\n\n", Self::MEANING, self.lines().join("\n  ")),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn runs_are_summed_and_the_rarest_assertion_comes_first() {
+        let run =
+            |b| [("a", true), ("b", b), ("c\n", false)].map(|(m, r)| (m.to_string(), r)).into();
+        assert_eq!(
+            Assertions::sum([run(true), run(false)].into_iter()).lines(),
+            ["none: c\\n", "1: b", "2: a"]
+        );
+    }
+}

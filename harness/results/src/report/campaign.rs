@@ -11,7 +11,7 @@ use anyhow::Context;
 use faultline_base::console::Screen;
 use faultline_base::output_file;
 use faultline_base::sanitize::{line, markdown, markdown_code};
-use faultline_search::campaign::{Gap, Known, Record, Results, RunOutcome, Summary};
+use faultline_search::campaign::{Assertions, Gap, Known, Record, Results, RunOutcome, Summary};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::terminal::{painted_rows, table};
@@ -45,6 +45,7 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
         let gaps = summary.never.iter().map(|gap| format!("  {}\n", line(&gap.to_string())));
         text += &format!("{}\n{}\n", Gap::MEANING, gaps.collect::<String>());
     }
+    text += &summary.assertions.text();
     let result = format!("{}  {}", code_word(summary.exit_code()), summary.trials);
     text + &painted_rows(&result, screen) + "\n" + &summary.meaning()
 }
@@ -90,6 +91,11 @@ fn overview(summary: &Summary) -> String {
     if !summary.never.is_empty() {
         let gaps = summary.never.iter().map(|gap| format!("* {}\n", markdown(&gap.to_string())));
         let _ = write!(text, "\n{}\n\n{}", Gap::MEANING, gaps.collect::<String>());
+    }
+    if !summary.assertions.is_empty() {
+        let lines =
+            summary.assertions.lines().into_iter().map(|it| format!("* {}\n", markdown(&it)));
+        let _ = write!(text, "\n{}\n\n{}", Assertions::MEANING, lines.collect::<String>());
     }
     text
 }

@@ -5,9 +5,11 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use checker::properties::commands;
 use checker::verdict::ExitCode;
 use faultline_base::console::Screen;
 use faultline_base::output_file;
+use faultline_search::campaign::Assertions;
 
 use super::run_record::RunRecord;
 use super::terminal::{painted_rows, table};
@@ -84,7 +86,8 @@ impl Invocation {
             let (workload, seed) = (run.workload.clone(), run.seed.to_string());
             table.add_row([run.word().to_string(), workload, seed, run.violated().join(", ")]);
         }
-        text + "\n\n" + &painted_rows(&table.trim_fmt(), screen)
+        let reached = self.runs.iter().filter_map(RunRecord::judgement).map(commands::reached);
+        text + "\n\n" + &Assertions::sum(reached).text() + &painted_rows(&table.trim_fmt(), screen)
     }
 }
 

@@ -44,6 +44,11 @@ pub enum Outcome {
 }
 
 impl RunRecord {
+    pub(super) fn judgement(&self) -> Option<&Judgement> {
+        let Outcome::Judged { judgement, .. } = &self.outcome else { return None };
+        Some(judgement)
+    }
+
     pub fn exit_code(&self) -> ExitCode {
         match &self.outcome {
             Outcome::Judged { judgement, .. } => judgement.verdict.into(),

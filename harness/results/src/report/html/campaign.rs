@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use faultline_base::console::counted;
-use faultline_search::campaign::{Gap, Group, Results, RunOutcome, Summary, TRIALS};
+use faultline_search::campaign::{Assertions, Gap, Group, Results, RunOutcome, Summary, TRIALS};
 
 use super::super::code_word;
 use super::tables::table;
@@ -28,6 +28,11 @@ pub(in super::super) fn campaign(folder: &Path, results: &Results, summary: &Sum
         let gaps = summary.never.iter().map(|gap| format!("<li>{}</li>", escape(&gap.to_string())));
         let gaps: String = gaps.collect();
         page += &format!("<h2>Never reached</h2>\n<p>{}</p><ul>{gaps}</ul>\n", Gap::MEANING);
+    }
+    if !summary.assertions.is_empty() {
+        let lines = summary.assertions.lines().into_iter();
+        let lines: String = lines.map(|line| format!("<li>{}</li>", escape(&line))).collect();
+        page += &format!("<h2>Assertions</h2>\n<p>{}</p><ul>{lines}</ul>\n", Assertions::MEANING);
     }
     page += &format!("<h2>Workloads</h2>\n{}", workloads(results));
     page + "</main></body></html>\n"

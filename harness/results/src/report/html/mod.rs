@@ -7,6 +7,7 @@
 mod bent_time;
 mod campaign;
 mod charts;
+mod commands;
 mod comparison;
 mod copies;
 mod logs;
@@ -93,6 +94,8 @@ pub(super) fn page(
     page += &format!("<section id=\"static\">{}</section>\n", charts::all(&recording, judgement));
     page += &tables::operations(&recording, judgement);
     page += &tables::failures(&recording);
+    page += &commands::executions(&recording.history);
+    page += &commands::assertions(judgement);
     page += &tables::faults(judgement);
     page += &tables::checks(info, judgement);
     page += &tables::notices(judgement);

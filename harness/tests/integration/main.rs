@@ -4,6 +4,7 @@ mod brokers;
 mod bundle;
 mod campaigns;
 mod clock_faults;
+mod commands;
 mod compose;
 #[path = "../engine/mod.rs"]
 mod engine;

@@ -204,3 +204,20 @@ fn power_loss_warns_of_state_outside_the_volume() {
     let fault = "faults: [{ at: 500ms, for: 300ms, all_of: [power_loss: { node: n1 }] }]";
     place.run(&format!("{WORKLOAD}{fault}"), 0, &["warning: n1 was writing /journal"]);
 }
+
+#[test]
+fn template_of_an_image_runs_after_the_setup_record_and_past_the_placeholder_library() {
+    if !installed("busybox") {
+        return;
+    }
+    let place = Place::new();
+    let changes = r"mkdir -p usr/lib v1/main; touch usr/lib/libvoidstar.so
+        printf '#!/bin/sh -e\ntest -e /up\ngrep -q fuzz_json_data /usr/lib/libvoidstar.so' >v1/main/anytime_a
+        chmod +x v1/main/anytime_a";
+    let entrypoint = r#"sleep 1; touch /up
+        echo '{"antithesis_setup":{"status":"complete"}}' >$ANTITHESIS_OUTPUT_DIR/sdk.jsonl; sleep 99"#;
+    build(&place, "app.tar", &[], changes, json!({ "Cmd": ["sh", "-c", entrypoint] }));
+    let rest = "ready: { exec: ['true'] }\ncommands: { template: /v1, await_setup: 1m }";
+    system(&place, "image: 'docker-archive:app.tar'", rest);
+    place.run(&WORKLOAD.replace("echo, keys: 1", "commands"), 0, &["of the template `main`"]);
+}

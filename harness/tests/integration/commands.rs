@@ -1,0 +1,79 @@
+//! The user's own tests as a workload.
+
+use crate::support::{Place, can_lose_power, check};
+
+/// A node that only hosts commands.
+const SYSTEM: &str = "node: { program: sleep, arguments: ['999'] }\nready: { exec: ['true'] }\n\
+    leader: none\ncommands: { template: t, on: n1 }\n";
+/// Defines `always MESSAGE CONDITION`, which prints a record.
+const ALWAYS: &str = r#"always() {
+    printf '{"antithesis_assert":{"message":"%s","assert_type":"always","must_hit":true,' "$1"
+    printf '"hit":true,"condition":%s,"details":{"sum":99},"location":{"file":"a.py"}}}\n' "$2"
+}"#;
+
+fn template(commands: &[(&str, &str)]) -> Place {
+    let place = Place::new();
+    place.file("system.yaml", SYSTEM);
+    std::fs::create_dir(place.path().join("t")).unwrap();
+    for (name, script) in commands {
+        place.script(&format!("t/{name}"), &format!("#!/bin/sh -e\n{ALWAYS}\n{script}\n"));
+    }
+    place
+}
+
+fn workload(faults: &str) -> String {
+    format!(
+        "system: {{ file: system.yaml, nodes: 1 }}\nworkload: {{ kind: commands }}\n\
+         clients: {{ count: 2, rate: 20/s }}\nduration: 2s\nfaults: [{faults}]\n"
+    )
+}
+
+#[test]
+fn template_follows_its_schedule_whatever_it_prints_or_leaves_running() {
+    let place = template(&[
+        ("first_a", "mkdir running; head -c 9000000 /dev/zero; sleep 999 &"),
+        ("first_b", "exec ${0%b}a"),
+        ("parallel_driver_a", "touch running/$$; sleep 0.05; rm running/$$"),
+        ("serial_driver_a", "rmdir running; sleep 0.05; mkdir running"),
+        ("anytime_a", "test ! -e over"),
+        ("finally_a", "mkdir over; rmdir running; echo '<all done>'"),
+        ("helper_a", "exit 1"),
+    ]);
+    place.run(&workload(""), 0, &[]);
+    assert!(place.read("runs/latest/report.html").contains("&lt;all done&gt;"));
+}
+
+#[test]
+fn commands_share_the_faults_of_their_node_and_are_not_blamed_for_them() {
+    let place = template(&[
+        ("parallel_driver_a", "if mkdir once; then sleep 999; fi; echo a >>file"),
+        ("eventually_a", "test -s file"),
+        ("finally_a", "exit 1"),
+    ]);
+    let faults = "{ at: 0s, for: 1s, all_of: [disk: { node: n1, on: write, error: ENOSPC }] }, \
+                  { at: 1500ms, for: 100ms, all_of: [kill: { node: n1 }] }";
+    place.run(&workload(faults), 0, &["killed with its node", "after an injected disk error"]);
+}
+
+#[test]
+fn assertion_outlives_truncation_and_its_template_is_bundled() {
+    if !can_lose_power() {
+        return;
+    }
+    let check_file = "test -s file || always 'is kept' false >$ANTITHESIS_SDK_LOCAL_OUTPUT
+                      always other true >$ANTITHESIS_OUTPUT_DIR/sdk.jsonl";
+    let place = template(&[("first_a", "echo a >file"), ("anytime_a", check_file)]);
+    let workload = workload("{ at: 500ms, for: 100ms, all_of: [power_loss: { node: n1 }] }");
+    place.run(&workload, 1, &["Always `is kept` was false", "a.py", r#"{"sum":99}"#]);
+    check(&place, &["bundle", "runs/latest", "--tries", "0", "--output", "b.tar.gz"], 0, &[]);
+    std::fs::remove_dir_all(place.path().join("t")).unwrap();
+    let mut tar = std::process::Command::new("tar");
+    assert!(tar.args(["xf", "b.tar.gz"]).current_dir(place.path()).status().unwrap().success());
+    check(&place, &["validate", "w-1/workload.yaml"], 0, &[]);
+}
+
+#[test]
+fn driver_that_something_else_kills_prevents_a_pass() {
+    let place = template(&[("parallel_driver_a", "if mkdir once; then kill -9 $$; fi")]);
+    place.run(&workload(""), 3, &["did not come from Faultline"]);
+}

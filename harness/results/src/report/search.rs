@@ -100,6 +100,8 @@ pub(super) fn lists(summary: &Summary, figures: bool) -> Vec<Section<'_>> {
         sections.push(list("Covered", covered(summary, figures).into_iter().map(plain).collect()));
         sections.push(list("Skipped", summary.skipped.iter().cloned().map(plain).collect()));
     }
+    let assertions = summary.assertions.lines().into_iter().map(plain);
+    sections.push(list("Runs that reached each assertion", assertions.collect()));
     sections.push(list("Not reached", notes(&summary.not_reached)));
     sections.push(list("Runs without a verdict", notes(&summary.unknown)));
     if !summary.coverage.is_empty() {

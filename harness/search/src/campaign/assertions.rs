@@ -18,11 +18,15 @@ impl Assertions {
 
     /// Sums up what [`checker::properties::commands::reached`] returns for each run.
     pub fn sum(runs: impl Iterator<Item = BTreeMap<String, bool>>) -> Self {
-        let mut sums = BTreeMap::new();
-        for (message, is_reached) in runs.flatten() {
-            *sums.entry(message).or_default() += u64::from(is_reached);
+        let mut sums = Self::default();
+        runs.for_each(|run| sums.add(run));
+        sums
+    }
+
+    pub(crate) fn add(&mut self, run: BTreeMap<String, bool>) {
+        for (message, is_reached) in run {
+            *self.0.entry(message).or_default() += u64::from(is_reached);
         }
-        Self(sums)
     }
 
     pub fn is_empty(&self) -> bool {

@@ -54,7 +54,7 @@ pub(super) fn offered(
 ) -> anyhow::Result<(Vec<Client>, BTreeMap<String, String>)> {
     let mut names: Vec<_> = match (subject.overrides["workload"]["kind"].as_str(), &subject.file) {
         (Some(kind), _) => vec![kind],
-        (None, Some(file)) => file.clients.keys().map(|kind| kind.name()).collect(),
+        (None, Some(file)) => file.client_names(),
         (None, None) => vec!["register", "list-append", "set-full", "counter", "lock", "stream"],
     };
     names.sort_by_key(|name| SENSITIVE.iter().position(|it| it == name).unwrap_or(usize::MAX));
@@ -132,6 +132,7 @@ fn workloads(kind: &str, own: &Value) -> Vec<Value> {
             of(10, json!({ "add": 1, "remove": 1, "contains": 1 })),
             of(10, json!({ "add": 1, "read": 1 })),
         ],
+        "commands" => vec![json!({ "kind": kind })],
         "lock" | "lease" => any_mix(5),
         "counter" | "pn-counter" => any_mix(10),
         "broker" | "queue" | "bank" | "unique-ids" => any_mix(1),

@@ -16,7 +16,7 @@ pub(super) fn gaps(subject: &Subject) -> Vec<String> {
     let (is_replicated, has_majority) = (layout.nodes.len() > 1, layout.voters().len() > 2);
     let detects_lost_updates = subject.clients.iter().any(|client| {
         let has_cas = client.work["mix"]["cas"].is_u64();
-        has_cas || ["counter", "list-append", "bank"].contains(&client.name.as_str())
+        has_cas || ["counter", "list-append", "bank", "commands"].contains(&client.name.as_str())
     });
     let is_guessed = file.search.nodes.is_empty() && subject.overrides["system"]["nodes"].is_null();
     let gaps = [

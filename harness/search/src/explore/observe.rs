@@ -1,12 +1,12 @@
 //! Reduces a finished run to its record: which scenarios it played, and what went wrong in which.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
 use checker::history::{Event, History, Recorder, Stage};
 use checker::nemesis::{FaultLine, Note};
-use checker::properties::{durable_copies, evidence, host, nodes_alive, recovery};
+use checker::properties::{commands, durable_copies, evidence, host, nodes_alive, recovery};
 use checker::verdict::{CheckReport, Judgement, Verdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::recorder::{STALLED, may_write};
@@ -54,6 +54,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         points: Vec::new(),
         unsupported: Vec::new(),
         copies: None,
+        assertions: BTreeMap::new(),
         directory: None,
     };
     if let Some(RunResult { directory, judgement }) = &run.result {
@@ -109,6 +110,7 @@ impl Observed<'_> {
         for sighting in record.violations.iter().filter(|it| it.rules.len() == 1) {
             record.scenarios.get_mut(sighting.rules[0]).into_iter().for_each(|it| it.missed = None);
         }
+        record.assertions = commands::reached(self.judgement);
         record.copies = self.copies();
         let refusals =
             self.judgement.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
@@ -192,7 +194,7 @@ impl Observed<'_> {
         }
         match (self.job.purpose, drive.zip(heal)) {
             (Purpose::Baseline, Some((drive, heal))) => {
-                timing.rate = (self.successes() as f64 / seconds(heal - drive).max(0.1)).round();
+                timing.rate = (self.successes() as f64 / seconds(heal - drive).max(0.1)).ceil();
             }
             (Purpose::Failover, _) => {
                 for wait in self.lines(Note::Waited) {
@@ -313,14 +315,17 @@ impl Observed<'_> {
     }
 
     /// Whether a correct system may need an operator after this run: a lock has lost its holder,
-    /// or a node has corrupt files, or was not restarted after a disk error.
+    /// or a node has corrupt files, or was not restarted after a disk error. Commands may just be
+    /// slow.
     fn may_stay_broken(&self, stall: Stall) -> bool {
         let workload = &self.job.workload;
         let last = list(&workload["faults"]).get(self.spans.len().wrapping_sub(1));
         let needs = Needs::of_rules(workload, last);
         let is_restarted = needs.has("kill") || needs.has("terminate");
         stall == Stall::Outage
-            && ["lock", "lease"].iter().any(|kind| workload["workload"]["kind"] == *kind)
+            && ["lock", "lease", "commands"]
+                .iter()
+                .any(|kind| workload["workload"]["kind"] == *kind)
             || needs.has("damage")
             || !is_restarted && !self.with_broken_disks().is_empty()
     }

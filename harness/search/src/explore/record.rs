@@ -1,5 +1,6 @@
 //! The lines of `search.jsonl`: what a search is about, and what it keeps of each run.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -116,6 +117,9 @@ pub(super) struct Record {
     pub(super) unsupported: Vec<String>,
     /// The fewest durable copies of an acknowledged write, if they were counted.
     pub(super) copies: Option<u64>,
+    /// Whether each SDK assertion was reached.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) assertions: BTreeMap<String, bool>,
     /// The run directory within that of the search, if it was kept.
     pub(super) directory: Option<PathBuf>,
 }

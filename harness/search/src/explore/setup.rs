@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::clients::{Client, own_keys};
 use super::needs::Needs;
+use super::stalls::patient;
 use super::subject::Subject;
 use super::timing::Timing;
 use crate::shrink::workload_text;
@@ -174,6 +175,14 @@ impl Subject {
         merge(&mut workload, own);
         match client.name.as_str() {
             "register" => workload["clients"]["read_after_write"] = "50%".into(),
+            // Each execution is a process, and may be a whole test suite.
+            "commands" => {
+                merge(
+                    &mut workload["clients"],
+                    &json!({ "count": 4, "rate": null, "timeout": null }),
+                );
+                workload = patient(workload);
+            }
             "broker" if own["faults"] != "none" => {
                 workload["expect"]["redelivers_within"] = "30s".into()
             }

@@ -11,6 +11,7 @@ use super::scenario::Family;
 use super::setup::CLIENT;
 use super::stalls::Stall;
 use super::timing::Timing;
+use crate::campaign::Assertions;
 
 /// The most groups of suspicions, and of runs without a verdict, that are listed.
 const GROUPS_MAX: usize = 30;
@@ -42,6 +43,8 @@ pub(super) struct State {
     pub(super) scenarios: BTreeMap<String, Plays>,
     /// How each choice of a setup has fared.
     pub(super) choices: BTreeMap<String, Uses>,
+    /// In how many runs each SDK assertion was reached.
+    pub(super) assertions: Assertions,
     pub(super) findings: Findings,
     pub(super) suspicions: BTreeMap<String, Tally>,
     /// Why runs had no verdict.
@@ -146,6 +149,7 @@ impl State {
         self.next_number = self.next_number.max(record.number.saturating_add(1));
         self.starting += record.timing.start;
         self.findings.add(record);
+        self.assertions.add(record.assertions.clone());
         let spent = self.spent.entry(record.purpose).or_default();
         spent.seconds += record.took;
         if record.outcome == Outcome::Interrupted {

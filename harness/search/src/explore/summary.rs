@@ -15,7 +15,7 @@ use super::scenario::Family;
 use super::setup::{file_text, merge};
 use super::state::{State, Tally};
 use super::verdict;
-use crate::campaign::Known;
+use crate::campaign::{Assertions, Known};
 use crate::shrink::Rate;
 
 /// The most scenarios that are listed as not reached.
@@ -50,6 +50,8 @@ pub struct Summary {
     pub gaps: Vec<String>,
     /// What it has left out, each with the reason.
     pub skipped: BTreeSet<String>,
+    #[serde(skip_serializing_if = "Assertions::is_empty")]
+    pub assertions: Assertions,
     /// The seconds of all runs, by what they were spent on.
     pub time: BTreeMap<&'static str, f64>,
 }
@@ -151,6 +153,7 @@ impl Summary {
             gaps: header.map(|header| header.gaps.clone()).unwrap_or_default(),
             skipped: skipped(state),
             time: time(state),
+            assertions: state.assertions.clone(),
         }
     }
 

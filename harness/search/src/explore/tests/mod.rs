@@ -53,6 +53,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         points: Vec::new(),
         unsupported: Vec::new(),
         copies: None,
+        assertions: BTreeMap::new(),
         directory: None,
     }
 }

@@ -56,6 +56,15 @@ impl SystemFile {
         }
     }
 
+    /// Returns the kinds of workload that the file has clients or commands for.
+    pub fn client_names(&self) -> Vec<&str> {
+        self.clients
+            .keys()
+            .map(|kind| kind.name())
+            .chain(self.has_commands().then_some("commands"))
+            .collect()
+    }
+
     /// Returns the errors in `search`, each with the path of its key.
     pub(super) fn search_errors(&self) -> Vec<(Vec<&str>, String)> {
         let SearchRules { nodes, with, skip, upgrades, damage, workloads } = &self.search;
@@ -68,7 +77,7 @@ impl SystemFile {
                 self.setting_error(name, values).map(|it| (vec!["search", "with", name], it)),
             );
         }
-        let clients: Vec<_> = self.clients.keys().map(|kind| kind.name()).collect();
+        let clients = self.client_names();
         let own = self.hooks.keys().chain(self.versions.keys()).map(String::as_str);
         let known: Vec<_> = own.chain(Fault::KINDS).chain(clients.clone()).collect();
         for name in skip.iter().filter(|name| !known.contains(&name.as_str())) {

@@ -386,7 +386,7 @@ fn is_ready(ready: &Asked<ReadyRules>, answer: &Scope) -> bool {
     response::is_ready(ready.rules.when.as_ref(), answer)
 }
 
-/// Sends the request of `ready` or `status`.
+/// Sends the request of `ready`.
 async fn probe(
     requester: &mut Requester,
     ready: &Asked<ReadyRules>,
@@ -396,8 +396,15 @@ async fn probe(
 }
 
 fn probe_timeout(ready: &Asked<ReadyRules>) -> Duration {
-    let is_command = matches!(ready.request, Request::Command(_) | Request::Exec(_));
-    ready.rules.timeout.unwrap_or(if is_command { READY_COMMAND_LIMIT } else { ANSWER_LIMIT })
+    ready.rules.timeout.unwrap_or_else(|| default_timeout(&ready.request))
+}
+
+fn default_timeout(request: &Request) -> Duration {
+    if matches!(request, Request::Command(_) | Request::Exec(_)) {
+        READY_COMMAND_LIMIT
+    } else {
+        ANSWER_LIMIT
+    }
 }
 
 #[cfg(test)]

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 use tokio::task::JoinSet;
 
 use super::super::clients::ClientContext;
+use super::super::default_timeout;
 use super::super::file::SystemFile;
 use super::super::output::Output;
-use super::super::probe;
 use super::super::request::Asked;
 use super::super::requester::Requester;
 use super::rules::StatusRules;
@@ -79,7 +79,8 @@ impl Shared {
         let running = || self.output.as_ref().map_or(Some(1), |it| it.ready_incarnation(&node));
         loop {
             if let Some(incarnation) = running() {
-                match probe(&mut requester, &self.status.request, &scope).await {
+                let request = &self.status.request;
+                match requester.ask(request, &scope, default_timeout(request)).await {
                     // Either process may have responded.
                     _ if running() != Some(incarnation) => requester.disconnect(),
                     Ok(scope) => {

@@ -134,6 +134,8 @@ fn around_return(writer: &Writer<'_>, victim: &str) -> Vec<(String, Vec<Vec<Valu
                 heal("$third"),
                 heal(VICTIM),
                 writer.depend(),
+                heal("$other"),
+                writer.expose_again(),
             ],
         ),
     ];

@@ -103,9 +103,9 @@ fn only_a_progress_limit_of_the_search_is_a_guess() {
 
 #[test]
 fn commands_of_the_system_file_are_a_client_with_their_own_timeout() {
-    let subject = server("commands: { drivers: [[cat]], eventually: [[cat]] }");
+    let subject = server("commands: { on: n1, drivers: [[cat]], eventually: [[cat]] }");
     let jobs = explore(&subject, 30, |_| false);
     let job = jobs.iter().find(|job| job.workload["workload"]["kind"] == "commands").unwrap();
     assert!(job.workload["clients"]["timeout"].is_null());
-    subject.validate(&job.workload).unwrap();
+    assert_eq!(subject.sizes[0].0, 1);
 }

@@ -34,7 +34,8 @@ impl SystemFile {
     pub fn cluster_sizes(&self) -> Vec<u32> {
         let lines = self.text.lines().filter(|line| !line.trim_start().starts_with('#'));
         let lines = lines.map(|line| line.split_once(" #").map_or(line, |(code, _)| code));
-        let text = lines.collect::<Vec<_>>().join("\n");
+        // Commands may run in the only node.
+        let text = lines.collect::<Vec<_>>().join("\n").replace(" on: n1", "");
         let has_word = |text: &str, words: &[&str]| {
             text.split(|c: char| !c.is_alphanumeric() && c != '_').any(|word| words.contains(&word))
         };

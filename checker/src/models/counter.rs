@@ -25,6 +25,8 @@ impl SequentialSpecification for Counter {
     fn read(recorded: &mut Recorded<'_>) -> Result<Option<Operation>, Unreadable> {
         Ok(match recorded.function {
             "add" => Some(Operation::Add(recorded.integer()?)),
+            // A store has no value for a counter before its first add.
+            "read" if recorded.is_certain && recorded.is_null() => Some(Operation::Read(0)),
             "read" if recorded.is_certain => Some(Operation::Read(recorded.integer()?)),
             _ => None,
         })

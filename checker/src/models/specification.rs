@@ -145,6 +145,11 @@ impl<'a> Recorded<'a> {
         self.values.as_integer(self.value).ok_or(Unreadable("needs an integer"))
     }
 
+    /// Whether it has no value.
+    pub(crate) fn is_null(&self) -> bool {
+        self.value == ValueId::NIL
+    }
+
     /// Returns the value as a text. A missing value is an empty text.
     pub(crate) fn text(&self) -> Result<&'a str, Unreadable> {
         match self.value {

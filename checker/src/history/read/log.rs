@@ -12,7 +12,7 @@ use super::text::{Place, SyntaxError, Text};
 
 /// Reads a log: operations stand behind the name of their logger.
 pub(super) fn read(text: &mut Text<'_>, events: &mut Collector<'_>) -> Result<(), Error> {
-    // What another logger says may take several lines. An operation takes one.
+    // What another logger says may take several lines.
     let mut may_go_on = true;
     read_lines(text, events, |line, place| {
         if let Some(begin) = operation_in(line) {
@@ -36,10 +36,11 @@ fn read_lines(
     events: &mut Collector<'_>,
     mut parse: impl FnMut(&[u8], Place) -> Result<Option<PartialEvent>, SyntaxError>,
 ) -> Result<(), Error> {
+    let mut is_in_error = false;
     loop {
         let place = text.place();
         let Some((line, is_complete)) = text.line()? else { return Ok(()) };
-        if line.trim_ascii().is_empty() {
+        if line.trim_ascii().is_empty() || (is_in_error && continues_error(line, is_complete)) {
             continue;
         }
         match parse(line, place) {
@@ -47,6 +48,7 @@ fn read_lines(
             Ok(None) => {}
             Ok(Some(event)) => {
                 let last = LastWord::of_failure(event.failure());
+                is_in_error = event.has_error();
                 events.push(event);
                 if !is_complete {
                     events.may_be_cut_off(place, last.unwrap_or(LastWord::Value));
@@ -59,6 +61,18 @@ fn read_lines(
             }
         }
     }
+}
+
+/// Whether a line can be a further line of an error, which Jepsen prints verbatim. A damaged or
+/// truncated operation cannot.
+fn continues_error(line: &[u8], is_complete: bool) -> bool {
+    let is_type = |word: &[u8]| matches!(word, b":invoke" | b":ok" | b":fail" | b":info");
+    let may_be_truncated = !is_complete && (line.starts_with(b":") || may_become_operation(line));
+    !may_be_truncated
+        && !is_operation(line)
+        && operation_in(line).is_none()
+        && !line.split(u8::is_ascii_whitespace).take(2).any(is_type)
+        && !line.split(|byte| *byte == b'\t').any(is_type)
 }
 
 /// Parses the columns of an operation: process, type, function, value, and maybe an error.

@@ -109,6 +109,10 @@ impl PartialEvent {
         self.process != Some(Process::Nemesis)
     }
 
+    pub(super) fn has_error(&self) -> bool {
+        self.error.is_some()
+    }
+
     /// Returns the function of an operation that failed, and why it did.
     pub(super) fn failure(&self) -> Option<(&str, &str)> {
         let f = self.f.as_deref().filter(|_| self.event_type == Some(EventType::Fail))?;

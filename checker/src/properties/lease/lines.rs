@@ -48,6 +48,8 @@ pub(super) struct Line {
     pub(super) argument: ValueId,
     pub(super) response: ValueId,
     pub(super) owner: ValueId,
+    /// The owner that the response names.
+    pub(super) holder: ValueId,
     pub(super) token: ValueId,
     pub(super) lock: ValueId,
     /// Whether the lock depends on the [`Reading`].
@@ -243,6 +245,7 @@ impl<'a> Reader<'a> {
             argument: self.name(asked.rest),
             response: self.name(first([got.token, got.rest])),
             owner: self.name(owner),
+            holder: self.name(got.owner),
             token: self.name(token),
             lock: self.name(lock),
             is_lock_guessed: asked.is_lock_guessed || may_be_lock,

@@ -201,6 +201,7 @@ impl<'a> Totals<'a> {
         let mut holders = lease.requests.iter().filter(|it| it.effect.grants()).map(|it| it.owner);
         self.changed_hands |= holders.next().is_some_and(|first| holders.any(|it| it != first));
         self.doubts.extend(tokens::doubt_unnamed(self.history, lease));
+        self.doubts.extend(tokens::doubt_numbered(self.history, lease));
         self.doubts.extend(lease.orphan.map(|(place, why)| lines::at(self.history, place, why)));
     }
 

@@ -1,7 +1,7 @@
 //! Finds the responses that may be refusals although their operations are recorded as `ok`, such as
 //! 0 where others return 1, null where others return "OK", or "busy".
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::growing::is_counted;
 use super::lines::{Action, Ending, Line, first};
@@ -18,7 +18,7 @@ const RESULT_KEYS: &str = "ok success succeeded acquired granted locked renewed 
 
 /// Rereads the lines as if these responses were refusals. Returns the place of the first one.
 pub(super) fn reread(history: &History, lines: &mut [Line]) -> Option<u32> {
-    let mut found = Vec::new();
+    let mut found = refuse_other_holders(history.values(), lines);
     let mut grants_say_yes = false;
     for action in [Action::Acquire, Action::Renew, Action::Write] {
         let responses = Responses::of(history, lines, action, grants_say_yes);
@@ -35,6 +35,27 @@ pub(super) fn reread(history: &History, lines: &mut [Line]) -> Option<u32> {
         }
     }
     found.into_iter().min().map(|(_, place)| place)
+}
+
+/// Rereads the responses that name another owner: a server may return the current holder. A bare
+/// number is a token.
+fn refuse_other_holders(values: &Values, lines: &mut [Line]) -> Vec<(bool, u32)> {
+    let requester = |line: &Line| first([line.argument, line.owner]);
+    let acquires = lines.iter().filter(|line| line.action == Action::Acquire);
+    let owners: FxHashSet<_> = acquires.map(requester).collect();
+    let mut found = Vec::new();
+    for line in lines.iter_mut().filter(|line| line.is_ok() && line.action != Action::Write) {
+        let name = Some(line.response).filter(|response| !is_counted(values, *response));
+        let holder = first([line.holder, name.unwrap_or_default()]);
+        let is_other = ![ValueId::NIL, requester(line), line.lock].contains(&holder)
+            && (holder != line.owner || line.holder == holder)
+            && requester(line) != ValueId::NIL;
+        if is_other && owners.contains(&holder) && owners.contains(&requester(line)) {
+            (line.ending, line.response) = (Ending::Refused, ValueId::NIL);
+            found.push((false, line.place));
+        }
+    }
+    found
 }
 
 /// What a response says about the result.

@@ -5,6 +5,7 @@ use rustc_hash::FxHashSet;
 
 use super::super::growing::{Rank, is_counted, not_grown, ranked};
 use super::lines::{Action, Line, at, first};
+use super::owners::Owner;
 use super::requests::{Effect, Lease, Request};
 use crate::history::{History, Operation, ValueId};
 
@@ -63,6 +64,42 @@ pub(super) fn doubt_unnamed(history: &History, lease: &Lease) -> Option<String> 
     let message = "a number in this response is smaller than one before: put it in a map as \
                    `token` if it is the fencing token, or else leave it out";
     Some(at(history, lease.unnamed_numbers[after].0, message))
+}
+
+/// Doubts a lease whose tokens are strings that differ only in a final number, if that number
+/// falls. They may be fencing tokens, as ZooKeeper's `lock-0000000041` is, or mere ids.
+pub(super) fn doubt_numbered(history: &History, lease: &Lease) -> Option<String> {
+    let values = history.values();
+    let grants = lease.requests.iter().filter(|it| {
+        let is_owner = lease.owners[it.owner as usize] == Owner::Named(it.token);
+        it.effect == Effect::Acquired && it.token != ValueId::NIL && !is_owner
+    });
+    let mut greatest: Option<((&str, u128), u32)> = None;
+    let mut fallen = None;
+    for grant in grants {
+        let text = values.as_text(grant.token).filter(|_| !is_counted(values, grant.token))?;
+        let token = split_number(text)?;
+        match greatest {
+            Some((before, _)) if before.0 != token.0 => return None,
+            Some((before, end)) if before > token && end < grant.invoked => {
+                fallen.get_or_insert(grant.place);
+            }
+            Some((before, _)) if before >= token => {}
+            _ => greatest = Some((token, grant.completed)),
+        }
+    }
+    let message = "this token is a string whose number is smaller than one before: record the \
+                   number alone if it is a fencing token, or else leave it out (--map does either)";
+    Some(at(history, fallen?, message))
+}
+
+/// Splits a string into a prefix and its final number.
+fn split_number(text: &str) -> Option<(&str, u128)> {
+    let (prefix, radix) = match text.starts_with("0x") {
+        true => ("0x", 16),
+        false => (text.trim_end_matches(|it: char| it.is_ascii_digit()), 10),
+    };
+    Some((prefix, u128::from_str_radix(&text[prefix.len()..], radix).ok()?))
 }
 
 /// Returns the token of a write: the one that has this name, or else its value.

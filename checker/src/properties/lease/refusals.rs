@@ -5,7 +5,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::super::growing::is_counted;
 use super::lines::{Action, Ending, Line, first};
-use crate::history::{History, OUTPUT, Operation, Recorded, Shape, ValueId, Values, field_name};
+use crate::history::{
+    FORBIDDEN, History, OUTPUT, Operation, Recorded, Shape, ValueId, Values, field_name,
+};
 
 const SUCCESS_WORDS: &str = "ok true yes success successful succeeded granted acquired locked \
                              renewed extended refreshed accepted written stored applied done";
@@ -18,7 +20,11 @@ const RESULT_KEYS: &str = "ok success succeeded acquired granted locked renewed 
 
 /// Rereads the lines as if these responses were refusals. Returns the place of the first one.
 pub(super) fn reread(history: &History, lines: &mut [Line]) -> Option<u32> {
-    let mut found = refuse_other_holders(history.values(), lines);
+    let mut found = if states_refusals(history) {
+        Vec::new()
+    } else {
+        refuse_other_holders(history.values(), lines)
+    };
     let mut grants_say_yes = false;
     for action in [Action::Acquire, Action::Renew, Action::Write] {
         let responses = Responses::of(history, lines, action, grants_say_yes);
@@ -35,6 +41,13 @@ pub(super) fn reread(history: &History, lines: &mut [Line]) -> Option<u32> {
         }
     }
     found.into_iter().min().map(|(_, place)| place)
+}
+
+/// Whether the history records the refusal of an `acquire` as such.
+fn states_refusals(history: &History) -> bool {
+    let (acquire, forbidden) = (history.function("acquire"), history.error(FORBIDDEN));
+    let mut acquires = history.operations().iter().filter(|it| Some(it.function) == acquire);
+    acquires.any(|it| it.value == ValueId::FALSE || history.is_error(it, forbidden))
 }
 
 /// Rereads the responses that name another owner: a server may return the current holder. A bare

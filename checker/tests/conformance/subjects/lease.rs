@@ -35,7 +35,7 @@ impl Subject for Style {
     fn is_valid(&self, case: &Case) -> Option<bool> {
         let requests: Option<Vec<_>> = case.ops.iter().map(|op| request(*self, case, op)).collect();
         let is_valid = oracle::is_valid(&requests?);
-        if hides_locks(case) || !is_valid && hides_refusal(*self, case) {
+        if hides_locks(case) || !is_valid && (hides_refusal(*self, case) || names_holder(case)) {
             return None;
         }
         // Tokens that all equal their owners look like responses without a token.
@@ -166,6 +166,18 @@ fn hides_refusal(style: Style, case: &Case) -> bool {
     let is_empty = |op: &Op| op.response.is_null() || op.response == 0;
     matches!(style, Style::NumberedOwners | Style::ByToken)
         && case.ops.iter().any(|op| op.f == "acquire" && op.is_ok() && is_empty(op))
+}
+
+/// Whether a client got the name of another owner, which is how some services refuse.
+fn names_holder(case: &Case) -> bool {
+    let name = |value: &Value| value.get("owner").unwrap_or(value).as_str().map(String::from);
+    let mut responses = case.ops.iter().filter(|op| op.is_ok());
+    let states_refusals = case.ops.iter().any(|op| op.f == "acquire" && is_refused(op));
+    !states_refusals && responses.any(|op| {
+        let holder = name(&op.response);
+        let is_owner = holder.is_some() && case.ops.iter().any(|it| name(&it.argument) == holder);
+        is_owner && holder != name(&op.argument)
+    })
 }
 
 /// Whether the names of several locks all equal their tokens, and so look like those.

@@ -1,11 +1,13 @@
 //! Checks a history or a run directory: runs all checks that apply, and merges their verdicts.
 
 mod active_faults;
+mod ambiguity;
 mod bare;
 mod error;
 mod evaluate;
 mod options;
 pub(crate) mod plan;
+mod readings;
 mod run;
 pub(crate) mod settings;
 
@@ -34,7 +36,11 @@ pub fn judge(path: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
 /// Checks a run directory or a history file.
 pub fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {
     match path.is_dir() {
-        true => Ok(Analysis { judged: run::check(path, settings)?, warnings: Vec::new() }),
+        true => Ok(Analysis {
+            judged: run::check(path, settings)?,
+            warnings: Vec::new(),
+            readings: Vec::new(),
+        }),
         false => bare::analyze(path, settings),
     }
 }

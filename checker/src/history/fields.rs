@@ -76,7 +76,7 @@ impl History {
     }
 
     /// Lists operation, name and value of every field that is not nil.
-    fn field_entries(&self) -> impl Iterator<Item = (usize, ValueId, ValueId)> {
+    pub(crate) fn field_entries(&self) -> impl Iterator<Item = (usize, ValueId, ValueId)> {
         let entries = self.fields.iter().flat_map(|(place, fields)| {
             let entries = match self.values.shape(*fields) {
                 Shape::Map(entries) => entries,

@@ -8,6 +8,7 @@ mod fields;
 mod names;
 mod number;
 mod operation;
+mod origin;
 mod pairing;
 mod read;
 mod recorder;
@@ -28,8 +29,8 @@ pub(crate) use operation::rows::{Completion, Layout, OUTPUT, Reading, Row, Rows}
 pub(crate) use operation::{FORBIDDEN, Recorded, is_observer};
 pub use operation::{History, Malformed, NEVER, Operation, Outcome, View};
 pub(crate) use pairing::{HistoryBuilder, is_retired};
-pub use read::{Error, FieldMap, ReadOptions, Tuples};
-pub(crate) use read::{lines, outputs, read_unpacked, reason, wrapper};
+pub use read::{Error, FieldMap, ReadOptions, Tuples, mapping};
+pub(crate) use read::{is_read, lines, outputs, read_unpacked, reason, status, wrapper};
 pub use recorder::{OpenOperation, Recorder};
 pub(crate) use rewrite::{EarlierOperation, is_initial};
 pub use value::{Shape, ValueId, Values};

@@ -12,6 +12,7 @@ use serde_json::Value;
 use self::rows::Rows;
 use super::error_kind::error_kind;
 use super::names::Names;
+use super::origin::Origin;
 use super::times::Times;
 use super::{Event, ValueId, Values};
 use crate::verdict::{FailureReason, OutcomeCounts};
@@ -122,7 +123,7 @@ pub struct History {
     /// The value that explanations show for each operation, if it is checked by another.
     pub(super) shown: Vec<ValueId>,
     /// The operations as the file has them, until a model has read their outputs.
-    pub(super) rows: Option<Arc<Rows>>,
+    pub(crate) rows: Option<Arc<Rows>>,
     /// Whether a model has read the outputs, so that those in a field are what it did not use.
     pub(super) are_outputs_read: bool,
     pub(super) values: Values,
@@ -136,6 +137,7 @@ pub struct History {
     /// Whether operations are missing that others may have seen: each stands on one line, and the
     /// file is cut off.
     pub(crate) lacks_operations: bool,
+    pub(crate) origin: Origin,
 }
 
 /// The reason why events are not a well-formed history.
@@ -444,6 +446,11 @@ impl History {
     /// Returns the number of an error, as [`History::is_error`] takes it.
     pub(crate) fn error(&self, reason: &str) -> Option<u8> {
         self.errors.known(reason.as_bytes())
+    }
+
+    /// Lists the different errors.
+    pub(crate) fn errors(&self) -> impl Iterator<Item = &str> {
+        self.errors.all()
     }
 
     /// Whether an operation ended with this error.

@@ -87,6 +87,13 @@ impl History {
         other
     }
 
+    /// Returns the same history with the time since its first event multiplied.
+    pub(crate) fn with_scaled_times(&self, factor: f64) -> Self {
+        let (all, mut times) = (self.times(), Times::default());
+        all.iter().for_each(|time| times.push(((time - all[0]) as f64 * factor) as u64));
+        Self { times, ..self.clone() }
+    }
+
     /// Puts operations before all others, one after another.
     pub(crate) fn begin_with(&mut self, earlier: &[EarlierOperation]) -> Result<(), String> {
         let (count, events) = (earlier.len() as u32, 2 * earlier.len());

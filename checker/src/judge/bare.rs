@@ -6,6 +6,7 @@ use std::path::Path;
 use super::error::Error;
 use super::evaluate::check_history;
 use super::settings::{Analysis, Settings};
+use super::{ambiguity, readings};
 use crate::history::History;
 use crate::models::{self, Choice, Model, Rival};
 use crate::verdict::{CheckReport, Verdict};
@@ -24,8 +25,9 @@ pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Erro
     let guessed = choice.model;
     let reason = match (report.verdict, choice.rival, choice.stronger) {
         (Verdict::Invalid, Some(Rival { model, options, evidence, flags }), _) => {
-            match check(history, path, &Choice::given(model, &options), settings) {
-                Ok(other) if self::report(&other).verdict != Verdict::Invalid => {
+            let settings = Settings { options, ..settings.clone() };
+            match check_history(&history, path, model, &settings) {
+                Ok(other) if other.judgement.checks[0].verdict != Verdict::Invalid => {
                     format!(
                         "The history is not a valid {guessed}, but {evidence}. Choose --model {guessed} or {flags}"
                     )
@@ -59,14 +61,17 @@ fn check(
     choice: &Choice,
     settings: &Settings,
 ) -> Result<Analysis, Error> {
-    read_outputs(&mut history, choice.model, settings)
-        .map_err(|reason| Error::Operation { path: path.into(), reason })?;
+    let wrong = |reason| Error::Operation { path: path.into(), reason };
+    let rows = history.rows.clone();
+    read_outputs(&mut history, choice.model, settings).map_err(wrong)?;
     let chosen = Settings { options: choice.options.clone(), ..settings.clone() };
     let judged = check_history(&history, path, choice.model, &chosen)?;
+    ambiguity::rule_out(&history, rows.as_deref(), &judged, &chosen).map_err(wrong)?;
     let mut warnings = Vec::from_iter(choice.assumption.clone());
+    warnings.extend(history.origin.warnings.iter().cloned());
     warnings.extend(models::unused_fields(&history, choice.model));
     warnings.extend(models::unused_options(&settings.options, choice.model));
-    Ok(Analysis { judged, warnings })
+    Ok(Analysis { judged, warnings, readings: readings::samples(&history) })
 }
 
 /// Returns the report of the model, which is the first.

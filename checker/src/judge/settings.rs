@@ -55,4 +55,6 @@ pub struct Analysis {
     pub judged: Judged,
     /// What the input had that no check used, and what was assumed about it.
     pub warnings: Vec<String>,
+    /// How one line of each shape was read, unless the file is in a native format.
+    pub readings: Vec<String>,
 }

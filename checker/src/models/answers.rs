@@ -224,10 +224,14 @@ fn contradiction(history: &History, place: usize, argument: ValueId) -> String {
         [argument, operation.id()].map(|value| describe_value(&values.json(value)));
     let (f, line) = (name(operation.f()), operation.line());
     let end = operation.completed().map_or(line, |event| history.line(event));
+    let remedy = match history.origin.is_mapped {
+        true => ": in the map, put `result` under the `operations` that have one",
+        false => "",
+    };
     format!(
         "line {end}: this {f} began with {began} (line {line}) and ended ok with {ended}, so it is \
          not known which of them took effect; the value of a completion must repeat the argument \
-         or be null, whatever the server returned"
+         or be null, whatever the server returned{remedy}"
     )
 }
 

@@ -36,8 +36,9 @@ pub(crate) use self::choice::{Choice, Rival};
 pub use self::initial::InitialValues;
 pub(crate) use self::meaning::{meant, named, prepare};
 pub(crate) use self::outputs::read_outputs;
-pub(crate) use self::unused::{unused_fields, unused_options};
+pub(crate) use self::unused::{unused_fields, unused_options, uses_field};
 pub(crate) use self::user_defined::read_results;
+pub(crate) use names::{implies_value, own_name};
 
 /// The model against which a history is checked.
 // New ones stand at the end, so that the numbers of the others stay the same.

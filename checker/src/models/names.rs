@@ -83,9 +83,14 @@ pub(super) fn meaning(model: Model, f: &str) -> Option<(&'static str, Meaning)> 
 }
 
 /// Returns the name that a model has for an operation.
-pub(super) fn own_name(model: Model, f: &str) -> Option<&'static str> {
+pub(crate) fn own_name(model: Model, f: &str) -> Option<&'static str> {
     let own = model.operations().iter().copied().find(|own| *own == f);
     own.or_else(|| meaning(model, f).map(|(own, _)| own))
+}
+
+/// Whether the name of an operation implies its value, as `delete` and `incr` do.
+pub(crate) fn implies_value(model: Model, f: &str) -> bool {
+    meaning(model, f).is_some_and(|(_, meaning)| meaning != Same)
 }
 
 /// Lists the other names that a model reads.

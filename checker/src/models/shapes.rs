@@ -115,7 +115,8 @@ fn drop_placeholders(history: &mut Cow<'_, History>, names: &[&str]) {
             && recorded.response != ValueId::NIL
             && history.operations()[place].outcome == Outcome::Ok
     };
-    if !empty.is_empty() && history.recorded().iter().enumerate().any(has_result) {
+    let is_mapped = history.origin.is_mapped;
+    if !empty.is_empty() && (is_mapped || history.recorded().iter().enumerate().any(has_result)) {
         for place in empty {
             let key = history.operations()[place].key;
             history.to_mut().replace_values(place, key, Recorded::default());

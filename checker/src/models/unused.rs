@@ -65,6 +65,11 @@ pub(crate) fn unused_options(options: &CheckOptions, model: Model) -> impl Itera
     })
 }
 
+/// Whether a model reads a field, given by its name in snake case.
+pub(crate) fn uses_field(model: Model, field: &str) -> bool {
+    used(model).0.contains(&field)
+}
+
 fn used(model: Model) -> (&'static [&'static str], &'static [&'static str]) {
     let row = USED.iter().find(|row| row.0 == model).map(|row| (row.1, row.2));
     syntax(model).map(|syntax| (syntax.fields, syntax.options)).or(row).unwrap_or_default()

@@ -329,7 +329,7 @@ INFO  jepsen.util - :nemesis\t:info\t:start\tnil
         "line 2: not a history event: the input ends within a list (column 40)",
     );
     check_wrong(
-        &format!("{text}and so on\n"),
+        &format!("{}and so on\n", text.replace("\tno leader: gone", "")),
         "line 12: not a history event: neither an operation nor another line of Jepsen's log (column 1)",
     );
     check_wrong(

@@ -22,7 +22,7 @@ fn analysis(text: &str, arguments: &[&str]) -> Result<Analysis, String> {
 }
 
 #[track_caller]
-fn check(text: &str, arguments: &[&str], expected: Verdict) -> Analysis {
+pub(crate) fn check(text: &str, arguments: &[&str], expected: Verdict) -> Analysis {
     let analysis = analysis(text, arguments).unwrap_or_else(|error| panic!("{error}\n{text}"));
     let judgement = &analysis.judged.judgement;
     assert_eq!(judgement.verdict, expected, "{text}\n{:#?}", judgement.checks);
@@ -30,20 +30,20 @@ fn check(text: &str, arguments: &[&str], expected: Verdict) -> Analysis {
 }
 
 #[track_caller]
-fn check_rejected(text: &str, arguments: &[&str], expected: &str) {
+pub(crate) fn check_rejected(text: &str, arguments: &[&str], expected: &str) {
     let error = analysis(text, arguments).map(|analysis| analysis.judged.judgement).unwrap_err();
     assert!(error.contains(expected), "{error}\nlacks {expected}");
 }
 
 /// Writes a table of operations that follow one another, each of its own client.
-fn table(head: &str, rows: &[&str]) -> String {
+pub(crate) fn table(head: &str, rows: &[&str]) -> String {
     let row = |(row, number): (&&str, u64)| format!("{},{},{row}\n", 10 * number, 10 * number + 5);
     format!("start_ms,end_ms,{head}\n{}", rows.iter().zip(0..).map(row).collect::<String>())
 }
 
 /// Writes operations that follow one another as EDN, from `second process f argument type value`
 /// and other fields.
-fn edn(operations: &[&str]) -> String {
+pub(crate) fn edn(operations: &[&str]) -> String {
     let lines = |(operation, number): (&&str, u64)| {
         let words: Vec<_> = operation.splitn(7, ' ').collect();
         let [second, process, f, argument, outcome, value] = words[..6] else { unreachable!() };

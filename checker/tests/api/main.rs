@@ -1,5 +1,6 @@
 //! The library as its users call it. One binary, because each one is linked and run in turn.
 
+mod ambiguity;
 mod certificates;
 mod cut_recordings;
 mod data;

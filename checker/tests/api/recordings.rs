@@ -444,7 +444,7 @@ fn outcomes_may_be_numbers() {
         "3 write - 4 info 7 -",
     ];
     check(table, &expected);
-    check_wrong(table.replace("503", "7"), "its outcome must be ok, fail or info, not 7");
+    check(table.replace("503", "7").as_str(), &expected);
     // The text `200` is what the read returned.
     check(r#"{"op":"get","output":"200","start":1,"end":2}"#, &[r#"0 get - "200" ok 1 2"#]);
 }

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 
+use super::super::origin::Origin;
 use super::super::{Event, EventType, Process, field_name};
 use super::collector::{Collector, Line};
 use super::edn::words;
@@ -18,11 +19,11 @@ use super::{moment, status};
 
 /// The names of the field that tells a call from a return.
 const KINDS: [&str; 6] = ["kind", "event", "event_type", "event_kind", "phase", "type"];
-const CALLS: [&str; 6] = ["call", "invoke", "invocation", "request", "start", "begin"];
+pub(super) const CALLS: [&str; 6] = ["call", "invoke", "invocation", "request", "start", "begin"];
 const RETURNS: [&str; 7] = ["return", "ret", "response", "reply", "end", "complete", "completion"];
-const IDS: [&str; 8] =
+pub(super) const IDS: [&str; 8] =
     ["id", "op_id", "opid", "operation_id", "request_id", "req_id", "call_id", "event_id"];
-const TIMES: [&str; 5] = ["time", "timestamp", "ts", "t", "at"];
+pub(super) const TIMES: [&str; 5] = ["time", "timestamp", "ts", "t", "at"];
 
 type Entries = Vec<(String, Value)>;
 
@@ -108,7 +109,7 @@ impl<'a> Calls<'a> {
             self.call(record, id, time, place)?
         } else if kind == true || is_one(&RETURNS, word) || status::of_word(word).is_some() {
             record.describe(events.layout());
-            self.complete(record, (id, status::of_word(word)), time, place)?
+            self.complete(record, (id, status::of_word(word)), time, place, events.origin())?
         } else {
             return Err(format!("its `{}` must be call or return, not {kind}", self.kind));
         };
@@ -140,6 +141,7 @@ impl<'a> Calls<'a> {
         if let Some(factor) = self.times.correction() {
             events.multiply_times(factor);
         }
+        events.origin().assumed_unit = self.times.assumed_unit();
         Ok(time.unwrap_or(NO_TIME))
     }
 
@@ -169,6 +171,7 @@ impl<'a> Calls<'a> {
         (id, outcome): (Value, Option<EventType>),
         time: u64,
         place: Place,
+        origin: &mut Origin,
     ) -> Result<Line, String> {
         let call = self.take_call(&id, &record.take(Role::Client))?;
         let (f, key) = (record.take(Role::Function), record.take(Role::Key));
@@ -177,13 +180,16 @@ impl<'a> Calls<'a> {
         {
             return Err(format!("return {id} has a different operation or key than its call"));
         }
-        let mut outcome = record.outcome()?.or(outcome);
+        let (stated, error) = record.ending(origin);
+        let mut outcome = stated.or(outcome);
         let value = match (record.take(Role::Output), record.take(Role::Input)) {
             (Value::Null, value) | (value, Value::Null) => value,
             (status, value)
-                if outcome.is_none() && value != call.value && status::outcome(&status).is_ok() =>
+                if outcome.is_none()
+                    && value != call.value
+                    && status::outcome(&status).is_some() =>
             {
-                outcome = status::outcome(&status).ok();
+                outcome = status::outcome(&status);
                 value
             }
             (output, _) => output,
@@ -193,7 +199,7 @@ impl<'a> Calls<'a> {
         if let (Process::Client(process), true) = (call.process, event_type != EventType::Info) {
             self.processes.end(process);
         }
-        let event = Event { time, event_type, value, error: record.text(Role::Error), ..call };
+        let event = Event { time, event_type, value, error, ..call };
         Ok(Line {
             has_outcome: outcome.is_some(),
             others: record.others(),
@@ -221,7 +227,7 @@ impl<'a> Calls<'a> {
 /// Gives each call a process: that of its client, unless that has a call open or one of unknown
 /// outcome.
 #[derive(Debug, Default)]
-struct Processes {
+pub(super) struct Processes {
     of_clients: FxHashMap<u64, u64>,
     busy: FxHashSet<u64>,
     used: FxHashSet<u64>,
@@ -233,7 +239,7 @@ struct Processes {
 const FIRST_SPARE: u64 = 1_000_000;
 
 impl Processes {
-    fn begin(&mut self, client: u64) -> u64 {
+    pub(super) fn begin(&mut self, client: u64) -> u64 {
         let known =
             self.of_clients.get(&client).copied().filter(|process| !self.busy.contains(process));
         let process = known.unwrap_or_else(|| {
@@ -249,7 +255,7 @@ impl Processes {
         process
     }
 
-    fn end(&mut self, process: u64) {
+    pub(super) fn end(&mut self, process: u64) {
         self.busy.remove(&process);
     }
 }
@@ -264,6 +270,6 @@ fn find(entries: &Entries, map: &FieldMap, meanings: &[&str]) -> Option<usize> {
     })
 }
 
-fn is_one(words: &[&str], word: &str) -> bool {
+pub(super) fn is_one(words: &[&str], word: &str) -> bool {
     words.iter().any(|known| known.eq_ignore_ascii_case(word))
 }

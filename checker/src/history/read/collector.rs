@@ -17,6 +17,7 @@ use serde_json::{Map, Value};
 use super::super::names::NONE;
 use super::super::operation::Malformed;
 use super::super::operation::rows::Layout;
+use super::super::origin::Origin;
 use super::super::pairing::{ClientEvent, Pairing, Tables, numbered};
 use super::super::whole_numbers::{Numbers, with_integers};
 use super::super::{Event, EventType, History, Process, Shape, ValueId, Values};
@@ -24,6 +25,7 @@ use super::collected::Collected;
 use super::error::Error;
 use super::field_map::FieldMap;
 use super::last_line::LastWord;
+use super::line::ChunkTables;
 use super::order::{NO_TIME, Order};
 use super::partial_event::{PartialEvent, Tuples};
 use super::text::{Place, no_event};
@@ -148,6 +150,26 @@ impl<'a> Collector<'a> {
         if self.wrong.is_none() {
             self.wrong = self.add(line).err();
         }
+    }
+
+    /// Takes all events of a file at once. They are whole operations, or else have exact times.
+    pub(super) fn take_all(
+        &mut self,
+        events: Vec<Collected>,
+        tables: ChunkTables,
+        are_whole: bool,
+    ) {
+        let history = &mut self.pairing.history;
+        (history.values, history.functions) = (tables.values, tables.functions);
+        (history.nodes, history.errors) = (tables.nodes, tables.errors);
+        (self.order.has_operations, self.order.has_exact_times) = (are_whole, true);
+        events.iter().for_each(|event| self.order.see(event));
+        (self.events, self.has_process) = (events, true);
+    }
+
+    /// Returns what was assumed about the file, to add to it.
+    pub(super) fn origin(&mut self) -> &mut Origin {
+        &mut self.pairing.history.origin
     }
 
     /// Returns what the names of the fields say about inputs and outputs, to add to it.
@@ -336,7 +358,10 @@ impl<'a> Collector<'a> {
 
     /// Builds the error for an event that cannot stand where it is.
     fn malformed(&self, place: Place, reason: &str) -> Error {
-        let reason = place.explain(reason);
+        let mut reason = place.explain(reason);
+        if !self.has_process && reason.starts_with("process ") {
+            reason += "; no line has a `process`: name the client's field with --field client=NAME";
+        }
         let malformed = Malformed { line: place.line as usize, reason };
         Error::Malformed { path: self.path.into(), malformed }
     }

@@ -164,7 +164,7 @@ impl Column {
 }
 
 /// Whether a function returns what others wrote, and has no argument.
-pub(super) fn is_read(f: &str) -> bool {
+pub(crate) fn is_read(f: &str) -> bool {
     is_observer(f) && !matches!(f, "acquire" | "poll" | "watch" | "consume")
 }
 

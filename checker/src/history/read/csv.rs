@@ -18,7 +18,7 @@ use super::fields::{Fields, Role};
 use super::last_line::{LastWord, may_become_mismatch};
 use super::quotes::Quotes;
 use super::record::Record;
-use super::text::Place;
+use super::text::{Place, no_event};
 use super::thousands::Thousands;
 
 /// Column separators: of CSV, of CSV with decimal commas, and of cells copied from a spreadsheet.
@@ -111,18 +111,50 @@ pub(super) fn read(
         let reason = format!("the table has no column for {missing}");
         return Err(events.no_event(Place::row(head.line), &reason));
     }
-    let seen = Rc::new(Cell::new(Quotes::new(head.separator)));
-    let mut rows =
-        table(Watched { inner: input, seen: seen.clone(), is_returned: false }, head.separator);
     let mut entries = Entries::new(events.field_map());
     head.names.iter().for_each(|name| events.see_field(name));
     let mut thousands = Thousands::default();
     let mut spellings = Spellings::default();
+    let cut_off = each_row((head.separator, head.line), input, path, |row, place, is_cut_off| {
+        spellings.see(head, row).map_err(|reason| events.no_event(place, &reason))?;
+        match take(head, row, place, &mut entries, events) {
+            Ok(()) if is_cut_off => events.may_be_cut_off(place, head.last_cell(row)),
+            Err(_) if is_cut_off => {
+                events.cut_off(place);
+                return Ok(());
+            }
+            taken => taken?,
+        }
+        for role in [Role::Begin, Role::End, Role::Duration] {
+            let time = head.fields.place(role).and_then(|place| row.get(place));
+            thousands.see(time.unwrap_or_default(), head.separator, place);
+        }
+        Ok(())
+    })?;
+    cut_off.into_iter().for_each(|place| events.cut_off(place));
+    if let Some((place, reason)) = thousands.finish() {
+        return Err(events.no_event(place, &reason));
+    }
+    events.expect_whole_floats();
+    entries.finish().map_err(|reason| events.no_event(Place::row(head.line), &reason))
+}
+
+/// Passes on each row below the line `head`, and whether it lacks its newline. Returns the place of
+/// a last row that ends within quotes.
+pub(super) fn each_row(
+    (separator, head): (u8, u64),
+    input: impl Read,
+    path: &Path,
+    mut take: impl FnMut(&StringRecord, Place, bool) -> Result<(), Error>,
+) -> Result<Option<Place>, Error> {
+    let seen = Rc::new(Cell::new(Quotes::new(separator)));
+    let mut rows =
+        table(Watched { inner: input, seen: seen.clone(), is_returned: false }, separator);
     let mut row = StringRecord::new();
     loop {
         let next = rows.read_record(&mut row);
         if !next.map_err(|error| Error::Io { path: path.into(), source: error.into() })? {
-            break;
+            return Ok(None);
         }
         let (seen, end) = (seen.get(), rows.position().byte());
         let open = seen.open().filter(|_| end == seen.bytes);
@@ -133,36 +165,29 @@ pub(super) fn read(
         if let Some(line) = seen.unclosed(end).or_else(|| open.filter(|_| within > 0)) {
             let reason = "a quoted cell begins on this line, and is never closed: add the closing \
                           quote, or remove the line if the file is truncated";
-            return Err(events.no_event(Place::row(line), reason));
+            return Err(no_event(path, Place::row(line), reason));
         }
-        if line <= head.line || row.iter().all(|cell| cell.trim().is_empty()) {
+        if line <= head || row.iter().all(|cell| cell.trim().is_empty()) {
             continue;
         }
         let place = Place::row(line);
         if open.is_some() {
-            events.cut_off(place);
-            break;
+            return Ok(Some(place));
         }
-        let one_spelling = spellings.see(head, &row);
-        one_spelling.map_err(|reason| events.no_event(place, &reason))?;
-        match take(head, &row, place, &mut entries, events) {
-            Ok(()) if is_cut_off => events.may_be_cut_off(place, head.last_cell(&row)),
-            Err(_) if is_cut_off => {
-                events.cut_off(place);
-                break;
-            }
-            taken => taken?,
-        }
-        for role in [Role::Begin, Role::End, Role::Duration] {
-            let time = head.fields.place(role).and_then(|place| row.get(place));
-            thousands.see(time.unwrap_or_default(), head.separator, place);
-        }
+        take(&row, place, is_cut_off)?;
     }
-    if let Some((place, reason)) = thousands.finish() {
-        return Err(events.no_event(place, &reason));
-    }
-    events.expect_whole_floats();
-    entries.finish().map_err(|reason| events.no_event(Place::row(head.line), &reason))
+}
+
+/// Finds the first line with three columns, whatever their names. Returns its separator, its number
+/// and the names.
+pub(super) fn any_head(text: &str) -> Option<((u8, u64), Vec<String>)> {
+    let lines = text.lines().take(HEAD_LINES_MAX).zip(1..);
+    lines.filter(|(text, _)| !text.starts_with("# ")).find_map(|(text, line)| {
+        let split = |by| Some((by, table(text.as_bytes(), by).into_records().next()?.ok()?));
+        let (by, row) = SEPARATORS.into_iter().filter_map(split).max_by_key(|it| it.1.len())?;
+        let names: Vec<_> = row.iter().map(|name| name.trim().to_string()).collect();
+        (names.iter().filter(|name| !name.is_empty()).count() >= 3).then_some(((by, line), names))
+    })
 }
 
 fn table<R: Read>(input: R, separator: u8) -> Reader<R> {
@@ -221,7 +246,7 @@ impl Spellings {
 }
 
 /// Converts a cell: JSON as its value, and everything else as a text.
-fn value(cell: &str) -> Value {
+pub(super) fn value(cell: &str) -> Value {
     let cell = cell.trim();
     match cell.to_lowercase().as_str() {
         "" | "null" | "nil" | "none" | "<nil>" => Value::Null,

@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::calls::Calls;
 use super::collector::Collector;
 use super::field_map::FieldMap;
+use super::fields::Role;
 use super::operations::Operations;
 use super::partial_event::PartialEvent;
 use super::record::{Record, Records};
@@ -18,13 +19,13 @@ pub(super) struct Entries<'a> {
     records: Records<'a>,
     operations: Operations,
     calls: Option<Calls<'a>>,
-    is_first: bool,
+    has_events: bool,
 }
 
 impl<'a> Entries<'a> {
     pub(super) fn new(map: &'a FieldMap) -> Self {
         let (records, operations) = (Records::new(map), Operations::default());
-        Self { map, records, operations, calls: None, is_first: true }
+        Self { map, records, operations, calls: None, has_events: false }
     }
 
     /// Adds a line, which is an operation if it says when it began and ended.
@@ -35,19 +36,32 @@ impl<'a> Entries<'a> {
         events: &mut Collector<'_>,
     ) -> Result<(), String> {
         entries.iter().for_each(|(name, _)| events.see_field(name));
-        if self.calls.is_none()
-            && self.records.fields(entries.iter().map(|(name, _)| name)).are_an_operation()
-        {
+        if self.calls.is_none() && self.is_operation(&entries) {
             let record = self.records.of(entries);
             return self.push_operation(record, place, events);
         }
-        if std::mem::take(&mut self.is_first) {
+        if !std::mem::replace(&mut self.has_events, true) {
             self.calls = Calls::of_first(&entries, self.map);
         }
         match &mut self.calls {
             Some(calls) => calls.push(entries, place, events),
             None => self.push_event(entries, place, events),
         }
+    }
+
+    /// An operation that never returned may lack the field for its end.
+    fn is_operation(&mut self, entries: &Vec<(String, Value)>) -> bool {
+        let fields = self.records.fields(entries.iter().map(|(name, _)| name));
+        let is_of_event = |(name, value): &(String, Value)| match self.map.in_event(name) {
+            Some("type") => value == "invoke",
+            Some("process") => value == "nemesis",
+            _ => false,
+        };
+        fields.are_an_operation()
+            || (fields.has(Role::Begin)
+                && !self.has_events
+                && !entries.iter().any(is_of_event)
+                && Calls::of_first(entries, self.map).is_none())
     }
 
     pub(super) fn push_operation(
@@ -73,7 +87,7 @@ impl<'a> Entries<'a> {
         if let Some((name, _)) = list {
             return Err(format!(
                 "the field `{name}` holds a list of objects: write the list alone, `[{{…}}, \
-                 {{…}}]`, or one object per line"
+                 {{…}}]`, or one object per line, or select it with `records` in a map"
             ));
         }
         let mut event = PartialEvent::new(place);

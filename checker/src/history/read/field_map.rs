@@ -1,12 +1,24 @@
 //! The names that a file has for fields, where the user gives them: `--field op=verb`.
 
+use std::sync::Arc;
+
 use serde_json::{Map, Value};
+
+use super::mapping::Mapping;
 
 /// Says which field of a file has which meaning.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FieldMap {
     /// Each meaning, with the name in the file.
     entries: Vec<(String, String)>,
+    /// Replaces the names, and all inference.
+    mapping: Option<Arc<Mapping>>,
+}
+
+impl From<Mapping> for FieldMap {
+    fn from(mapping: Mapping) -> Self {
+        Self { entries: Vec::new(), mapping: Some(mapping.into()) }
+    }
 }
 
 impl FieldMap {
@@ -24,7 +36,11 @@ impl FieldMap {
 
     /// Whether it names no field.
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.entries.is_empty() && self.mapping.is_none()
+    }
+
+    pub(super) fn mapping(&self) -> Option<&Mapping> {
+        self.mapping.as_deref()
     }
 
     /// Returns what a field of the file means, if the user said so.

@@ -34,6 +34,11 @@ impl ChunkTables {
         (!self.fields.is_empty()).then(|| self.values.push_map(&self.fields))
     }
 
+    /// Interns a value in JSON; nothing if serde must parse it.
+    pub(super) fn value(&mut self, json: &[u8]) -> Option<ValueId> {
+        Cursor { rest: json }.value(self, DEPTH_MAX)
+    }
+
     /// Adds the map whose names and values are on the stack. Equal maps have their names in the
     /// same order. Returns nothing if a name occurs twice.
     fn map(&mut self, base: usize) -> Option<ValueId> {

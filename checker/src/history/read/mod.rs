@@ -18,6 +18,7 @@ mod form;
 mod last_line;
 mod line;
 mod log;
+pub mod mapping;
 mod moment;
 mod objects;
 mod operations;
@@ -27,7 +28,7 @@ mod partial_event;
 mod quotes;
 mod record;
 mod sessions;
-mod status;
+pub(crate) mod status;
 mod text;
 mod thousands;
 mod times;
@@ -38,6 +39,7 @@ use std::path::Path;
 
 use self::chunk::{Chunk, Source};
 use self::collector::Collector;
+pub(crate) use self::column::is_read;
 use self::encoding::Stream;
 pub use self::error::Error;
 pub(crate) use self::error::reason;
@@ -94,6 +96,9 @@ impl History {
 
     /// Like [`History::read`], with all options.
     pub fn read_as(path: &Path, options: &ReadOptions) -> Result<Self, Error> {
+        if let Some(mapping) = options.fields.mapping() {
+            return mapping.read(path, options);
+        }
         let opened = unpack::open(path, &options.limits, &options.fields);
         let opened = opened.map_err(|source| Error::Io { path: path.into(), source })?;
         read_form(opened, options, path)
@@ -131,6 +136,7 @@ fn collect(
     path: &Path,
 ) -> Result<History, Error> {
     let mut events = Collector::new(options.tuples, &options.fields, path);
+    events.origin().is_inferred = matches!(form, Form::Table(_) | Form::Objects);
     if let Form::Table(head) = form {
         csv::read(&head, stream, path, &mut events)?;
         return events.history();

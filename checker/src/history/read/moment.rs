@@ -7,7 +7,7 @@ use serde_json::Value;
 pub(super) type Unit = u64;
 
 /// The units that a field's name may end with.
-const UNITS: [(Unit, &[&str]); 4] = [
+pub(super) const UNITS: [(Unit, &[&str]); 4] = [
     (1, &["ns", "nano", "nanos", "nanosecond", "nanoseconds"]),
     (1_000, &["us", "µs", "μs", "micro", "micros", "microsecond", "microseconds"]),
     (1_000_000, &["ms", "milli", "millis", "millisecond", "milliseconds", "msec"]),
@@ -60,6 +60,9 @@ fn words(name: &str) -> Vec<String> {
     words
 }
 
+/// What Go and .NET write for a date that was not set.
+const ZERO_DATE: &str = "0001-01-01";
+
 /// Returns the text of a time; nothing if it is missing.
 pub(super) fn text(value: &Value) -> Result<Option<String>, String> {
     let text = match value {
@@ -68,7 +71,7 @@ pub(super) fn text(value: &Value) -> Result<Option<String>, String> {
         Value::Number(number) => number.to_string(),
         other => return Err(format!("{other} is not a time")),
     };
-    Ok(Some(text).filter(|text| !text.is_empty() && text != "-1"))
+    Ok(Some(text).filter(|text| !text.is_empty() && text != "-1" && !text.starts_with(ZERO_DATE)))
 }
 
 pub(super) fn is_date(text: &str) -> bool {
@@ -90,7 +93,7 @@ pub(super) fn nanoseconds(value: &Value, unit: Unit) -> Result<Option<u64>, Stri
 pub(super) const NEVER: u64 = i64::MAX as u64;
 
 /// Converts a decimal number exactly. It may have a comma for a point.
-fn decimal(text: &str, unit: Unit) -> Option<u64> {
+pub(super) fn decimal(text: &str, unit: Unit) -> Option<u64> {
     let (whole, part) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let is_number = |digits: &str| digits.bytes().all(|digit| digit.is_ascii_digit());
     if whole.is_empty() || !is_number(whole) || !is_number(part) {

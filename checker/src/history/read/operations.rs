@@ -16,6 +16,8 @@ use super::times::Times;
 pub(super) struct Operations {
     clients: Clients,
     times: Times,
+    /// Whether some operation has a field for its end; nothing before the first.
+    has_end: Option<bool>,
 }
 
 impl Operations {
@@ -42,10 +44,10 @@ impl Operations {
         let has_timed_out = !is_declared
             && !invocation.value.is_null()
             && (output == "info" || output == "timeout");
-        let outcome = record.outcome()?.or_else(|| has_timed_out.then_some(EventType::Info));
+        let (outcome, error) = record.ending(events.origin());
+        let outcome = outcome.or_else(|| has_timed_out.then_some(EventType::Info));
         let output =
             if has_timed_out && outcome == Some(EventType::Info) { Value::Null } else { output };
-        let error = record.text(Role::Error);
         if end.is_none() && says_how_it_ended(&invocation, outcome, &output, error.is_some()) {
             let reason = "it has a result or an outcome but no end time: add the end time, or omit \
                           the result and the outcome";
@@ -54,6 +56,8 @@ impl Operations {
         if let Some(factor) = self.times.correction() {
             events.multiply_times(factor);
         }
+        events.origin().assumed_unit = self.times.assumed_unit();
+        *self.has_end.get_or_insert_default() |= record.fields.are_an_operation();
         record.describe(events.layout());
         let completion = end.map(|time| {
             let event_type = outcome.unwrap_or(EventType::Ok);
@@ -69,6 +73,9 @@ impl Operations {
 
     /// Checks at the end of a file what no single operation shows.
     pub(super) fn finish(&self) -> Result<(), String> {
+        if self.has_end == Some(false) {
+            return Err("no operation has an end: name its field with `--field end_ms=NAME`".into());
+        }
         self.times.finish()
     }
 }

@@ -12,6 +12,8 @@
 
 use std::collections::HashSet;
 
+use rayon::prelude::*;
+
 use super::super::sessions::Continued;
 use super::collected::{Collected, Misplaced};
 use super::sessions::{Operations, Processes};
@@ -33,6 +35,8 @@ type Ordered = (Vec<Collected>, Continued);
 pub(super) struct Order {
     /// Whether each line is an operation with its begin and end.
     pub(super) has_operations: bool,
+    /// Whether times decide however little they run backwards.
+    pub(super) has_exact_times: bool,
     /// The processes of which the lines say that they go on under another number.
     pub(super) continued: Continued,
     latest: u64,
@@ -57,8 +61,8 @@ impl Order {
 
     /// Puts the events in order, with times that never decrease.
     pub(super) fn apply(self, events: Vec<Collected>) -> Result<Ordered, Misplaced> {
-        let is_disordered =
-            self.backwards > JITTER_NS || (self.backwards > 0 && are_grouped_by_client(&events));
+        let is_disordered = self.backwards > JITTER_NS
+            || (self.backwards > 0 && (self.has_exact_times || are_grouped_by_client(&events)));
         if self.has_operations || is_disordered {
             return self.by_times(events);
         }
@@ -69,12 +73,14 @@ impl Order {
         complete_times(&mut events)?;
         let operations = Operations::of(&events, self.has_operations)?;
         let mut places: Vec<_> = (0..events.len() as u32).collect();
-        places.sort_by_key(|place| {
+        let tie = |place: &u32| {
             let collected = &events[*place as usize];
             let begins = collected.is_client() && !collected.is_completion();
             let rank = if begins { operations.rank(*place) } else { 0 };
-            (collected.event.time, collected.is_completion(), rank)
-        });
+            (collected.is_completion(), rank)
+        };
+        let time = |place: &u32| events[*place as usize].event.time;
+        places.par_sort_by(|a, b| time(a).cmp(&time(b)).then_with(|| tie(a).cmp(&tie(b))));
         let first = places.first().map_or(0, |first| events[*first as usize].event.time);
         let start = if self.has_operations && first > SINCE_1970_NS { first } else { 0 };
         let mut processes = Processes::new(operations);

@@ -7,11 +7,12 @@ use std::rc::Rc;
 use serde_json::{Map, Value};
 
 use super::super::operation::rows::Layout;
-use super::super::{Event, EventType, Process};
+use super::super::origin::Origin;
+use super::super::{Event, EventType, Process, field_name};
 use super::edn::words;
 use super::field_map::FieldMap;
 use super::fields::{Fields, Role};
-use super::status;
+use super::status::{self, Hint};
 
 /// The values of a line, from which each is taken once.
 pub(super) struct Record {
@@ -29,12 +30,42 @@ impl Record {
         Some(self.take(role)).filter(|value| !value.is_null() && value != "").map(words)
     }
 
-    /// Takes what the line says about how its operation ended.
-    pub(super) fn outcome(&mut self) -> Result<Option<EventType>, String> {
-        match (self.take(Role::Unknown), self.take(Role::Outcome)) {
-            (Value::Bool(true), _) => Ok(Some(EventType::Info)),
-            (_, Value::Null) => Ok(None),
-            (_, outcome) => status::outcome(&outcome).map(Some),
+    /// Takes the outcome and the error. A status that is *info* only for lack of a better reading
+    /// becomes a part of the error, and is noted.
+    pub(super) fn ending(&mut self, origin: &mut Origin) -> (Option<EventType>, Option<String>) {
+        let error = self.text(Role::Error);
+        let status = match (self.take(Role::Unknown), self.take(Role::Outcome)) {
+            (Value::Bool(true), _) => return (Some(EventType::Info), error),
+            (_, Value::Null) => return (None, error),
+            (_, status) => status,
+        };
+        let outcome = status::outcome(&status);
+        if matches!(outcome, Some(EventType::Ok | EventType::Fail)) {
+            return (outcome, error);
+        }
+        let word = words(status);
+        let error = match error {
+            _ if Hint::of(&word) == Some(Hint::Unavailable) => {
+                return (Some(EventType::Info), error);
+            }
+            Some(error) if status::of_word(&word).is_some() => error,
+            Some(error) => format!("{word}: {error}"),
+            None => word,
+        };
+        origin.note_status(&error, outcome.is_none());
+        (Some(EventType::Info), Some(error))
+    }
+
+    /// Takes the argument. A cas may have its old value in a field of its own.
+    fn argument(&mut self, f: &str) -> Value {
+        let value = self.take(Role::Input);
+        let is_new = f.eq_ignore_ascii_case("cas") && !value.is_null() && !value.is_array();
+        let is_old = |place: &usize| {
+            matches!(field_name(self.fields.meaning(*place)).as_str(), "expect" | "expected")
+        };
+        match (0..self.values.len()).filter(|_| is_new).find(is_old) {
+            Some(place) => Value::Array(vec![self.values[place].take(), value]),
+            None => value,
         }
     }
 
@@ -56,9 +87,9 @@ impl Record {
             time,
             process: Process::Client(process),
             event_type: EventType::Invoke,
+            value: self.argument(&f),
             f,
             key: Some(self.take(Role::Key)).filter(|key| !key.is_null()),
-            value: self.take(Role::Input),
             node: self.text(Role::Node),
             error: None,
             fault: None,
@@ -70,6 +101,21 @@ impl Record {
     pub(super) fn others(self) -> Map<String, Value> {
         let others = self.values.into_iter().enumerate().filter(|(_, value)| !value.is_null());
         others.map(|(place, value)| (self.fields.meaning(place).into(), value)).collect()
+    }
+
+    /// Whether an input is the whole request, with function, key and value.
+    fn is_request(&self, input: &Map<String, Value>, inner: &Fields) -> bool {
+        let name = self.fields.name(Role::Function);
+        // `--field op=request.verb` has taken the function out of it.
+        if name.split_once('.').is_some_and(|(parent, _)| parent == self.fields.name(Role::Input)) {
+            return inner.has(Role::Key) || inner.has(Role::Input);
+        }
+        let f = inner.place(Role::Function).and_then(|place| input.values().nth(place));
+        // Beside a function of the line, `type` or `action` is a part of the argument.
+        let outer = self.fields.place(Role::Function).map(|place| &self.values[place]);
+        let is_weak = |name: &str| matches!(name.to_lowercase().as_str(), "type" | "kind");
+        let yields = is_weak(name) && !is_weak(inner.name(Role::Function));
+        f.is_some() && (outer.is_none() || outer == f || yields)
     }
 
     /// Notes which field has the output.
@@ -121,16 +167,7 @@ impl<'a> Records<'a> {
         let Some(place) = record.fields.place(Role::Input) else { return record };
         let Value::Object(input) = &record.values[place] else { return record };
         let inner = self.fields(input.keys());
-        let Some(f) = inner.place(Role::Function).and_then(|place| input.values().nth(place))
-        else {
-            return record;
-        };
-        // Beside a function of the line, `type` or `action` is a part of the argument.
-        let outer = record.fields.place(Role::Function).map(|place| &record.values[place]);
-        let is_weak = |name: &str| matches!(name.to_lowercase().as_str(), "type" | "kind");
-        let yields =
-            is_weak(record.fields.name(Role::Function)) && !is_weak(inner.name(Role::Function));
-        if outer.is_some_and(|outer| outer != f && !yields) {
+        if !record.is_request(input, &inner) {
             return record;
         }
         layout.is_nested = true;

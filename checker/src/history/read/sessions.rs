@@ -6,8 +6,6 @@
 //! the same: they are in order, and belong to one process. An operation of unknown outcome ends the
 //! session.
 
-use std::collections::HashMap;
-
 use rustc_hash::FxHashMap;
 
 use super::super::pairing::{ClientEvent, Pairing};
@@ -40,7 +38,7 @@ const UNKNOWN: u64 = u64::MAX;
 impl Operations {
     pub(super) fn of(events: &[Collected], are_whole: bool) -> Result<Self, Misplaced> {
         let mut operations = Self::default();
-        let mut open = HashMap::new();
+        let mut open = FxHashMap::default();
         // The lines of one client are in order, so the usual rules hold for them.
         let mut rules = Pairing::default();
         for collected @ Collected { event, place, .. } in events {
@@ -95,8 +93,9 @@ impl Operations {
         };
         let mut sessions = Vec::new();
         let mut spans: Vec<_> = self.all.iter_mut().collect();
-        spans.sort_by_key(|span| (span.client, span.begin, span.end));
+        spans.sort_by_key(|span| span.client);
         for of_client in spans.chunk_by_mut(|a, b| a.client == b.client) {
+            of_client.sort_by_key(|span| (span.begin, span.end));
             let is_sequential = of_client.windows(2).all(|two| follows(two[0], two[1]));
             let mut free = vec![of_client[0].client];
             let mut is_over = true;

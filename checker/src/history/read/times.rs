@@ -45,6 +45,8 @@ impl Times {
         let begin = time(&values[0])?.ok_or("it has no start time")?;
         let end = match time(&values[1])? {
             None => time(&values[2])?.map(|duration| begin.saturating_add(duration)),
+            // The field was never set.
+            Some(0) if begin > 0 => None,
             end => end,
         };
         if end.is_some_and(|end| end < begin) {
@@ -85,6 +87,11 @@ impl Times {
             );
         }
         Ok(())
+    }
+
+    /// Returns the unit that numbers were given for lack of one.
+    pub(super) fn assumed_unit(&self) -> Option<Unit> {
+        (self.moments.largest > 0).then(|| if self.are_seconds() { SECOND } else { 1 })
     }
 
     fn are_seconds(&self) -> bool {

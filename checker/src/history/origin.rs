@@ -1,0 +1,32 @@
+//! What a reader assumed about a file.
+
+use std::collections::BTreeMap;
+
+use super::error_kind::error_kind;
+
+/// The assumptions on which a verdict must not depend.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Origin {
+    /// Whether the meaning of fields was inferred from their names.
+    pub(crate) is_inferred: bool,
+    /// Whether a map gave the meaning.
+    pub(crate) is_mapped: bool,
+    /// The unit of times that have none, in nanoseconds.
+    pub(crate) assumed_unit: Option<u64>,
+    pub(crate) warnings: Vec<String>,
+    /// The kinds of the errors that were read as *info* by default, and whether each may even be a
+    /// success.
+    statuses: BTreeMap<String, bool>,
+}
+
+impl Origin {
+    /// Notes that operations with this error were read as *info* by default.
+    pub(super) fn note_status(&mut self, error: &str, may_be_success: bool) {
+        *self.statuses.entry(error_kind(error)).or_default() |= may_be_success;
+    }
+
+    /// Returns whether an error may be a success; nothing if it was not noted.
+    pub(crate) fn status(&self, error: &str) -> Option<bool> {
+        self.statuses.get(&error_kind(error)).copied()
+    }
+}

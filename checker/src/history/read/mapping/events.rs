@@ -1,0 +1,348 @@
+//! Converts records to ordinary events.
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use super::super::super::names::NONE;
+use super::super::super::origin::Origin;
+use super::super::super::pairing::{ClientEvent, process_number};
+use super::super::super::{EventType, FORBIDDEN, ValueId};
+use super::super::calls::Processes;
+use super::super::collected::Collected;
+use super::super::collector::Collector;
+use super::super::line::ChunkTables;
+use super::super::order::NO_TIME;
+use super::super::text::Place;
+use super::super::{is_read, moment};
+use super::evaluate::{Evaluator, Record, is_true, parse, unexpected, unquoted};
+use super::{Key, Mapping, Rules};
+
+/// The events of the records so far.
+pub(super) struct Events<'m> {
+    mapping: &'m Mapping,
+    evaluator: Evaluator,
+    tables: ChunkTables,
+    events: Vec<Collected>,
+    origin: Origin,
+    /// Whether each of the mapping's operations has occurred.
+    occurred: Vec<bool>,
+    clients: Clients,
+    processes: Processes,
+    /// The invocations without a completion, by their id or else their client.
+    open: FxHashMap<Box<str>, (ClientEvent, &'m Rules)>,
+}
+
+/// How an operation ended, by the rules.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Ending {
+    Stated(EventType),
+    Mismatch,
+    /// It did not succeed, and no rule says more.
+    NotOk,
+}
+
+impl<'m> Events<'m> {
+    pub(super) fn new(mapping: &'m Mapping, records: usize) -> Self {
+        let (tables, origin, clients, processes, open) = Default::default();
+        let (evaluator, events) = (Evaluator::new(mapping), Vec::with_capacity(2 * records));
+        let occurred = vec![false; mapping.operations.len()];
+        Self { mapping, evaluator, tables, events, origin, occurred, clients, processes, open }
+    }
+
+    pub(super) fn push(&mut self, slots: &[&str], place: Place) -> Result<(), String> {
+        let record = Record { slots, rules: &self.mapping.rules };
+        self.evaluator.see(slots);
+        if record.rules.has(Key::Where) && !is_true(self.evaluator.rule(record, Key::Where)?) {
+            Ok(())
+        } else if !record.rules.has(Key::Invocation) {
+            self.push_operation(record, place)
+        } else if self.holds(record, Key::Invocation)? {
+            self.push_invocation(record, place)
+        } else {
+            self.push_completion(record, place)
+        }
+    }
+
+    /// Hands the events over.
+    pub(super) fn finish(mut self, collector: &mut Collector<'_>) -> Result<(), String> {
+        self.evaluator.check_fields(self.mapping)?;
+        let unused = self.mapping.operations.iter().zip(self.occurred).filter(|it| !it.1);
+        self.origin.warnings.extend(unused.map(|((name, _), _)| {
+            format!("the map has rules for `{name}`, but no record has that `op`")
+        }));
+        self.origin.is_mapped = true;
+        *collector.origin() = self.origin;
+        collector.take_all(self.events, self.tables, !self.mapping.rules.has(Key::Invocation));
+        Ok(())
+    }
+
+    fn push_operation(&mut self, record: Record<'_>, place: Place) -> Result<(), String> {
+        let record = Record { rules: self.rules(record)?, ..record };
+        let start = self.time(record, Key::Start)?.ok_or("`start` has no value")?;
+        let end = match self.time(record, Key::End)?.filter(|end| *end > 0 || start == 0) {
+            None => self.time(record, Key::Duration)?.map(|time| start.saturating_add(time)),
+            end => end,
+        };
+        let invocation = self.invocation(record, start)?;
+        let fields = self.fields(record)?;
+        self.add(invocation, fields, place);
+        match end {
+            Some(time) => {
+                let completion = self.completion(record, ClientEvent { time, ..invocation })?;
+                self.add(completion, ValueId::NIL, place);
+            }
+            None if self.is_settled(record) => {
+                return Err("it has an outcome but no end time: make `info` true for it".into());
+            }
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Whether the rules expressly say that an operation succeeded or failed.
+    fn is_settled(&mut self, record: Record<'_>) -> bool {
+        let is_stated = record.rules.has(Key::Outcome) || record.rules.has(Key::Ok);
+        match self.ending(record) {
+            Ok(Ending::Stated(EventType::Ok)) => is_stated,
+            ending => ending == Ok(Ending::Stated(EventType::Fail)),
+        }
+    }
+
+    fn push_invocation(&mut self, record: Record<'_>, place: Place) -> Result<(), String> {
+        let rules = self.rules(record)?;
+        let record = Record { rules, ..record };
+        let time = self.event_time(record)?;
+        let mut event = self.invocation(record, time)?;
+        event.process = process_number(self.processes.begin(event.process.into()))?;
+        let id = self.evaluator.rule(record, id_key(rules))?;
+        if self.open.insert(id.into(), (event, rules)).is_some() {
+            return Err(format!("{id} is invoked again before it completes: `id` must be unique"));
+        }
+        let fields = self.fields(record)?;
+        self.add(event, fields, place);
+        Ok(())
+    }
+
+    fn push_completion(&mut self, record: Record<'_>, place: Place) -> Result<(), String> {
+        let id = self.evaluator.rule(record, id_key(record.rules))?;
+        let (invocation, rules) = self.open.remove(id).ok_or_else(|| {
+            format!("{id} completes without an invocation: check `invocation`, `id` and `where`")
+        })?;
+        let record = Record { rules, ..record };
+        let time = self.event_time(record)?;
+        let event = self.completion(record, ClientEvent { time, ..invocation })?;
+        if event.event_type != EventType::Info {
+            self.processes.end(event.process.into());
+        }
+        let fields = self.fields(record)?;
+        self.add(event, fields, place);
+        Ok(())
+    }
+
+    fn add(&mut self, event: ClientEvent, fields: ValueId, place: Place) {
+        self.events.push(Collected { event, fields, has_outcome: true, place });
+    }
+
+    /// Returns the rules for the operation of a record.
+    fn rules(&mut self, record: Record<'_>) -> Result<&'m Rules, String> {
+        let Mapping { operations, rules, .. } = self.mapping;
+        let op = unquoted(self.evaluator.rule(record, Key::Op)?);
+        let own = operations.iter().position(|(name, _)| name.eq_ignore_ascii_case(&op));
+        Ok(own.inspect(|at| self.occurred[*at] = true).map_or(rules, |at| &operations[at].1))
+    }
+
+    fn invocation(&mut self, record: Record<'_>, time: u64) -> Result<ClientEvent, String> {
+        let function = self.function(record)?;
+        let key = match self.value(record, Key::Key)? {
+            key if key.is_scalar() && ![ValueId::TRUE, ValueId::FALSE].contains(&key) => key,
+            key => self.tables.values.text(&self.tables.values.words(key)),
+        };
+        let node = match self.evaluator.rule(record, Key::Node)? {
+            "null" => NONE,
+            node => self.tables.nodes.id(&unquoted(node)).ok_or("more than 255 different nodes")?,
+        };
+        let process = self.clients.number(self.evaluator.rule(record, Key::Client)?);
+        let (value, event_type) = (self.value(record, Key::Argument)?, EventType::Invoke);
+        Ok(ClientEvent { time, process, key, value, event_type, function, node, error: NONE })
+    }
+
+    fn function(&mut self, record: Record<'_>) -> Result<u8, String> {
+        let op = self.evaluator.rule(record, Key::Op)?;
+        if !op.starts_with('"') {
+            return Err(unexpected(Key::Op, "a name such as 'read'", op));
+        }
+        let name = unquoted(op);
+        if let Some(known) = self.tables.functions.known(name.as_bytes()) {
+            return Ok(known);
+        }
+        let lower = name.to_lowercase();
+        if (is_read(&lower) || lower == "txn") && !record.rules.has(Key::Result) {
+            return Err(format!("the map has no `result` for {op}"));
+        }
+        Ok(self.tables.functions.id(&name).ok_or("more than 255 different operations")?)
+    }
+
+    fn completion(
+        &mut self,
+        record: Record<'_>,
+        event: ClientEvent,
+    ) -> Result<ClientEvent, String> {
+        let ending = self.ending(record)?;
+        if ending == Ending::Stated(EventType::Ok) {
+            let value = self.value(record, Key::Result)?;
+            return Ok(ClientEvent { event_type: EventType::Ok, value, ..event });
+        }
+        let error = Some(self.evaluator.rule(record, Key::Error)?).filter(|it| is_true(it));
+        let (event_type, error) = match (ending, error.map(unquoted)) {
+            (Ending::Stated(event_type), error) => (event_type, error),
+            (Ending::Mismatch, _) => (EventType::Fail, Some(FORBIDDEN.into())),
+            (Ending::NotOk, error) => {
+                let error = error.unwrap_or_else(|| "not ok".into());
+                self.origin.note_status(&error, false);
+                (EventType::Info, Some(error))
+            }
+        };
+        let error = error.map_or(NONE, |error| self.tables.errors.id_or_other(&error));
+        Ok(ClientEvent { event_type, error, value: ValueId::NIL, ..event })
+    }
+
+    /// Returns the first outcome that `outcome` names or whose condition holds.
+    fn ending(&mut self, record: Record<'_>) -> Result<Ending, String> {
+        if self.holds(record, Key::Info)? {
+            return Ok(Ending::Stated(EventType::Info));
+        }
+        let outcome = self.outcome(record)?;
+        Ok(match outcome {
+            Some(ending @ (Ending::Stated(EventType::Info) | Ending::Mismatch)) => ending,
+            _ if self.refutes(record, Key::Mismatch)? => Ending::Mismatch,
+            Some(ending @ Ending::Stated(EventType::Fail)) => ending,
+            _ if self.refutes(record, Key::Fail)? => Ending::Stated(EventType::Fail),
+            _ if self.is_ok(record)? => Ending::Stated(EventType::Ok),
+            _ => Ending::NotOk,
+        })
+    }
+
+    /// Whether a condition of failure holds. It may overlap `ok` only if it is more specific.
+    fn refutes(&mut self, record: Record<'_>, key: Key) -> Result<bool, String> {
+        let (holds, inherited) = (self.holds(record, key)?, &record.rules.inherited);
+        let overrides = inherited[Key::Ok as usize] && !inherited[key as usize];
+        if holds && !overrides && self.holds(record, Key::Ok)? {
+            return Err(format!("both `ok` and `{}` are true: narrow one of them", key.name()));
+        }
+        Ok(holds)
+    }
+
+    fn outcome(&mut self, record: Record<'_>) -> Result<Option<Ending>, String> {
+        Ok(Some(match self.evaluator.rule(record, Key::Outcome)? {
+            _ if !record.rules.has(Key::Outcome) => return Ok(None),
+            r#""ok""# => Ending::Stated(EventType::Ok),
+            r#""fail""# => Ending::Stated(EventType::Fail),
+            r#""info""# => Ending::Stated(EventType::Info),
+            r#""mismatch""# => Ending::Mismatch,
+            other => return Err(unexpected(Key::Outcome, "ok, fail, mismatch or info", other)),
+        }))
+    }
+
+    fn is_ok(&mut self, record: Record<'_>) -> Result<bool, String> {
+        if !record.rules.has(Key::Ok) {
+            let is_stated = record.rules.has(Key::Outcome);
+            return Ok(is_stated || !is_true(self.evaluator.rule(record, Key::Error)?));
+        }
+        let reason = "`ok` has no value: move it under `operations` if it applies to only some, or \
+                      add `| default(true)` or `| default(false)`";
+        Ok(self.evaluator.holds(record, Key::Ok)?.ok_or(reason)?)
+    }
+
+    fn holds(&mut self, record: Record<'_>, key: Key) -> Result<bool, String> {
+        Ok(self.evaluator.holds(record, key)? == Some(true))
+    }
+
+    fn value(&mut self, record: Record<'_>, key: Key) -> Result<ValueId, String> {
+        intern(&mut self.tables, self.evaluator.rule(record, key)?)
+    }
+
+    fn fields(&mut self, record: Record<'_>) -> Result<ValueId, String> {
+        let mut entries = Vec::new();
+        for (name, term) in &record.rules.fields {
+            let value = intern(&mut self.tables, self.evaluator.term(record.slots, term)?)?;
+            entries.extend([self.tables.values.text(name), value]);
+        }
+        Ok(if entries.is_empty() { ValueId::NIL } else { self.tables.values.push_map(&entries) })
+    }
+
+    fn event_time(&mut self, record: Record<'_>) -> Result<u64, String> {
+        match self.time(record, Key::Time)? {
+            None if record.rules.has(Key::Time) => Err("`time` has no value".into()),
+            time => Ok(time.unwrap_or(NO_TIME)),
+        }
+    }
+
+    /// Returns a time in nanoseconds; nothing if it is absent or means *never*.
+    fn time(&mut self, record: Record<'_>, key: Key) -> Result<Option<u64>, String> {
+        let json = self.evaluator.rule(record, key)?;
+        let (text, unit) = (unquoted(json), self.mapping.unit.unwrap_or(1));
+        let time = match text.parse::<u64>() {
+            Ok(moment::NEVER..) => return Ok(None),
+            Ok(whole) => whole.saturating_mul(unit),
+            Err(_) if json == "null" => return Ok(None),
+            Err(_) => match text.parse::<f64>() {
+                Ok(0.0..) if self.mapping.unit.is_none() => {
+                    return Err(format!("the time {json} needs a `unit` in the map"));
+                }
+                Ok(float @ 0.0..) => {
+                    moment::decimal(&text, unit).unwrap_or((float * unit as f64) as u64)
+                }
+                _ if text.is_empty() || moment::is_date(&text) => {
+                    return moment::nanoseconds(&parse(json)?, unit);
+                }
+                _ => return Err(unexpected(key, "a number or a date", json)),
+            },
+        };
+        if time >= moment::NEVER {
+            return Err(format!("the time {json} is too large for the map's `unit`"));
+        }
+        self.origin.assumed_unit = self.mapping.unit.is_none().then_some(1);
+        Ok(Some(time))
+    }
+}
+
+fn id_key(rules: &Rules) -> Key {
+    if rules.has(Key::Id) { Key::Id } else { Key::Client }
+}
+
+fn intern(tables: &mut ChunkTables, json: &str) -> Result<ValueId, String> {
+    match tables.value(json.as_bytes()) {
+        Some(value) => Ok(value),
+        None => Ok(tables.values.of(&parse(json)?)),
+    }
+}
+
+/// Numbers the clients. Small numbers stay, unless a name has taken them.
+#[derive(Default)]
+struct Clients {
+    numbers: FxHashMap<Box<str>, u32>,
+    /// The numbers that stayed, and the bound below which all are taken.
+    kept: FxHashSet<u32>,
+    next: u32,
+}
+
+impl Clients {
+    /// Each operation without a client has its own.
+    fn number(&mut self, client: &str) -> u32 {
+        if let Some(number) = self.numbers.get(client) {
+            return *number;
+        }
+        let own = client.parse().ok().filter(|number| (self.next..u32::MAX / 2).contains(number));
+        self.kept.extend(own);
+        let number = own.unwrap_or_else(|| self.unused());
+        self.numbers.extend((client != "null").then(|| (client.into(), number)));
+        number
+    }
+
+    fn unused(&mut self) -> u32 {
+        while self.kept.contains(&self.next) {
+            self.next += 1;
+        }
+        self.next += 1;
+        self.next - 1
+    }
+}

@@ -1,0 +1,243 @@
+//! Withholds a verdict that depends on how a file was read.
+//!
+//! Each submodule finds something that the reader ignored or assumed, and says what else it may
+//! mean. The history is then checked again with that meaning. No verdict ever comes from such an
+//! alternative: it can only make the check ask for a map.
+
+mod errors;
+mod flag;
+mod ignored;
+mod units;
+mod values;
+
+use std::path::Path;
+use std::time::Duration;
+
+use rustc_hash::{FxHashMap, FxHashSet};
+
+use self::ignored::Part;
+use super::evaluate::check_history;
+use super::{Judged, Settings};
+use crate::history::mapping::DRAFT_HINT;
+use crate::history::{Completion, History, Layout, Outcome, Reading, Rows, ValueId, is_read};
+use crate::models::{Model, own_name};
+use crate::text::describe_value;
+use crate::verdict::Verdict;
+
+/// Many unknown outcomes make a search slow, and asking for a map is better than waiting.
+const WEAKENED_TIME_MAX: Duration = Duration::from_secs(10);
+
+/// Fails with line and cause if another reading of the file changes the verdict. `rows` has the
+/// outputs as they were written.
+pub(super) fn rule_out(
+    history: &History,
+    rows: Option<&Rows>,
+    judged: &Judged,
+    settings: &Settings,
+) -> Result<(), String> {
+    let verdict = judged.judgement.checks[0].verdict;
+    // The harness has classified the operations of its own runs.
+    if history.phase("drive").is_some() {
+        return Ok(());
+    }
+    let case = Case::new(history, rows, (judged.model, verdict), settings);
+    if verdict == Verdict::Unknown {
+        let doubt = errors::doubts(&case).into_iter().find(|it| it.change == Change::Succeeded);
+        return doubt.map_or(Ok(()), |doubt| Err(format!("{}; {DRAFT_HINT}", doubt.cause)));
+    }
+    let parts = ignored::parts(&case);
+    let cause = values::missing(&case, &parts)
+        .or_else(|| match verdict {
+            Verdict::Valid => case.hidden_violation(&parts),
+            _ => case.false_violation(&parts),
+        })
+        .or_else(|| units::decisive(&case));
+    match cause {
+        Some(cause) if history.origin.is_mapped => Err(cause),
+        Some(cause) => Err(format!("{cause}; {DRAFT_HINT}")),
+        None => Ok(()),
+    }
+}
+
+/// A history with its verdict.
+struct Case<'a> {
+    history: &'a History,
+    rows: Option<&'a Rows>,
+    model: Model,
+    verdict: Verdict,
+    settings: &'a Settings,
+    /// The model's name for each function, and its kind.
+    functions: Vec<(String, Kind)>,
+    /// The values that updates write, if the meaning of fields was inferred.
+    written: FxHashSet<ValueId>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Read,
+    /// An update that a healthy server may refuse.
+    Conditional,
+    Update,
+}
+
+/// Another way in which an operation may have ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Change {
+    Succeeded,
+    Failed,
+    /// A read found nothing, or the state of the object forbade an update.
+    Negative,
+    Unknown,
+}
+
+/// Another reading of some operations.
+struct Doubt {
+    places: Vec<usize>,
+    change: Change,
+    /// What was ignored or assumed, with its line.
+    cause: String,
+}
+
+impl<'a> Case<'a> {
+    fn new(
+        history: &'a History,
+        rows: Option<&'a Rows>,
+        (model, verdict): (Model, Verdict),
+        settings: &'a Settings,
+    ) -> Self {
+        let functions = history.by_function((String::new(), Kind::Update), |f| {
+            let name = own_name(model, f).unwrap_or(f).to_lowercase();
+            let kind = match name.as_str() {
+                "cas" | "acquire" | "renew" | "txn" | "transfer" => Kind::Conditional,
+                name if is_read(name) => Kind::Read,
+                _ => Kind::Update,
+            };
+            (name, kind)
+        });
+        let mut written = FxHashSet::default();
+        let all = history.operations().iter().zip(history.recorded());
+        for (operation, recorded) in all.take_while(|_| history.origin.is_inferred) {
+            match &functions[operation.function as usize] {
+                (_, Kind::Read) => {}
+                (name, _) if name == "cas" => {
+                    written.extend(history.values().pair(operation.value).map(|it| it.1))
+                }
+                (name, _) if name == "acquire" => written.extend([recorded.argument]),
+                _ => written.extend([recorded.argument, operation.value]),
+            }
+        }
+        written.remove(&ValueId::NIL);
+        Self { history, rows, model, verdict, settings, functions, written }
+    }
+
+    /// Finds a reading that turns a pass into a violation.
+    fn hidden_violation(&self, parts: &[Part]) -> Option<String> {
+        let doubts = errors::doubts(self).into_iter().chain(errors::of_successes(self));
+        let doubts =
+            doubts.chain(ignored::doubts(self, parts)).chain(errors::in_responses(self, parts));
+        let mut doubts = doubts.filter(|doubt| doubt.change != Change::Unknown);
+        let is_decisive =
+            |doubt: &Doubt| self.is_reversed(&self.changed(std::slice::from_ref(doubt)));
+        doubts.find(is_decisive).map(|doubt| doubt.cause)
+    }
+
+    /// Finds out whether a violation needs a doubtful operation. All doubts apply at once, because
+    /// each may cause a violation of its own.
+    fn false_violation(&self, parts: &[Part]) -> Option<String> {
+        let mut doubts = values::doubts(self);
+        doubts.extend(errors::of_successes(self));
+        doubts.extend(ignored::doubts(self, parts));
+        let weakened = (!doubts.is_empty()).then(|| self.changed(&doubts));
+        if weakened.as_ref().is_some_and(|it| self.check(it, WEAKENED_TIME_MAX) != Verdict::Invalid)
+        {
+            let causes: Vec<_> =
+                doubts.into_iter().rev().take(3).map(|doubt| doubt.cause).collect();
+            return Some(causes.join("; "));
+        }
+        ignored::key(self, weakened.as_ref().unwrap_or(self.history), parts)
+    }
+
+    fn changed(&self, doubts: &[Doubt]) -> History {
+        let changes =
+            doubts.iter().flat_map(|it| it.places.iter().map(|place| (*place, it.change)));
+        let changes: FxHashMap<_, _> = changes.collect();
+        let mut other = self.history.clone();
+        let mut rows =
+            other.to_rows(Layout::default(), |place| (other.recorded()[place].response, true));
+        rows.forget_outcomes(|place| changes.contains_key(&place));
+        let names: Vec<_> = rows.functions().map(str::to_string).collect();
+        other.read_rows(&rows, &names, |_, place, row| {
+            let (argument, completion) = match changes.get(&place) {
+                None | Some(Change::Succeeded) => (row.input, Completion::Ok(row.output)),
+                Some(Change::Negative) if self.kind(place) == Kind::Read => {
+                    (ValueId::NIL, Completion::Ok(ValueId::NIL))
+                }
+                Some(Change::Negative) => (row.input, Completion::Mismatch),
+                Some(Change::Failed) => (row.input, Completion::Fail),
+                Some(Change::Unknown) => (row.input, Completion::Info),
+            };
+            Reading { argument, completion, unused: ValueId::NIL }
+        });
+        other
+    }
+
+    /// Whether another reading has the opposite verdict.
+    fn is_reversed(&self, other: &History) -> bool {
+        ![self.verdict, Verdict::Unknown].contains(&self.check(other, Duration::MAX))
+    }
+
+    fn check(&self, other: &History, time_max: Duration) -> Verdict {
+        let mut settings = self.settings.clone();
+        (settings.base.certify, settings.base.measure_power) = (false, false);
+        settings.base.limits.time = settings.limits.time.min(time_max);
+        let judged = check_history(other, Path::new(""), self.model, &settings);
+        judged.map_or(Verdict::Unknown, |judged| judged.judgement.checks[0].verdict)
+    }
+
+    /// Returns the reading of a possible refusal that is most likely to reverse the verdict.
+    fn refusal(&self) -> Change {
+        if self.verdict == Verdict::Valid { Change::Negative } else { Change::Unknown }
+    }
+
+    fn kind(&self, place: usize) -> Kind {
+        self.functions[self.history.operations()[place].function as usize].1
+    }
+
+    fn name(&self, place: usize) -> &str {
+        &self.functions[self.history.operations()[place].function as usize].0
+    }
+
+    fn value(&self, place: usize) -> ValueId {
+        self.history.operations()[place].value
+    }
+
+    fn is_ok(&self, place: usize) -> bool {
+        self.history.operations()[place].outcome == Outcome::Ok
+    }
+
+    /// Lists the successful operations of a kind.
+    fn successes(&self, kind: Kind) -> impl Iterator<Item = usize> + Clone {
+        (0..self.history.operations().len())
+            .filter(move |it| self.is_ok(*it) && self.kind(*it) == kind)
+    }
+
+    fn show(&self, value: ValueId) -> String {
+        describe_value(&self.history.values().json(value))
+    }
+
+    /// Builds a doubt about some operations, if there are any. `what` describes the first.
+    fn doubt(
+        &self,
+        places: Vec<usize>,
+        change: Change,
+        what: impl Fn(usize) -> String,
+    ) -> Option<Doubt> {
+        let first = *places.first()?;
+        let cause = format!(
+            "line {}: the verdict depends on {}",
+            self.history.view(first).line(),
+            what(first)
+        );
+        Some(Doubt { places, change, cause })
+    }
+}

@@ -1,0 +1,108 @@
+//! Values that the reader may not have found, or not have unwrapped.
+
+use std::mem::discriminant;
+
+use rustc_hash::FxHashSet;
+
+use super::ignored::Part;
+use super::{Case, Change, Doubt, Kind};
+use crate::history::status::Hint;
+use crate::history::wrapper::is_empty;
+use crate::history::{Shape, ValueId};
+use crate::models::{Model, implies_value};
+use crate::text::name;
+
+/// Says if no write has a value, or if the results of reads seem to be in an ignored field.
+pub(super) fn missing(case: &Case<'_>, parts: &[Part]) -> Option<String> {
+    let (history, origin) = (case.history, &case.history.origin);
+    let is_native = !origin.is_inferred && !origin.is_mapped;
+    if case.model.operations().is_empty() || (is_native && history.field_entries().next().is_none())
+    {
+        return None;
+    }
+    let needs_value = |place: &usize| {
+        matches!(case.name(*place), "write" | "put" | "append" | "add" | "enqueue" | "push")
+            && !implies_value(case.model, history.view(*place).f())
+    };
+    let writes = (0..history.operations().len()).filter(needs_value);
+    // Otherwise the writes may well write `null`.
+    let may_be_elsewhere = |first: &usize| {
+        origin.is_mapped
+            || history.field_entries().any(|(place, ..)| place == *first)
+            || history.operations().iter().all(|it| it.value == ValueId::NIL)
+    };
+    let first = first_if_all_null(case, writes).filter(|_| case.model != Model::Lease);
+    if let Some(first) = first.filter(may_be_elsewhere) {
+        let (line, f) = (history.view(first).line(), name(history.view(first).f()));
+        return Some(format!(
+            "line {line}: no {f} has a value (`argument`), so nothing can be compared"
+        ));
+    }
+    let line = history.view(first_if_all_null(case, case.successes(Kind::Read))?).line();
+    let part = parts.iter().find(|part| may_hold_results(case, part))?;
+    Some(format!(
+        "line {line}: no read has a `result`, but the ignored `{}` may hold it",
+        part.name
+    ))
+}
+
+fn first_if_all_null(
+    case: &Case<'_>,
+    mut places: impl Iterator<Item = usize> + Clone,
+) -> Option<usize> {
+    places.clone().next().filter(|_| places.all(|place| case.value(place) == ValueId::NIL))
+}
+
+/// Whether only reads have a part, and it can be what they read.
+fn may_hold_results(case: &Case<'_>, part: &Part) -> bool {
+    let values = case.history.values();
+    let mut filled = part.entries.iter().filter(|it| !is_empty(values, it.1));
+    let is_result = |value| match values.shape(value) {
+        Shape::Bool(_) | Shape::Text(_) => case.written.contains(&value),
+        _ => true,
+    };
+    filled.clone().any(|it| is_result(it.1)) && filled.all(|it| case.kind(it.0) != Kind::Update)
+}
+
+/// Doubts results that nothing wrote, if they may be wrappers, errors, or stand for no value.
+pub(super) fn doubts(case: &Case<'_>) -> Vec<Doubt> {
+    use Model::{BoundedStaleness, CasRegister, Kv, Queue, Register, Stack};
+    let returns_written =
+        matches!(case.model, Register | CasRegister | Kv | Queue | Stack | BoundedStaleness);
+    if !returns_written || case.written.is_empty() {
+        return Vec::new();
+    }
+    let values = case.history.values();
+    let type_of = |value: ValueId| discriminant(&values.shape(value));
+    let types: FxHashSet<_> = case.written.iter().copied().map(type_of).collect();
+    let reads = case.successes(Kind::Read).filter(|place| case.value(*place) != ValueId::NIL);
+    let are_wrapped = !reads.clone().any(|place| types.contains(&type_of(case.value(place))));
+    let has_nulls = case.successes(Kind::Read).any(|place| case.value(place) == ValueId::NIL);
+    let has_structures = case.written.iter().all(|value| !value.is_scalar());
+    let spelled = case.written.iter().filter(|_| are_wrapped).map(|it| values.words(*it));
+    let spelled: FxHashSet<_> = spelled.collect();
+    // Such as "1" for 1, or a part of a written map.
+    let is_recoded = |value: ValueId| {
+        !value.is_scalar() || has_structures || spelled.contains(&values.words(value))
+    };
+    let change = |value: ValueId| match values.shape(value) {
+        _ if case.written.contains(&value) => None,
+        Shape::Text("") | Shape::Integer(-1) if !has_nulls && types.len() == 1 => {
+            Some(Change::Negative)
+        }
+        Shape::Text(text) if Hint::of(text) == Some(Hint::Absent) => Some(Change::Negative),
+        Shape::Text(text) if Hint::of(text).is_some() => Some(Change::Unknown),
+        Shape::Map(_) if !types.contains(&type_of(value)) => Some(Change::Unknown),
+        _ => (are_wrapped && is_recoded(value)).then_some(Change::Unknown),
+    };
+    let doubt = |wanted| {
+        let places = reads.clone().filter(|it| change(case.value(*it)) == Some(wanted)).collect();
+        case.doubt(places, wanted, |place| {
+            format!(
+                "what the result {} means, which is unlike the written values",
+                case.show(case.value(place))
+            )
+        })
+    };
+    [Change::Negative, Change::Unknown].into_iter().filter_map(doubt).collect()
+}

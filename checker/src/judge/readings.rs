@@ -1,0 +1,49 @@
+//! Shows how the lines of a file in no native format were read.
+
+use std::mem::discriminant;
+
+use rustc_hash::FxHashSet;
+
+use crate::history::{History, Recorded, ValueId, is_read};
+use crate::text::{describe_interval, describe_value, name};
+
+const SAMPLES_MAX: usize = 16;
+
+/// Describes the first operation of each shape: its function, outcome and types of values.
+pub(super) fn samples(history: &History) -> Vec<String> {
+    if !history.origin.is_inferred && !history.origin.is_mapped {
+        return Vec::new();
+    }
+    let mut shapes = FxHashSet::default();
+    let mut firsts = (0..history.operations().len()).filter(|place| {
+        let (operation, recorded) = (history.operations()[*place], history.recorded()[*place]);
+        let types = [operation.key, recorded.argument, recorded.response]
+            .map(|value| discriminant(&history.values().shape(value)));
+        shapes.insert((operation.function, operation.outcome as u8, types))
+    });
+    let mut lines: Vec<_> =
+        firsts.by_ref().take(SAMPLES_MAX).map(|it| describe(history, it)).collect();
+    lines.extend(
+        Some(firsts.count()).filter(|more| *more > 0).map(|more| format!("and {more} more")),
+    );
+    lines
+}
+
+/// Describes an operation in the terms of a map.
+fn describe(history: &History, place: usize) -> String {
+    let (view, Recorded { argument, response }) = (history.view(place), history.recorded()[place]);
+    let mut text = format!("line {}: {}", view.line(), name(view.f()));
+    let is_repeated =
+        !is_read(&view.f().to_lowercase()) && history.values().same(argument, response);
+    let result = if is_repeated { ValueId::NIL } else { response };
+    for (label, value) in
+        [("key", view.operation().key), ("argument", argument), ("result", result)]
+    {
+        if value != ValueId::NIL {
+            text += &format!(", {label} {}", describe_value(&history.values().json(value)));
+        }
+    }
+    let error = view.error().map(|error| format!(" ({})", name(error))).unwrap_or_default();
+    let (outcome, process) = (view.outcome().name(), view.process());
+    format!("{text}, {outcome}{error}, process {process}, {}", describe_interval(view))
+}

@@ -1,0 +1,177 @@
+//! Home-made recorders: a verdict is given only if it does not depend on a guess.
+
+use checker::verdict::Verdict::{Invalid, Unknown, Valid};
+
+use crate::inputs::{check, check_rejected, edn, table};
+
+const LEASE: [&str; 2] = ["lease", r#"{"ttl":2000000000}"#];
+
+/// Writes operations that follow one another, from their fields with `'` for quotes.
+fn json(operations: &[&str]) -> String {
+    let line = |(fields, at): (&&str, u64)| format!("{{'start':{at}0,'end':{at}5,{fields}}}\n");
+    operations.iter().zip(1..).map(line).collect::<String>().replace('\'', "\"")
+}
+
+/// Writes 7 and 5, swaps 7 or 5 for 6 with a response, and reads.
+fn swap(old: u64, response: &str, read: u64) -> String {
+    let (cas, get) =
+        (format!("'op':'cas','value':[{old},6],{response}"), format!("'op':'get','output':{read}"));
+    json(&["'op':'put','value':7", "'op':'put','value':5", &cas, &get])
+}
+
+#[test]
+fn possible_refusal_of_a_cas_is_not_taken_for_a_success() {
+    for response in [
+        "'output':{'swapped':false}",
+        "'output':{'ok':true,'applied':false}",
+        "'output':{'rows':0}",
+        "'output':'REJECTED'",
+        "'did':false",
+        "'code':409",
+    ] {
+        check_rejected(&swap(7, response, 5), &[], "line 3: the verdict depends on the ignored");
+        check_rejected(&swap(5, response, 6), &[], "--draft-map");
+        check(&swap(5, response, 7), &[], Invalid);
+    }
+    check_rejected(&swap(7, "'output':5", 5), &[], "`output`");
+}
+
+#[test]
+fn harmless_parts_leave_the_verdict() {
+    for response in [
+        "'output':{'swapped':true,'revision':7}",
+        "'output':{'ok':true,'found':false,'value':''}",
+        "'output':{'revision':12}",
+        "'output':'OK','timed_out':false",
+    ] {
+        check(&swap(5, response, 6), &[], Valid);
+        check(&swap(5, response, 5), &[], Invalid);
+    }
+}
+
+#[test]
+fn placeholder_or_wrapper_is_not_taken_for_a_result() {
+    for response in
+        ["{'value':0,'found':false}", "0,'present':false", "'NOT_FOUND'", "{'data':null}"]
+    {
+        let history = json(&[&format!("'op':'get','output':{response}"), "'op':'put','value':1"]);
+        check_rejected(&history, &[], "line 1: the verdict depends on");
+    }
+    check(
+        &json(&["'op':'put','value':1", "'op':'get','output':{'value':0,'found':false}"]),
+        &[],
+        Invalid,
+    );
+}
+
+#[test]
+fn status_that_may_hide_a_violation_is_rejected() {
+    let history = |last| table("op,value,status", &["put,1,200", "get,1,200", last]);
+    for last in ["get,,404", "get,,gone", "get,9,committed", "cas,\"[1,2]\",412"] {
+        check_rejected(&history(last), &[], "line 4: the verdict depends on whether");
+    }
+    for last in ["get,,503", "get,,pending", "cas,\"[3,2]\",412", "put,2,whatever"] {
+        check(&history(last), &[], Valid);
+    }
+    let native = |error| {
+        edn(&[
+            "0 0 write 1 ok 1",
+            &format!("0 0 cas [1,2] fail nil :error {error}"),
+            "0 0 read nil ok 1",
+        ])
+    };
+    check_rejected(&native(":CasMismatch"), &[], "CasMismatch");
+    check(&native(":rolled-back"), &[], Valid);
+}
+
+#[test]
+fn values_keys_and_timeouts_in_unknown_columns_are_asked_for() {
+    check_rejected(&table("op,data", &["write,1", "read,2"]), &[], "no write has a value");
+    check_rejected(&table("op,value,saw", &["write,1,", "read,,1"]), &[], "`saw`");
+    check_rejected(&table("op,value,path", &["write,1,a", "write,2,b", "read,1,a"]), &[], "`path`");
+    check(&table("op,value,zone", &["write,1,a", "write,2,a", "read,1,b"]), &[], Invalid);
+    let lost = table("op,value,acked", &["write,1,true", "write,2,false", "read,1,true"]);
+    check_rejected(&lost, &[], "`acked`");
+}
+
+#[test]
+fn implausible_unit_is_rejected_only_where_it_decides() {
+    let history = |first: u64, gap: u64| {
+        let row = |owner, start: u64| format!("acquire,{owner},{start},{}\n", start + 10);
+        format!("op,value,start,end\n{}{}", row("a", first), row("b", first + gap))
+    };
+    check_rejected(&history(1_772_359_200_000, 5_000), &LEASE, "may be milliseconds");
+    check_rejected(&history(0, 5_000), &LEASE, "may be milliseconds");
+    check(&history(1_772_359_200_000, 500), &LEASE, Invalid);
+    check(&history(0, 5_000).replace("start", "start_ns"), &LEASE, Invalid);
+}
+
+#[test]
+fn lease_doubts_a_returned_holder_and_falling_string_tokens() {
+    check(&table("op,value,output", &["acquire,a,a", "acquire,b,a"]), &LEASE, Unknown);
+    check(&table("op,value,output", &["acquire,a,a", "acquire,b,b"]), &LEASE, Invalid);
+    let tokens = |last| table("op,value,output", &["acquire,a,t-09", "release,a,", last]);
+    check(&tokens("acquire,b,t-08"), &LEASE, Unknown);
+    check(&tokens("acquire,b,t-10"), &LEASE, Valid);
+}
+
+#[test]
+fn operation_without_an_end_may_take_effect() {
+    for end in ["", r#","end":0"#, r#","end":null,"outcome":"lost""#] {
+        let open = format!("{{\"op\":\"put\",\"value\":1,\"start\":1{end}}}\n");
+        check(&(open + &json(&["'op':'get'", "'op':'get','output':1"])), &[], Valid);
+    }
+    check_rejected(r#"{"op":"put","value":1,"start":1,"t1":2}"#, &[], "--field end_ms=");
+}
+
+#[test]
+fn request_may_be_nested_and_a_cas_in_two_fields() {
+    let nested = json(&[
+        "'request':{'verb':'write','key':'a','value':1}",
+        "'request':{'verb':'cas','key':'a','expect':1,'value':2}",
+        "'request':{'verb':'write','key':'b','value':3}",
+        "'request':{'verb':'read','key':'a'},'response':2",
+    ]);
+    let readings = check(&nested, &["op=request.verb"], Valid).readings;
+    assert_eq!(readings.len(), 3);
+    assert!(readings[2].starts_with("line 4: read, key \"a\", result 2, ok"), "{readings:?}");
+    check_rejected(
+        &"{\"p\":0,\"type\":\"invoke\",\"f\":\"read\"}\n".repeat(2),
+        &[],
+        "--field client=",
+    );
+}
+
+#[test]
+fn error_of_several_lines_hides_no_operation() {
+    let history = "0\t:invoke\t:read\tnil\n0\t:fail\t:read\tnil\t[:down {\n  node: 1\n}]\n\
+                   1\t:invoke\t:read\tnil\n1\t:ok\t:read\t7\n";
+    check(history, &[], Invalid);
+    check_rejected(&history.replace("1\t:invoke", "x\t:invoke"), &[], "line 5");
+}
+
+#[test]
+fn counter_reads_null_as_zero() {
+    check(&table("op,value", &["read,", "add,2", "add,3", "read,5"]), &[], Valid);
+    check(&table("op,value", &["add,2", "add,3", "read,"]), &[], Invalid);
+}
+
+#[test]
+fn field_that_behaves_like_a_status_is_asked_for() {
+    let history = |read| {
+        table(
+            "op,value,x",
+            &["put,1,3", "put,1,3", "put,2,8", read, "get,1,3", "get,1,3", "get,1,3"],
+        )
+    };
+    check_rejected(&history("get,1,3"), &[], "`x`, which is 8");
+    check(&history("get,1,8"), &[], Invalid);
+}
+
+#[test]
+fn response_that_contradicts_its_outcome_is_asked_for() {
+    check_rejected(&swap(7, "'status':200,'error':'nope'", 5), &[], "despite the error");
+    check_rejected(&swap(5, "'output':{'err':'nope'}", 5), &[], "`output.err`");
+    let put = "'op':'put','value':1,'output':{'ok':false}";
+    check_rejected(&json(&[put, "'op':'get'", "'op':'get','output':1"]), &[], "does not use");
+}

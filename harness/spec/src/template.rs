@@ -7,7 +7,9 @@ mod data;
 mod depth;
 mod equality;
 mod language;
+pub mod map_file;
 mod scope;
+mod term;
 mod tokens;
 
 use std::collections::{BTreeSet, HashSet};

@@ -4,11 +4,12 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use checker::history::mapping::{self, DRAFT_HINT};
 use checker::input::located;
 use checker::judge::{JudgeOptions, Judged, Limits, Settings};
 use checker::models::Family;
 use checker::transactions::Drawing;
-use checker::verdict::Judgement;
+use checker::verdict::{ExitCode, Judgement};
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::output_file;
@@ -29,6 +30,9 @@ pub(super) struct CheckArguments {
     path: PathBuf,
     #[command(flatten)]
     judging: JudgeArguments,
+    /// Print a draft of a file for --map, and check nothing
+    #[arg(long, conflicts_with_all = ["map", "fields", "follow", "json", "certificate", "report"])]
+    draft_map: bool,
     /// Write a certificate of the verdict to this file (docs/certificates.md)
     #[arg(long, value_name = "FILE")]
     certificate: Option<PathBuf>,
@@ -89,7 +93,8 @@ fn contradiction(arguments: &CheckArguments) -> Option<String> {
     }
     if arguments.follow && arguments.judging.fields.are_given() {
         return Some(
-            "--follow reads Faultline's own JSON lines only, so it takes no --field".into(),
+            "--follow reads Faultline's own JSON lines only, so it takes no --field or --map"
+                .into(),
         );
     }
     if report.is_some() && !(path.is_dir() || located(path).is_file()) {
@@ -106,6 +111,11 @@ fn contradiction(arguments: &CheckArguments) -> Option<String> {
 pub(super) fn check(arguments: &CheckArguments) -> Exit {
     if let Some(reason) = contradiction(arguments) {
         return Err(usage(reason));
+    }
+    if arguments.draft_map {
+        let draft = mapping::draft(&arguments.path, &arguments.input_limits.limits());
+        out!("{}", draft.map_err(usage)?.trim_end());
+        return Ok(ExitCode::Valid);
     }
     let mut settings = arguments.judging.settings().map_err(usage_in_lines)?;
     settings.base = JudgeOptions {
@@ -127,7 +137,14 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         return Ok(judgement.verdict.into());
     }
     // Input that cannot be read is malformed.
-    let analysis = objects::analyze(&arguments.path, &settings).map_err(usage)?;
+    let analysis = objects::analyze(&arguments.path, &settings)
+        .map_err(|error| usage(with_hint(arguments, error.to_string())))?;
+    if !analysis.readings.is_empty() {
+        let lines = analysis.readings.join("\n  ");
+        arguments
+            .output
+            .announce(&format!("one line of each shape was read as follows\n  {lines}"));
+    }
     let judged = &analysis.judged;
     if judged.judgement.operations.is_empty() {
         let path = arguments.path.display();
@@ -145,6 +162,15 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
     write_beside(arguments, &settings, judged)
+}
+
+/// Offers a draft for a file in no native format.
+fn with_hint(arguments: &CheckArguments, error: String) -> String {
+    let helps = !arguments.judging.fields.has_map()
+        && !error.contains(DRAFT_HINT)
+        && error.contains(": line ")
+        && mapping::may_need_map(&arguments.path, &arguments.input_limits.limits());
+    if helps { format!("{error}; {DRAFT_HINT}") } else { error }
 }
 
 /// Writes the report, the drawings and the certificate if they were requested.

@@ -14,7 +14,7 @@ use faultline_results::export;
 
 use super::field_arguments::FieldArguments;
 use super::input_limits::InputLimitArguments;
-use super::{Exit, usage};
+use super::{Exit, usage, usage_in_lines};
 
 /// Arguments of a conversion.
 #[derive(Debug, Args)]
@@ -83,7 +83,7 @@ pub(super) fn convert(arguments: &ConvertArguments) -> Exit {
         false => arguments.input.clone(),
     };
     let mut options =
-        arguments.fields.read_options(arguments.input_limits.limits()).map_err(usage)?;
+        arguments.fields.read_options(arguments.input_limits.limits()).map_err(usage_in_lines)?;
     options.tuples = match arguments.pairs {
         None => Tuples::Detect,
         Some(Pairs::Keys) => Tuples::Keys,

@@ -1,8 +1,11 @@
 //! The names that a history file has for its fields.
 
+use std::path::PathBuf;
+
 use checker::history::{FieldMap, ReadOptions};
 use checker::input::InputLimits;
 use clap::Args;
+use faultline_spec::template::map_file;
 
 /// Says which field has which meaning.
 #[derive(Clone, Debug, Args)]
@@ -11,14 +14,24 @@ pub(super) struct FieldArguments {
     /// repeatable
     #[arg(long = "field", value_name = "MEANING=NAME")]
     fields: Vec<String>,
+    /// YAML file that says what the records of the history mean (docs/histories.md)
+    #[arg(long, value_name = "FILE", conflicts_with = "fields")]
+    map: Option<PathBuf>,
 }
 
 impl FieldArguments {
     pub(super) fn are_given(&self) -> bool {
-        !self.fields.is_empty()
+        !self.fields.is_empty() || self.has_map()
+    }
+
+    pub(super) fn has_map(&self) -> bool {
+        self.map.is_some()
     }
 
     pub(super) fn map(&self) -> Result<FieldMap, String> {
+        if let Some(path) = &self.map {
+            return map_file::load(path).map(FieldMap::from);
+        }
         let mut map = FieldMap::default();
         for text in &self.fields {
             map.add(text).map_err(|reason| format!("--field {text}: {reason}"))?;

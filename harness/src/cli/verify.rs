@@ -58,7 +58,7 @@ pub(super) fn verify(arguments: &VerifyArguments) -> Exit {
     if path.is_dir() {
         path.push("history.jsonl");
     }
-    let options = arguments.fields.read_options(limits).map_err(usage)?;
+    let options = arguments.fields.read_options(limits).map_err(super::usage_in_lines)?;
     let history = History::read_as(&path, &options).map_err(usage)?;
     let file = Fingerprint::of(&path)
         .map_err(|error| usage(format!("cannot read {}: {error}", path.display())))?;

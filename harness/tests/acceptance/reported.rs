@@ -70,6 +70,23 @@ fn fields_are_mapped_for_every_command_that_reads_a_history() {
 }
 
 #[test]
+fn edited_draft_serves_every_command_that_reads_a_history() {
+    let place = Place::new();
+    place.file("h.csv", "op,data,start,end\nwrite,1,0,1\nwrite,2,2,3\nread,1,4,5\n");
+    check(&place, &["check", "h.csv"], 2, &["no write has a value", "--draft-map"]);
+    let draft = text(&place.output(&["check", "h.csv", "--draft-map"]));
+    let (decided, _) = draft.split_once("undecided:").unwrap();
+    place.file("m.yaml", &format!("{decided}argument: data\nresult: data\n"));
+    let with = |command: &[&'static str]| [command, &["--map", "m.yaml"]].concat();
+    let expected = ["line 2: write, argument 1, ok", "stale read"];
+    check(&place, &with(&["check", "h.csv", "--certificate", "c.json"]), 1, &expected);
+    check(&place, &with(&["verify", "c.json", "h.csv"]), 0, &["proved: invalid"]);
+    check(&place, &with(&["report", "h.csv", "--out", "h.html"]), 0, &[]);
+    check(&place, &with(&["convert", "h.csv", "--output", "h.jsonl"]), 0, &[]);
+    check(&place, &["check", "h.jsonl"], 1, &["stale read"]);
+}
+
+#[test]
 fn unused_fields_and_options_are_named_and_notices_can_be_skipped() {
     let place = Place::new();
     place.file("h.csv", "op,value,start,end,shard\nwrite,1,0,1,a\nwrite,2,2,3,a\nread,2,4,5,b\n");

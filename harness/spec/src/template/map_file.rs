@@ -1,0 +1,181 @@
+//! Map files, which say what the records of a history mean (`--map`).
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::path::Path;
+
+use checker::history::mapping::{Key, Mapping, Rules};
+use serde::de::{Error, IgnoredAny, MapAccess, Visitor};
+use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+
+use super::{hint, term};
+use crate::yaml;
+
+/// The keys that are no expressions.
+const SETTINGS: [&str; 4] = ["records", "unit", "fields", "operations"];
+
+/// Loads a map file. An error names the file, and the position if there is one.
+pub fn load(path: &Path) -> Result<Mapping, String> {
+    parse(path, &yaml::read(path, "map file").map_err(|wrong| wrong.to_string())?)
+}
+
+fn parse(path: &Path, text: &str) -> Result<Mapping, String> {
+    let (file, _): (Section, _) = yaml::parse(path, text).map_err(|wrong| wrong.to_string())?;
+    file.mapping().map_err(|reason| format!("{}: {reason}", path.display()))
+}
+
+/// The whole file, or the rules of one operation.
+#[derive(Default)]
+struct Section {
+    rules: Vec<(Key, Source)>,
+    fields: BTreeMap<String, Source>,
+    records: Option<String>,
+    unit: Option<Unit>,
+    operations: BTreeMap<String, Self>,
+    is_draft: bool,
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Unit {
+    Ns = 1,
+    Us = 1_000,
+    Ms = 1_000_000,
+    S = 1_000_000_000,
+}
+
+/// A well-formed expression.
+struct Source(String);
+
+impl Section {
+    fn mapping(&self) -> Result<Mapping, String> {
+        if self.is_draft {
+            return Err(
+                "this draft is unfinished: use the fields under `undecided` that can change \
+                        the verdict, then delete that section"
+                    .into(),
+            );
+        }
+        let mut mapping = Mapping::default();
+        mapping.unit = self.unit.map(|unit| unit as u64);
+        if let Some(records) = &self.records {
+            mapping.records =
+                term::whole_path(records).ok_or("`records` must be a path, such as `run.ops`")?;
+        }
+        mapping.rules = self.added_to(Rules::default(), &mut mapping)?;
+        for (name, section) in &self.operations {
+            let rules = section
+                .check_is_local()
+                .and_then(|()| section.added_to(mapping.rules.inherit(), &mut mapping));
+            let rules = rules.map_err(|reason| format!("operation `{name}`: {reason}"))?;
+            mapping.operations.push((name.clone(), rules));
+        }
+        Ok(mapping)
+    }
+
+    fn added_to(&self, mut rules: Rules, mapping: &mut Mapping) -> Result<Rules, String> {
+        for (key, Source(source)) in &self.rules {
+            rules.set(*key, term::compile(source, mapping)?);
+        }
+        for (name, Source(source)) in &self.fields {
+            rules.fields.insert(name.clone(), term::compile(source, mapping)?);
+        }
+        objection(&rules).map_or(Ok(rules), |reason| Err(reason.into()))
+    }
+
+    /// Rejects the keys that apply before the operation of a record is known.
+    fn check_is_local(&self) -> Result<(), String> {
+        let is_global = |key| matches!(key, Key::Where | Key::Invocation | Key::Id | Key::Client);
+        let rules = self.rules.iter().map(|(key, _)| (key.name(), is_global(*key)));
+        let mut keys = rules.chain([
+            ("records", self.records.is_some()),
+            ("unit", self.unit.is_some()),
+            ("operations", !self.operations.is_empty()),
+            ("undecided", self.is_draft),
+        ]);
+        keys.find(|key| key.1)
+            .map_or(Ok(()), |(key, _)| Err(format!("`{key}` belongs at the top level")))
+    }
+}
+
+/// Says which rule is missing, or would have no effect.
+fn objection(rules: &Rules) -> Option<&'static str> {
+    let any = |keys: &[Key]| keys.iter().any(|key| rules.has(*key));
+    Some(match rules.has(Key::Invocation) {
+        _ if !rules.has(Key::Op) => "`op` is missing",
+        true if any(&[Key::Start, Key::End, Key::Duration]) => {
+            "with `invocation`, each record has one `time`, and no `start`, `end` or `duration`"
+        }
+        true if !any(&[Key::Id, Key::Client]) => "`invocation` needs `id` or `client`",
+        false if any(&[Key::Id, Key::Time]) => "`id` and `time` need `invocation`",
+        false if !rules.has(Key::Start) || !any(&[Key::End, Key::Duration]) => {
+            "give `start` with `end` or `duration`, or `invocation` if an operation has two records"
+        }
+        _ => return None,
+    })
+}
+
+impl<'de> Deserialize<'de> for Section {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(Self::default())
+    }
+}
+
+impl<'de> Visitor<'de> for Section {
+    type Value = Self;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("keys with expressions, such as `op: request.verb`")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<Self, A::Error> {
+        while let Some(name) = map.next_key::<String>()? {
+            match (name.as_str(), name.parse()) {
+                (_, Ok(key)) => self.rules.push((key, map.next_value()?)),
+                ("records", _) => self.records = Some(map.next_value()?),
+                ("unit", _) => self.unit = Some(map.next_value()?),
+                ("fields", _) => self.fields = map.next_value()?,
+                ("operations", _) => self.operations = map.next_value()?,
+                ("undecided", _) => self.is_draft = map.next_value().map(|IgnoredAny| true)?,
+                _ => {
+                    let names = [Key::NAMES, &SETTINGS].concat();
+                    let (all, hint) = (names.join(", "), hint(&name, &names));
+                    return Err(A::Error::custom(format!(
+                        "`{name}` is none of the keys {all}{hint}"
+                    )));
+                }
+            }
+        }
+        Ok(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for Source {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let source = expression(&Value::deserialize(deserializer)?);
+        // An error has its position only here.
+        term::compile(&source, &mut Mapping::default()).map_err(D::Error::custom)?;
+        Ok(Self(source))
+    }
+}
+
+/// Joins a list or a map of expressions to one, so that `[old, new]` needs no quotes.
+fn expression(value: &Value) -> String {
+    let entry =
+        |(name, value): (&String, _)| format!("{}: {}", Value::from(&**name), expression(value));
+    match value {
+        Value::Null => "none".into(),
+        Value::String(source) => source.clone(),
+        Value::Array(all) => {
+            format!("[{}]", all.iter().map(expression).collect::<Vec<_>>().join(", "))
+        }
+        Value::Object(all) => {
+            format!("{{ {} }}", all.iter().map(entry).collect::<Vec<_>>().join(", "))
+        }
+        constant => constant.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests;

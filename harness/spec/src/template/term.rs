@@ -1,0 +1,189 @@
+//! Compiles an expression over a record of a history to a term of the checker.
+//!
+//! The template engine is too slow to run several times for each of a million records. So fields,
+//! lists and conditionals become terms of their own. The engine computes the rest from the fields
+//! that it uses, and the checker caches that.
+
+use std::sync::{Arc, LazyLock};
+
+use checker::history::mapping::{Mapping, Term};
+use minijinja::value::Value as Item;
+use minijinja::{Environment, context};
+use serde_json::Value;
+
+use super::data::DATA_ENVIRONMENT;
+use super::tokens::{Token, tokens};
+use super::{Expression, about, check_filters, depth, describe, equality, to_item, to_json};
+
+/// The name of the whole record, for fields whose names are no identifiers.
+const RECORD: &str = "record";
+
+/// An absent field is `none`, because recorders omit fields and write `null` interchangeably.
+static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
+    let is_absent = |value: &Item| value.is_none() || value.is_undefined();
+    let mut environment = DATA_ENVIRONMENT.clone();
+    environment.add_test("undefined", is_absent);
+    environment.add_test("defined", move |value: &Item| !is_absent(value));
+    for name in ["default", "d"] {
+        environment.add_filter(
+            name,
+            move |value: Item, other: Item| if is_absent(&value) { other } else { value },
+        );
+    }
+    environment
+});
+
+/// Compiles an expression, and registers its fields in the mapping.
+pub(super) fn compile(source: &str, mapping: &mut Mapping) -> Result<Term, String> {
+    depth::check_expression(source).map_err(|reason| about("expression", source, &reason))?;
+    let names = parse(source, source.into())?.compiled.undeclared_variables(false);
+    check_filters(&ENVIRONMENT, source, source)?;
+    let names = names.iter().map(String::as_str).collect();
+    Compiler { source, names, mapping }.term(&tokens(source).collect::<Vec<_>>())
+}
+
+/// Returns the path that an expression is; nothing if it computes anything.
+pub(super) fn whole_path(source: &str) -> Option<Vec<String>> {
+    let tokens: Vec<_> = tokens(source).collect();
+    path(&tokens).filter(|(_, rest)| rest.is_empty()).map(|(path, _)| path)
+}
+
+struct Compiler<'a> {
+    source: &'a str,
+    /// The variables of the expression.
+    names: Vec<&'a str>,
+    mapping: &'a mut Mapping,
+}
+
+impl Compiler<'_> {
+    fn term(&mut self, tokens: &[Token<'_>]) -> Result<Term, String> {
+        let outer = outer(tokens);
+        let find = |word| outer.iter().copied().find(|at| is_word(tokens, *at, word));
+        let is_group = outer.len() == 1 && tokens.len() > 2;
+        let inside = tokens.get(1..tokens.len().saturating_sub(1)).unwrap_or_default();
+        if let (Some(condition), Some(otherwise)) = (find("if"), find("else"))
+            && !outer
+                .iter()
+                .any(|at| (condition + 1..otherwise).contains(at) && is_word(tokens, *at, "if"))
+        {
+            let parts =
+                [&tokens[condition + 1..otherwise], &tokens[..condition], &tokens[otherwise + 1..]];
+            let [condition, then, otherwise] = parts.map(|part| self.term(part));
+            Ok(Term::If(Box::new([condition?, then?, otherwise?])))
+        } else if is_group && tokens[0].text == "[" {
+            elements(inside).map(|it| self.term(it)).collect::<Result<_, _>>().map(Term::List)
+        } else if is_group
+            && tokens[0].text == "("
+            && elements(inside).all(|it| it.len() == inside.len())
+        {
+            self.term(inside)
+        } else {
+            self.call(tokens)
+        }
+    }
+
+    /// Replaces the fields of an expression by the elements of a list of arguments.
+    fn call(&mut self, tokens: &[Token<'_>]) -> Result<Term, String> {
+        let (mut code, mut arguments) = (String::new(), Vec::new());
+        let (mut at, mut copied) = (0, tokens.first().map_or(0, |first| first.start));
+        while at < tokens.len() {
+            let Some((path, rest)) = path(&tokens[at..]).filter(|_| self.is_variable(tokens, at))
+            else {
+                at += 1;
+                continue;
+            };
+            let next: Vec<_> = rest.iter().take(6).map(|token| token.text).collect();
+            let field = self.mapping.field(path, allows_absence(&next));
+            if at == 0 && matches!(next[..], [] | ["|", "default", "(", "none", ")"]) {
+                return Ok(field);
+            }
+            code +=
+                &format!("{}fields[{}]", &self.source[copied..tokens[at].start], arguments.len());
+            arguments.push(field);
+            at = tokens.len() - rest.len();
+            copied = tokens[at - 1].range().end;
+        }
+        code += &self.source[copied..tokens.last().map_or(0, |last| last.range().end)];
+        let expression = parse(self.source, equality::rewritten(&code))?;
+        if arguments.is_empty() {
+            return Ok(Term::Constant(evaluate(&expression, &[])?.to_string()));
+        }
+        Ok(self.mapping.call(arguments, Arc::new(move |fields| evaluate(&expression, fields))))
+    }
+
+    /// Whether a token is a variable, and not an attribute, a filter, a test or a function.
+    fn is_variable(&self, tokens: &[Token<'_>], at: usize) -> bool {
+        let before = |back: usize| at.checked_sub(back).map_or("", |at| tokens[at].text);
+        self.names.contains(&tokens[at].text)
+            && !matches!((before(2), before(1)), (_, "." | "|" | "is") | ("is", "not"))
+            && !tokens.get(at + 1).is_some_and(|next| matches!(next.text, "(" | "="))
+    }
+}
+
+/// Compiles `code`. Messages show `source`.
+fn parse(source: &str, code: String) -> Result<Expression, String> {
+    let compiled = ENVIRONMENT.compile_expression_owned(code);
+    let compiled = compiled.map_err(|error| describe("expression", source, &error, None))?;
+    Ok(Expression { source: source.into(), compiled: Arc::new(compiled) })
+}
+
+fn evaluate(expression: &Expression, fields: &[Value]) -> Result<Value, String> {
+    let fields = Item::from(fields.iter().map(to_item).collect::<Vec<_>>());
+    to_json(&expression.value(&context! { fields })?).map_err(|error| error.to_string())
+}
+
+/// Whether the tokens after a field provide for its absence.
+fn allows_absence(next: &[&str]) -> bool {
+    matches!(
+        next,
+        ["|", "default" | "d", ..]
+            | ["is", "defined" | "undefined", ..]
+            | ["is", "not", "defined", ..]
+    )
+}
+
+/// Splits off a leading path such as `a.b[0]['c d']`.
+fn path<'t, 's>(tokens: &'t [Token<'s>]) -> Option<(Vec<String>, &'t [Token<'s>])> {
+    let (first, mut rest) = tokens.split_first()?;
+    let mut path = Vec::from_iter((first.text != RECORD).then(|| first.text.to_string()));
+    loop {
+        let (name, length) = match rest.iter().take(3).map(|it| it.text).collect::<Vec<_>>()[..] {
+            [".", _, "("] => break,
+            [".", name, ..] => (name.to_string(), 2),
+            ["[", index, "]"] if let Some(name) = literal(index) => (name, 3),
+            _ => break,
+        };
+        path.push(name);
+        rest = &rest[length..];
+    }
+    Some((path, rest))
+}
+
+/// Returns the content of a string or an integer.
+fn literal(token: &str) -> Option<String> {
+    let is_literal = token.starts_with(|it: char| it.is_ascii_digit() || it == '"' || it == '\'');
+    let expression = parse(token, token.into()).ok().filter(|_| is_literal)?;
+    Some(expression.value(&context! {}).ok()?.to_string())
+}
+
+/// Lists the positions of the tokens outside of brackets, and of each opening bracket.
+fn outer(tokens: &[Token<'_>]) -> Vec<usize> {
+    let mut open = 0;
+    let is_outer = |at: &usize| {
+        let was_open = open;
+        open += i32::from(tokens[*at].opens()) - i32::from(tokens[*at].closes());
+        was_open == 0
+    };
+    (0..tokens.len()).filter(is_outer).collect()
+}
+
+fn is_word(tokens: &[Token<'_>], at: usize, word: &str) -> bool {
+    tokens[at].text == word && at > 0 && tokens[at - 1].text != "."
+}
+
+/// Splits tokens at their outer commas.
+fn elements<'t, 's>(tokens: &'t [Token<'s>]) -> impl Iterator<Item = &'t [Token<'s>]> {
+    let ends = outer(tokens).into_iter().filter(|at| tokens[*at].text == ",").chain([tokens.len()]);
+    let parts = ends.scan(0, |start, end| Some(&tokens[std::mem::replace(start, end + 1)..end]));
+    parts.filter(|part| !part.is_empty())
+}

@@ -34,6 +34,7 @@ impl CheckOptions {
             linearizable: self.linearizable,
             at_least_once: self.named.contains("delivery")
                 && self.delivery == Guarantee::AtLeastOnce,
+            exactly_once: self.delivery == Guarantee::ExactlyOnce,
             compacted: self.compacted,
         }
     }

@@ -15,6 +15,7 @@ mod commits;
 mod consumers;
 mod ends;
 mod entries;
+mod exactly_once;
 mod flow;
 mod logs;
 mod missing;
@@ -137,6 +138,9 @@ impl Analysis<'_> {
         }
         if self.options.linearizable {
             self.check_stale_polls(&coverage, &mut findings);
+        }
+        if self.options.exactly_once {
+            self.check_consumed_once(&mut findings);
         }
         self.check_flow(&mut findings);
         self.check_commits(&mut findings);

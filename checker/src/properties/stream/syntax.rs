@@ -17,7 +17,15 @@ pub(crate) const SYNTAX: Syntax = Syntax {
         // Jepsen's clients start again after these.
         ("assign", &["crash", "debug-topic-partitions"]),
     ],
-    fields: &["seek_to_beginning", "rebalance_log", "final", "offset", "revision", "duplicate"],
+    fields: &[
+        "seek_to_beginning",
+        "rebalance_log",
+        "final",
+        "offset",
+        "revision",
+        "duplicate",
+        "group",
+    ],
     options: &["linearizable", "delivery", "compacted"],
     validate,
     complete,

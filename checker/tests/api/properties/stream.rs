@@ -524,3 +524,27 @@ fn partitions_batches_and_envelopes_are_rejected() {
     expect(r#"0 send 7 0; 1 poll 0 [[0,{"value":7}]]"#, "line 2: no send has");
     expect("0 send [7,8] 0; 0 send 7 1; 1 poll 0 [[1,7]]", "lost write");
 }
+
+#[test]
+fn exactly_once_forbids_two_commits_of_one_entry_in_a_group() {
+    let verdict = |join: &str, group: &str, outcome: &str, options: &str| {
+        let events = [
+            "0 invoke send [[:send 1 7]]",
+            "0 ok send [[:send 1 [0 7]]]",
+            "1 invoke txn [[:poll]]",
+            "1 ok txn [[:poll {1 [[0 7]]}]]",
+            &format!("2 invoke {join} [1] {group}"),
+            &format!("2 ok {join} [1] {group}"),
+            "2 invoke txn [[:poll]]",
+            &format!("2 {outcome} txn [[:poll {{1 [[0 7]]}}]]"),
+        ];
+        of_file(&edn(&events), options).unwrap().verdict
+    };
+    let once = r#"{"delivery":"exactly-once"}"#;
+    assert_eq!(verdict("subscribe", "", "ok", once), Verdict::Invalid);
+    assert_eq!(verdict("subscribe", "", "ok", "{}"), Verdict::Valid);
+    assert_eq!(verdict("subscribe", "", "fail", once), Verdict::Valid);
+    assert_eq!(verdict("subscribe", "", "info", once), Verdict::Valid);
+    assert_eq!(verdict("subscribe", ":group 2", "ok", once), Verdict::Valid);
+    assert_eq!(verdict("assign", "", "ok", once), Verdict::Valid);
+}

@@ -16,6 +16,12 @@ use crate::history::NEVER;
 /// The state of the object, and how many operations of each client have taken effect.
 type Configuration = (State, Vec<usize>);
 
+/// After so many configurations, the search looks for a result that no state explains.
+const LONG_SEARCH: usize = 16_384;
+
+/// The most steps for listing all states.
+const CLOSURE_STEPS_MAX: usize = 200_000;
+
 /// Whether some order explains every result and keeps the order of each process. Each operation
 /// comes with its process.
 pub(super) fn has_order(
@@ -37,7 +43,7 @@ struct Clients(Vec<Vec<CoreOperation>>);
 
 impl Clients {
     fn search(&self, initial: State, budget: &Budget) -> Result<bool, TooLarge> {
-        let mut pending = vec![self.settle((initial, vec![0; self.0.len()]))];
+        let mut pending = vec![self.settle((initial.clone(), vec![0; self.0.len()]))];
         let (mut seen, mut bytes) = (FxHashSet::default(), 0);
         while let Some((state, done)) = pending.pop() {
             if self.next(&done).all(|(_, item)| item.completed == NEVER) {
@@ -54,10 +60,39 @@ impl Clients {
                 if seen.insert(next.clone()) {
                     bytes += 2 * (next.0.bytes() + size_of_val(&next.1[..]));
                     pending.push(next);
+                    if seen.len() == LONG_SEARCH && self.has_impossible_result(&initial, budget) {
+                        return Ok(false);
+                    }
                 }
             }
         }
         Ok(false)
+    }
+
+    /// Whether an operation that took effect fits no state which the operations can reach, in any
+    /// order and however often. False if there are too many states.
+    #[expect(clippy::mutable_key_type, reason = "the context of an action is not hashed")]
+    fn has_impossible_result(&self, initial: &State, budget: &Budget) -> bool {
+        let all = || self.0.iter().flatten();
+        let actions: FxHashSet<_> = all().map(|item| &item.action).collect();
+        let (mut seen, mut fitting) = (FxHashSet::default(), FxHashSet::default());
+        let (mut pending, mut bytes) = (vec![initial.clone()], 0);
+        while let Some(state) = pending.pop() {
+            if seen.len() * actions.len() > CLOSURE_STEPS_MAX || budget.check(0, bytes).is_err() {
+                return false;
+            }
+            for action in &actions {
+                let mut next = state.clone();
+                if next.apply(action) {
+                    fitting.insert(*action);
+                    if seen.insert(next.clone()) {
+                        bytes += 2 * next.bytes();
+                        pending.push(next);
+                    }
+                }
+            }
+        }
+        all().any(|item| item.completed != NEVER && !fitting.contains(&item.action))
     }
 
     /// Returns the next operation of each client that has one.

@@ -20,6 +20,13 @@ use crate::specification::Specification;
 /// The search checks its budget once in so many configurations.
 const STEPS_PER_CHECK: u64 = 256;
 
+/// After so many configurations, the search looks for a result that no state explains. Unit
+/// tests do so at once, so that the oracle covers it.
+const LONG_SEARCH: usize = if cfg!(test) { 2 } else { 2_048 };
+
+/// The most steps of the specification, and bytes of states, for listing all states.
+const CLOSURE_MAX: (usize, usize) = (if cfg!(test) { 300 } else { 100_000 }, 16 << 20);
+
 /// How far each client is, and the state of the object.
 #[derive(Clone, PartialEq, Eq, Hash)]
 struct Configuration<T> {
@@ -80,6 +87,11 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
             if (self.seen.len() as u64).is_multiple_of(STEPS_PER_CHECK) {
                 budget.check(self.seen.len() as u64, 3 * bytes, 0)?;
             }
+            if self.seen.len() == LONG_SEARCH
+                && let Some(refuted) = self.impossible_result(budget)?
+            {
+                return Ok(refuted);
+            }
             let count = at.done.iter().map(|done| u64::from(*done)).sum();
             if count > farthest.0 {
                 farthest = (count, at.clone());
@@ -100,6 +112,43 @@ impl<'a, S: Specification + ?Sized> Search<'a, '_, S> {
         let left = self.clients.iter().zip(&done).filter_map(|(own, done)| own.get(*done as usize));
         let at = left.copied().min_by_key(|call| self.whole.calls[*call as usize].completed);
         Ok(SearchResult::NotLinearizable { at: at.unwrap_or_default(), possible: vec![state] })
+    }
+
+    /// Finds an operation that fits no state which the operations can reach, in any order and
+    /// however often. The search would try every interleaving of the others first.
+    fn impossible_result(
+        &self,
+        budget: &Budget,
+    ) -> Result<Option<SearchResult<Bridge<'a, S>>>, Exhausted> {
+        // The specification may fail in a state that no real order reaches.
+        let trouble = &self.whole.step(0).context.trouble;
+        let earlier = trouble.take();
+        let found = self.refute_by_closure();
+        let is_complete = trouble.replace(earlier).is_none();
+        budget.check(0, 0, 0)?;
+        Ok(found.filter(|_| is_complete))
+    }
+
+    fn refute_by_closure(&self) -> Option<SearchResult<Bridge<'a, S>>> {
+        let Calls { specification, calls, kinds } = self.whole;
+        let mut possible = vec![specification.initial()];
+        let mut seen: HashSet<_, FxBuildHasher> = possible.iter().cloned().collect();
+        let (mut fits, mut visited, mut bytes) = (vec![false; kinds.len()], 0, 0);
+        while let Some(state) = possible.get(visited).cloned() {
+            visited += 1;
+            for (kind, fits) in kinds.iter().zip(&mut fits) {
+                let next = specification.step(&state, kind);
+                *fits |= next.is_some();
+                let Some(new) = next.filter(|next| seen.insert(next.clone())) else { continue };
+                bytes += Bridge::<S>::bytes(&new);
+                possible.push(new);
+                if possible.len() * kinds.len() > CLOSURE_MAX.0 || bytes > CLOSURE_MAX.1 {
+                    return None;
+                }
+            }
+        }
+        let at = calls.iter().position(|call| call.is_certain() && !fits[call.kind as usize])?;
+        Some(SearchResult::NotLinearizable { at: at as u32, possible })
     }
 
     /// Returns the next operation of each client.

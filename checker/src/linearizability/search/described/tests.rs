@@ -5,7 +5,8 @@ use serde_json::{Value, json};
 use super::oracle::Random;
 use crate::history::{History, Recorder};
 use crate::judge::check_object;
-use crate::specification::{Call, Specification};
+use crate::linearizability::{Limits, check_described};
+use crate::specification::{Call, ObjectConsistency, Specification};
 use crate::verdict::Verdict;
 
 /// Money may not be spent twice.
@@ -79,4 +80,32 @@ fn operations_without_an_answer_may_happen_much_later() {
         let report = check_object(&history, &Account);
         assert_eq!(report.verdict, Verdict::Valid, "seed {seed}: {}", report.detail);
     }
+}
+
+struct Register;
+
+impl Specification for Register {
+    type State = i64;
+
+    fn initial(&self) -> i64 {
+        0
+    }
+
+    fn step(&self, value: &i64, call: &Call<'_>) -> Vec<i64> {
+        Vec::from_iter(call.argument.as_i64().or_else(|| call.may_return(*value).then_some(*value)))
+    }
+}
+
+#[test]
+fn sequential_read_of_an_unwritten_value_needs_no_search() {
+    let mut recorder = Recorder::new();
+    for process in 0..60 {
+        let begun = recorder.invoke(process, "store", json!(process % 5));
+        recorder.ok(begun, Value::Null);
+    }
+    let begun = recorder.invoke(0, "load", Value::Null);
+    recorder.ok(begun, json!(77));
+    let (history, sequential) = (recorder.history(), ObjectConsistency::Sequential);
+    let (report, _) = check_described(&history, &Register, sequential, &Limits::default(), false);
+    assert!(report.violations[0].summary.contains("load -> 77"), "{report:?}");
 }

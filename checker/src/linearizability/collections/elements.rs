@@ -65,6 +65,7 @@ pub(super) struct Observation {
 }
 
 /// The operations of a collection.
+#[derive(Clone)]
 pub(super) struct Collection<'a> {
     pub(super) history: &'a History,
     pub(super) object: Object<'a>,

@@ -434,7 +434,7 @@ fn proves_itself(kind: &Kind) {
             Some(Decision::Invalid(_)) => {
                 assert!(class > 0, "{} is valid: {operations:?}", kind.name)
             }
-            _ => {}
+            _ => assert!(class > 0 || kind.name != "stack", "undecided: {operations:?}"),
         }
     }
     println!("{}: {valid} valid and {invalid} invalid of {}", kind.name, cases() / 50);

@@ -8,11 +8,12 @@
 //!
 //! A pop with unknown outcome may have had no effect. If the history is linearizable without these
 //! pops, it is linearizable. If it is not linearizable without the values that they may have
-//! removed, it is not. The algorithm leaves everything in between undecided.
+//! removed, it is not. In between, `stack/unknown_pops.rs` matches these pops with values.
 
 mod coverage;
 mod order;
 mod peel;
+mod unknown_pops;
 mod unplaced;
 
 use self::peel::peel;
@@ -55,8 +56,10 @@ fn decide(
         return Some(Err(conflict.contradiction(collection)));
     }
     let certain: Vec<u32> = all.into_iter().filter(|number| !is_left(number)).collect();
-    let conflict = find_order(collection, &certain, false).err()?;
-    Some(Err(conflict.contradiction(collection)))
+    match find_order(collection, &certain, false) {
+        Ok(_) => unknown_pops::decide(collection, with_order),
+        Err(conflict) => Some(Err(conflict.contradiction(collection))),
+    }
 }
 
 /// The reason why a stack is not linearizable.

@@ -135,7 +135,9 @@ fn stack_violations_are_found_with_their_core() {
     );
     let empty = one_by_one(&[a, "3 pop null null"]);
     is_invalid(Model::Stack, &empty, &["empty result while not empty", "process 3"], &[0, 1]);
-    is_open(Model::Stack, &one_by_one(&[a, b, "9 pop null ?", "0 pop null 1"]));
+    is_valid(Model::Stack, &one_by_one(&[a, b, "9 pop null ?", "0 pop null 1"]));
+    let too_few = one_by_one(&[a, b, "0 push 3 -", "9 pop null ?", "0 pop null 1"]);
+    is_invalid(Model::Stack, &too_few, &["impossible result"], &[0, 1, 2, 3, 4]);
 }
 
 #[test]

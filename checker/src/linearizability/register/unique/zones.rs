@@ -1,6 +1,7 @@
 //! Judges registers without cas directly from the history, in a few passes and with little memory.
 
 use std::collections::HashMap;
+use std::hint::select_unpredictable;
 
 use rustc_hash::FxBuildHasher;
 
@@ -59,9 +60,10 @@ pub(in super::super) enum Zones {
 /// Tests whether a register is linearizable.
 pub(in super::super) fn zones(functions: &[Function], object: &Object<'_>, events: usize) -> Zones {
     let operations = || object.iter().map(|(_, operation)| operation);
-    let Some(mut all) = Clusters::new(operations(), object.len(), false) else {
-        return Zones::Undecided;
-    };
+    let mut all = Clusters::new(object.len(), false);
+    if operations().any(|operation| operation.value.number() as usize >= all.room) {
+        all.ranks = Some(HashMap::with_capacity_and_hasher(object.len(), Default::default()));
+    }
     match all.gather(functions, operations()).map(|()| all.follow(events)) {
         Some(Ok(())) => Zones::Valid,
         Some(Err(writes)) if all.taken().all(|(_, cluster)| cluster.is_written_in_time()) => {
@@ -89,13 +91,17 @@ pub(in super::super) fn zones_of_all(functions: &[Function], history: &History) 
     let operations = history.operations();
     let first = operations.first()?.key;
     let is_keyed = operations.iter().any(|operation| operation.key != first);
-    let mut all = Clusters::new(operations.iter(), operations.len(), is_keyed)?;
-    if all.ranks.is_some() {
-        return None; // Sparse values are better looked up register by register.
-    }
+    // It gives up on sparse values, which are better looked up register by register.
+    let mut all = Clusters::new(operations.len(), is_keyed);
     all.gather(functions, operations.iter())?;
     all.follow(history.events()).ok()?;
     Some(all.initial.len())
+}
+
+/// Whether an operation that did not succeed can be left out.
+#[cold]
+fn has_no_effect(function: Function, outcome: Outcome) -> bool {
+    function == Function::Read || outcome == Outcome::Fail
 }
 
 /// The clusters of one or several registers.
@@ -107,30 +113,37 @@ struct Clusters {
     /// The cluster of the initial value of each register.
     initial: Vec<Cluster>,
     registers: Registers,
+    /// The most clusters.
+    room: usize,
     /// The index of each value, if value ids are sparse.
     ranks: Option<HashMap<u32, u32, FxBuildHasher>>,
 }
 
 impl Clusters {
     /// Allocates clusters for this many operations.
-    fn new<'a>(
-        operations: impl Iterator<Item = &'a Operation>,
-        count: usize,
-        is_keyed: bool,
-    ) -> Option<Self> {
-        let numbers = operations.map(|operation| operation.value.number() as usize);
-        let values = numbers.max()? + 1;
-        let is_sparse = values > SPREAD * count + 64;
-        let room = if is_sparse { count + 1 } else { values };
-        let mut ranks = is_sparse.then(HashMap::<u32, u32, FxBuildHasher>::default);
-        ranks.iter_mut().for_each(|ranks| ranks.reserve(count));
-        Some(Self {
-            clusters: vec![Cluster::NONE; room],
-            keys: if is_keyed { vec![NEVER; room] } else { Vec::new() },
+    fn new(count: usize, is_keyed: bool) -> Self {
+        let mut keys = Vec::with_capacity(if is_keyed { count } else { 0 });
+        keys.extend(is_keyed.then_some(NEVER));
+        Self {
+            clusters: Vec::with_capacity(count),
+            keys,
             initial: vec![Cluster::INITIAL],
             registers: Registers::default(),
-            ranks,
-        })
+            room: SPREAD * count + 64,
+            ranks: None,
+        }
+    }
+
+    /// Adds clusters up to an index and a few more, if there is room. That saves a pass over the
+    /// operations for their greatest value.
+    #[cold]
+    fn grow(&mut self, place: usize) -> Option<()> {
+        let len = (place < self.room).then_some(place + 64)?;
+        self.clusters.resize(len, Cluster::NONE);
+        if !self.keys.is_empty() {
+            self.keys.resize(len, NEVER);
+        }
+        Some(())
     }
 
     /// Assigns each operation to its cluster.
@@ -147,19 +160,19 @@ impl Clusters {
                 self.initial.push(Cluster::INITIAL);
             }
             let function = functions[operation.function as usize];
-            match (function, operation.outcome) {
-                (Function::Cas | Function::Unknown, _) => return None,
-                (Function::Write, Outcome::Fail) => continue,
-                (Function::Read, Outcome::Fail | Outcome::Info | Outcome::Open) => continue,
-                (Function::Read | Function::Write, _) => {}
+            if matches!(function, Function::Cas | Function::Unknown) {
+                return None;
             }
+            if operation.outcome != Outcome::Ok && has_no_effect(function, operation.outcome) {
+                continue;
+            }
+            // Reads and writes alternate at random, so a branch between them is mispredicted.
+            let written = select_unpredictable(function == Function::Write, invoked + 1, NEVER);
             let cluster = self.cluster(key, value)?;
-            if function == Function::Write {
-                if cluster.written != NEVER {
-                    return None; // Written twice.
-                }
-                cluster.written = invoked + 1;
+            if cluster.written.max(written) != NEVER {
+                return None; // Written twice.
             }
+            cluster.written = cluster.written.min(written);
             cluster.first = cluster.first.min(completed.saturating_add(1));
             cluster.last = cluster.last.max(invoked + 1);
         }
@@ -167,6 +180,7 @@ impl Clusters {
     }
 
     /// Returns the cluster of a value. Returns nothing if another register has the same value.
+    #[inline(always)]
     fn cluster(&mut self, key: u32, value: ValueId) -> Option<&mut Cluster> {
         if value == ValueId::NIL {
             return self.initial.get_mut(key as usize);
@@ -178,10 +192,12 @@ impl Clusters {
                 *ranks.entry(value.number()).or_insert(next) as usize
             }
         };
+        if place >= self.clusters.len() {
+            self.grow(place)?;
+        }
         if let Some(owner) = self.keys.get_mut(place) {
-            if *owner == NEVER {
-                *owner = key;
-            } else if *owner != key {
+            *owner = select_unpredictable(*owner == NEVER, key, *owner);
+            if *owner != key {
                 return None;
             }
         }
@@ -223,29 +239,23 @@ impl Clusters {
         events: usize,
         mut take: impl FnMut(usize) -> Result<(), Conflict>,
     ) -> Result<(), Conflict> {
-        let window_of = |cluster: &Cluster| cluster.left_end() as usize / WINDOW;
-        let mut ends = vec![0; events / WINDOW + 2];
-        self.taken().for_each(|(_, cluster)| ends[window_of(cluster) + 1] += 1);
-        for window in 1..ends.len() {
-            ends[window] += ends[window - 1];
-        }
-        let mut by_window = vec![0_u32; ends[ends.len() - 1]];
+        let mut windows = vec![Vec::new(); events / WINDOW + 1];
         for (place, cluster) in self.taken() {
-            let end = &mut ends[window_of(cluster)];
-            by_window[*end] = place as u32;
-            *end += 1;
+            windows[cluster.left_end() as usize / WINDOW].push(place as u32);
         }
-        let mut table = vec![NEVER; WINDOW];
-        let mut start = 0;
-        for end in ends {
-            for place in by_window.get(start..end).unwrap_or_default() {
-                table[self.clusters[*place as usize].left_end() as usize % WINDOW] = *place;
+        let (mut table, mut used) = (vec![0; WINDOW], vec![0_u64; WINDOW / 64]);
+        for window in &windows {
+            for place in window {
+                let slot = self.clusters[*place as usize].left_end() as usize % WINDOW;
+                table[slot] = *place;
+                used[slot / 64] |= 1 << (slot % 64);
             }
-            for place in table.iter_mut().filter(|place| **place != NEVER) {
-                take(*place as usize)?;
-                *place = NEVER;
+            for (bits, places) in used.iter_mut().zip(table.chunks_exact(64)) {
+                while *bits != 0 {
+                    take(places[bits.trailing_zeros() as usize] as usize)?;
+                    *bits &= *bits - 1;
+                }
             }
-            start = end;
         }
         Ok(())
     }
@@ -298,9 +308,8 @@ impl Order {
         if !cluster.is_written_in_time() || first < cluster.last && cluster.first < last {
             return Err([written, cluster.written]);
         }
-        if cluster.first < cluster.last && cluster.last > last {
-            self.furthest = *cluster;
-        }
+        let ends_later = cluster.last > cluster.first.max(last);
+        self.furthest = *select_unpredictable(ends_later, cluster, &self.furthest);
         Ok(())
     }
 }
@@ -329,7 +338,7 @@ mod tests {
         let initial = vec![Cluster::INITIAL];
         let taken = clusters.to_vec();
         let (keys, registers, ranks) = (vec![], Registers::default(), None);
-        let all = Clusters { clusters: taken, keys, initial, registers, ranks };
+        let all = Clusters { clusters: taken, keys, initial, registers, room: 0, ranks };
         let (mut sorted, mut by_window) = (Order::START, Order::START);
         assert_eq!(all.each_sorted(|at| sorted.take(&clusters[at])).is_ok(), expected);
         let taken = all.each_by_window(events, |at| by_window.take(&clusters[at]));

@@ -180,8 +180,10 @@ impl History {
         let operations = self.operations.iter().zip(&self.recorded).enumerate();
         operations.filter_map(move |(place, (operation, Recorded { argument, .. }))| {
             let value = self.shown.get(place).unwrap_or(&operation.value);
-            let is_read = *argument == ValueId::NIL && observers[operation.function as usize];
-            let differs = operation.outcome == Outcome::Ok && value != argument && !is_read;
+            let is_read = observers[operation.function as usize] & (*argument == ValueId::NIL);
+            // A branch between reads and writes would be mispredicted half the time.
+            let expected = std::hint::select_unpredictable(is_read, *value, *argument);
+            let differs = *value != expected && operation.outcome == Outcome::Ok;
             differs.then_some((place, *argument))
         })
     }
@@ -190,8 +192,8 @@ impl History {
     pub(crate) fn unanswered(&self) -> impl Iterator<Item = usize> {
         (0..self.operations.len()).filter(|place| {
             let Recorded { argument, response } = self.recorded[*place];
-            let is_ok = self.operations[*place].outcome == Outcome::Ok;
-            is_ok && argument != ValueId::NIL && response == ValueId::NIL
+            let is_ok = || self.operations[*place].outcome == Outcome::Ok;
+            response == ValueId::NIL && is_ok() && argument != ValueId::NIL
         })
     }
 

@@ -1,5 +1,5 @@
-//! Limits the time, memory and steps of a search. This is the only place of the checker that reads
-//! a clock, and the clock can only turn a verdict into *unknown*.
+//! Limits the time, memory and steps of a search. The clock can only turn a verdict into
+//! *unknown*.
 
 use std::time::{Duration, Instant};
 

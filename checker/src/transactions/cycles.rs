@@ -11,6 +11,7 @@
 //! transaction twice are ignored: they consist of smaller cycles, which rule out at least as much.
 
 use super::anomaly::{Order, Shape};
+use super::budget::{Budget, LimitReached};
 use super::graph::{Arc, Next, components};
 use super::pattern::{Pattern, State, States};
 use super::subgraph::CyclicSubgraph;
@@ -18,24 +19,14 @@ use super::versions::NONE;
 use crate::certificate::{Dependency, Edge};
 use crate::history::{NEVER, ValueId};
 
-/// The number of steps that all searches together may still take.
-#[derive(Debug)]
-pub(super) struct StepBudget {
-    pub(super) left: u64,
-}
-
-/// The search ended because the budget of steps was exhausted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct StepLimitReached;
-
 impl CyclicSubgraph {
     /// Finds a shortest cycle of a shape and order.
     pub(super) fn shortest(
         &self,
         shape: Shape,
         order: Order,
-        steps: &mut StepBudget,
-    ) -> Result<Option<Vec<Edge>>, StepLimitReached> {
+        steps: &mut Budget,
+    ) -> Result<Option<Vec<Edge>>, LimitReached> {
         let closed = Pattern { shape, order, timed: false };
         let is_possible =
             order != Order::RealTime || self.graph.arcs().iter().any(|arc| arc.rests_on == order);
@@ -58,7 +49,7 @@ struct Search<'a> {
     subgraph: &'a CyclicSubgraph,
     pattern: Pattern,
     states: States,
-    steps: &'a mut StepBudget,
+    steps: &'a mut Budget,
     /// For each node and state, the earliest completion of a transaction at which a timed path may
     /// end; [`NEVER`] for none.
     earliest_end: Vec<u32>,
@@ -89,7 +80,7 @@ enum Outcome {
 }
 
 impl<'a> Search<'a> {
-    fn new(subgraph: &'a CyclicSubgraph, pattern: Pattern, steps: &'a mut StepBudget) -> Self {
+    fn new(subgraph: &'a CyclicSubgraph, pattern: Pattern, steps: &'a mut Budget) -> Self {
         Self {
             subgraph,
             pattern,
@@ -102,7 +93,10 @@ impl<'a> Search<'a> {
         }
     }
 
-    fn run(mut self) -> Result<Option<Vec<Edge>>, StepLimitReached> {
+    fn run(mut self) -> Result<Option<Vec<Edge>>, LimitReached> {
+        if self.steps.is_late() && !self.subgraph.places.is_empty() {
+            return Err(LimitReached);
+        }
         let mut starts = self.starts();
         if starts.is_empty() {
             return Ok(None);
@@ -230,7 +224,7 @@ impl<'a> Search<'a> {
     }
 
     /// Finds the shortest path from one start within a bound.
-    fn from(&mut self, start: u32, bound: usize, round: u32) -> Result<Outcome, StepLimitReached> {
+    fn from(&mut self, start: u32, bound: usize, round: u32) -> Result<Outcome, LimitReached> {
         let first = self.enter(start);
         let (root, goal) = match first {
             Some(arc) => (arc.to, arc.from),
@@ -243,7 +237,7 @@ impl<'a> Search<'a> {
                 return Ok(Outcome::Cut);
             }
             for number in self.subgraph.graph.range(visit.node) {
-                self.steps.left = self.steps.left.checked_sub(1).ok_or(StepLimitReached)?;
+                self.steps.spend(1)?;
                 let arc = &self.subgraph.graph.arcs()[number];
                 let Some(state) = self.pattern.step(visit.state, arc) else { continue };
                 if self.is_end(arc.to, state, goal) {
@@ -491,7 +485,7 @@ mod tests {
         for _ in 0..4_000 {
             let subgraph = subgraph(&mut random);
             let expected = shortest_by_trying_all(&subgraph);
-            let mut steps = StepBudget { left: u64::MAX };
+            let mut steps = Budget::of_steps(u64::MAX);
             let mut found = Vec::new();
             for order in [Order::Plain, Order::Process, Order::RealTime] {
                 for shape in Shape::ALL {
@@ -534,10 +528,10 @@ mod tests {
             completed: vec![2, 3],
         };
         assert_eq!(
-            subgraph.shortest(Shape::G0, Order::Plain, &mut StepBudget { left: 0 }),
-            Err(StepLimitReached)
+            subgraph.shortest(Shape::G0, Order::Plain, &mut Budget::of_steps(0)),
+            Err(LimitReached)
         );
-        let found = subgraph.shortest(Shape::G0, Order::Plain, &mut StepBudget { left: 9 });
+        let found = subgraph.shortest(Shape::G0, Order::Plain, &mut Budget::of_steps(9));
         assert_eq!(found.map(|cycle| cycle.map(|cycle| cycle.len())), Ok(Some(2)));
     }
 }

@@ -61,7 +61,7 @@ impl Picture {
         };
         Self {
             titles: places().enumerate().map(title).collect(),
-            boxes: places().map(|place| steps(transactions, model, place)).collect(),
+            boxes: places().map(|place| steps(transactions, model, found, place)).collect(),
         }
     }
 
@@ -158,7 +158,12 @@ fn arrow_back(x: usize, from: usize, to: usize, label: &str) -> String {
 }
 
 /// Formats the steps of a transaction, one line each: `append x 3`, `r x -> [1 2]`.
-fn steps(transactions: &Transactions<'_>, model: Model, place: u32) -> Vec<String> {
+fn steps(
+    transactions: &Transactions<'_>,
+    model: Model,
+    found: &FoundAnomaly,
+    place: u32,
+) -> Vec<String> {
     let values = transactions.history.values();
     let write = if model == Model::ListAppend { "append" } else { "w" };
     let step = |micro: &Micro| {
@@ -166,11 +171,16 @@ fn steps(transactions: &Transactions<'_>, model: Model, place: u32) -> Vec<Strin
             (values.words(transactions.keys[micro.key as usize]), values.words(micro.value));
         let text = match micro.action {
             Action::Write => format!("{write} {key} {value}"),
+            Action::Read if micro.is_gap => format!("scan without {key}"),
             Action::Read => format!("r {key} -> {value}"),
         };
         shortened(&text)
     };
-    transactions.micros(place).iter().map(step).collect()
+    let matters = |micro: &&Micro| {
+        let key = transactions.keys[micro.key as usize];
+        !micro.is_gap || found.cycle.iter().any(|edge| edge.key == key)
+    };
+    transactions.micros(place).iter().filter(matters).map(step).collect()
 }
 
 /// Shortens a long text to its beginning and its end.

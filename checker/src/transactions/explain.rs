@@ -19,7 +19,8 @@ pub(super) fn explain(
     found: &FoundAnomaly,
     contradiction: Option<&Contradiction>,
 ) -> Violation {
-    let explanation = Explanation { history: transactions.history, found, contradiction };
+    let explanation =
+        Explanation { transactions, history: transactions.history, found, contradiction };
     let witnesses = witnesses(transactions, found, contradiction);
     let mut shown: Vec<_> = found.transactions.clone();
     let view = |place: &u32| transactions.history.view(*place as usize);
@@ -100,6 +101,7 @@ fn cycle(history: &History, found: &FoundAnomaly, shown: &[u32]) -> Vec<Dependen
 }
 
 struct Explanation<'a> {
+    transactions: &'a Transactions<'a>,
     history: &'a History,
     found: &'a FoundAnomaly,
     /// Why no order of the versions fits.
@@ -202,6 +204,11 @@ impl Explanation<'_> {
             Dependency::ReadWrite if edge.value == ValueId::NIL => {
                 format!("T{from} read key {key} as it was before T{to} deleted it")
             }
+            Dependency::ReadWrite if self.is_phantom(edge) => {
+                format!(
+                    "a scan of T{from} did not find key {key}, to which T{to} wrote {value} (a phantom)"
+                )
+            }
             Dependency::ReadWrite => {
                 format!("T{from} read key {key} without {value}, which T{to} wrote")
             }
@@ -214,6 +221,14 @@ impl Explanation<'_> {
                 format!("T{from} completed at {over}, and T{to} began only at {began}")
             }
         }
+    }
+
+    /// Whether an anti-dependency begins at a gap of a scan, and at no read of an item.
+    fn is_phantom(&self, edge: &Edge) -> bool {
+        let micros = self.transactions.micros(edge.from).iter();
+        let of_key = micros.filter(|it| self.transactions.keys[it.key as usize] == edge.key);
+        let mut reads = of_key.take_while(|it| it.action == Action::Read).peekable();
+        reads.peek().is_some() && reads.all(|read| read.is_gap)
     }
 
     fn anomaly(&self) -> Vec<String> {

@@ -4,15 +4,16 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::ops::Range;
 
-use rustc_hash::FxBuildHasher;
+use rustc_hash::{FxBuildHasher, FxHashSet};
 
+use super::scans::{KeySpace, SCAN};
 use crate::history::{History, NEVER, Operation, Outcome, ValueId, Values};
 use crate::models::Model;
 use crate::text::describe_value;
 
 /// The names that recorders give to reads by a range or a predicate.
-const PREDICATE_READS: [&str; 8] =
-    ["rp", "predicate", "read-predicate", "range", "read-range", "scan", "select", "query"];
+const PREDICATE_READS: [&str; 7] =
+    ["rp", "predicate", "read-predicate", "range", "read-range", "select", "query"];
 
 /// The names of a delete, beside a write of nil.
 const DELETES: [&str; 3] = ["d", "del", "delete"];
@@ -35,6 +36,9 @@ pub(crate) struct Micro {
     pub(crate) value: ValueId,
     /// Whether it reads or writes.
     pub(crate) action: Action,
+    /// Whether it is a *gap*: a key that a scan did not find, and that the transaction had neither
+    /// written nor found before.
+    pub(super) is_gap: bool,
 }
 
 impl Micro {
@@ -42,6 +46,19 @@ impl Micro {
     pub(super) fn writes(&self, key: u32) -> bool {
         self.action == Action::Write && self.key == key
     }
+}
+
+/// Lists micro-operations with their indexes, and that of the last earlier write to the same key.
+pub(super) fn with_own_writes(
+    micros: &[Micro],
+) -> impl Iterator<Item = (usize, &Micro, Option<usize>)> {
+    // Scans make transactions long, but add no writes.
+    let mut writes: Vec<usize> = Vec::new();
+    micros.iter().enumerate().map(move |(at, micro)| {
+        let own = writes.iter().copied().rfind(|write| micros[*write].key == micro.key);
+        writes.extend((micro.action == Action::Write).then_some(at));
+        (at, micro, own)
+    })
 }
 
 /// All transactions of a history, or a selection. The index of a transaction is that of its
@@ -73,7 +90,7 @@ pub struct InvalidTransaction {
 impl<'a> Transactions<'a> {
     /// Parses all transactions of a history.
     pub(crate) fn of(history: &'a History, model: Model) -> Result<Self, InvalidTransaction> {
-        let mut reader = Reader::new(history.values(), model);
+        let mut reader = Reader::new(history, model);
         let mut starts = Vec::with_capacity(history.operations().len() + 1);
         let txn = history.function("txn");
         for operation in history.operations() {
@@ -100,7 +117,7 @@ impl<'a> Transactions<'a> {
         places: &[u32],
         value: impl Fn(usize, &Micro) -> Option<ValueId>,
     ) -> Self {
-        let mut reader = Reader::new(self.history.values(), self.model);
+        let mut reader = Reader::new(self.history, self.model);
         let mut starts = vec![0];
         for place in places {
             for (step, micro) in self.numbered(*place) {
@@ -134,6 +151,11 @@ impl<'a> Transactions<'a> {
     /// Whether any transaction deletes a register.
     pub(super) fn has_deletes(&self) -> bool {
         self.micros.iter().any(|micro| micro.action == Action::Write && micro.value == ValueId::NIL)
+    }
+
+    /// Whether any scan has a gap.
+    pub(super) fn has_gaps(&self) -> bool {
+        self.model == Model::RwRegister && self.micros.iter().any(|micro| micro.is_gap)
     }
 
     /// Returns the number of transactions.
@@ -209,14 +231,18 @@ fn predicate_read(history: &History) -> Option<InvalidTransaction> {
         let step =
             describe_value(&values.json(*values.list(view.id())?.iter().find(is_predicate)?));
         let reason = format!(
-            "range and predicate reads are not supported: {step}; record a read of each key that \
-             the predicate covers instead, with null for a key that was absent"
+            "predicate reads are not supported: {step}; record a range of keys as \
+             [\"scan\", [from, to], [[key, value], …]], or else a read of each key that the \
+             predicate covers, with null for a key that was absent"
         );
         Some(InvalidTransaction { line: view.line(), reason })
     })
 }
 
 struct Reader<'a> {
+    history: &'a History,
+    /// The keys that scans can miss, from the first scan on.
+    key_space: Option<KeySpace<'a>>,
     values: &'a Values,
     model: Model,
     /// The names of actions so far, interned.
@@ -227,9 +253,18 @@ struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    fn new(values: &'a Values, model: Model) -> Self {
-        let ranks = HashMap::default();
-        Self { values, model, names: vec![], ranks, keys: vec![], micros: vec![] }
+    fn new(history: &'a History, model: Model) -> Self {
+        let (values, ranks) = (history.values(), HashMap::default());
+        Self {
+            history,
+            key_space: None,
+            values,
+            model,
+            names: vec![],
+            ranks,
+            keys: vec![],
+            micros: vec![],
+        }
     }
 
     fn transaction(&mut self, operation: &Operation) -> Result<(), String> {
@@ -239,7 +274,32 @@ impl<'a> Reader<'a> {
             (_, Some(steps)) => steps,
             _ => return Err("the value of a txn must be a list of micro-operations".into()),
         };
-        steps.iter().try_for_each(|step| self.step(*step, operation.outcome))
+        let first = self.micros.len();
+        steps.iter().try_for_each(|step| self.step(*step, operation.outcome))?;
+        if self.key_space.is_some() {
+            // A row that vanishes is an unrepeatable read, and no phantom.
+            let mut known = FxHashSet::default();
+            for micro in &mut self.micros[first..] {
+                micro.is_gap &= !known.contains(&micro.key);
+                if micro.action == Action::Write || micro.value != ValueId::NIL {
+                    known.insert(micro.key);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a read of every key that a successful scan covered.
+    fn scan(&mut self, step: ValueId) -> Result<(), String> {
+        let key_space = self.key_space.get_or_insert_with(|| KeySpace::of(self.history));
+        let reads = key_space
+            .reads(step)
+            .map_err(|reason| format!("{}: {reason}", describe_value(&self.values.json(step))))?;
+        for (key, value) in reads {
+            let (key, is_gap) = (self.rank(key), value == ValueId::NIL);
+            self.micros.push(Micro { key, value, action: Action::Read, is_gap });
+        }
+        Ok(())
     }
 
     fn step(&mut self, step: ValueId, outcome: Outcome) -> Result<(), String> {
@@ -254,11 +314,15 @@ impl<'a> Reader<'a> {
         let (name, key, value) = match self.values.list(step) {
             Some([name, key, value]) => (*name, *key, Some(*value)),
             Some([name, key]) => (*name, *key, None),
+            Some([name, ..]) if self.is_scan(*name) => return self.scan(step),
             _ => return Err(wrong()),
         };
         let (action, value) = match (self.action(name), value) {
             (Some(action), Some(value)) => (action, value),
             (Some(Action::Read), None) => (Action::Read, ValueId::NIL),
+            (None, _) if self.is_scan(name) => {
+                return if outcome == Outcome::Ok { self.scan(step) } else { Ok(()) };
+            }
             (None, None | Some(ValueId::NIL)) if self.is_delete(name) => {
                 (Action::Write, ValueId::NIL)
             }
@@ -268,8 +332,12 @@ impl<'a> Reader<'a> {
             return Err(wrong());
         }
         let key = self.rank(key);
-        self.micros.push(Micro { key, value, action });
+        self.micros.push(Micro { key, value, action, is_gap: false });
         Ok(())
+    }
+
+    fn is_scan(&self, name: ValueId) -> bool {
+        self.model == Model::RwRegister && self.values.as_text(name) == Some(SCAN)
     }
 
     fn is_delete(&self, name: ValueId) -> bool {

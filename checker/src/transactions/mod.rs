@@ -7,6 +7,7 @@
 //! searches for a cycle of every kind.
 
 mod anomaly;
+mod budget;
 mod consistency;
 mod cycles;
 mod deletes;
@@ -19,12 +20,15 @@ mod lists;
 mod micro;
 mod order;
 mod pattern;
+mod phantoms;
 mod polygraph;
 mod precedence;
 mod registers;
 mod report;
 mod rows;
+mod scans;
 mod states;
+mod stronger;
 mod subgraph;
 mod versions;
 
@@ -35,12 +39,13 @@ pub use self::findings::{Findings, FoundAnomaly};
 pub use self::micro::InvalidTransaction;
 pub(crate) use self::micro::Transactions;
 pub use self::registers::Assumptions;
+pub(crate) use self::scans::{has_scans, with_point_reads};
 
-use self::cycles::StepBudget;
+use self::budget::Budget;
 use self::findings::{Anomalies, Dependencies};
 use self::graph::Graph;
 use self::levels::{Contradiction, Decision};
-use self::polygraph::{Answer, Isolation, SearchLimits};
+use self::polygraph::{Answer, Isolation};
 use self::states::ListStates;
 use self::subgraph::CyclicSubgraph;
 use self::versions::{DuplicateWrite, Versions, without_repeated_values};
@@ -56,10 +61,6 @@ pub type Found = FoundAnomaly;
 /// The name of [`InvalidTransaction`] in commit aaf388e.
 #[deprecated(note = "renamed to `InvalidTransaction`")]
 pub type NoTransactions = InvalidTransaction;
-
-/// How many arcs all searches for cycles may follow for each second of the time limit. They are
-/// counted instead of timed, so that a verdict does not depend on the load of the machine.
-const ARCS_PER_SECOND: u64 = 20_000_000;
 
 /// The memory of an arc while the graph is built, in bytes: two copies and its share of the tables.
 const ARC_BYTES: u64 = 64;
@@ -82,6 +83,16 @@ pub fn check_assuming(
     assumptions: Assumptions,
     limits: &Limits,
 ) -> Result<Findings, InvalidTransaction> {
+    check_within(history, model, consistency, assumptions, Budget::new(limits))
+}
+
+fn check_within(
+    history: &History,
+    model: Model,
+    consistency: Consistency,
+    assumptions: Assumptions,
+    budget: Budget,
+) -> Result<Findings, InvalidTransaction> {
     let transactions = Transactions::of(history, model)?;
     let case = Case { transactions, consistency };
     if (0..case.transactions.len() as u32)
@@ -89,10 +100,10 @@ pub fn check_assuming(
     {
         return Ok(case.undecided("no transaction succeeded, so the result is unknown".into()));
     }
-    Ok(case.check(assumptions, limits).unwrap_or_else(|twice| {
+    Ok(case.check(assumptions, budget).unwrap_or_else(|twice| {
         // A violation among the other keys is certain all the same.
         let rest = Case { transactions: without_repeated_values(&case.transactions), consistency };
-        match rest.check(assumptions, limits) {
+        match rest.check(assumptions, budget) {
             Ok(mut findings) if findings.report.verdict == Verdict::Invalid => {
                 findings.report.detail += "; keys with a repeated value were left out";
                 findings
@@ -111,17 +122,18 @@ pub(crate) fn is_violated(
     consistency: Consistency,
     limits: &Limits,
 ) -> bool {
+    let budget = Budget::untimed(limits);
     let is_cyclic = || {
         let case = Case { transactions: Transactions::of(history, model).ok()?, consistency };
         (!case.transactions.has_deletes()).then_some(())?;
         let versions = Versions::of(&case.transactions).ok()?;
-        let found = case.dependencies(&versions, Assumptions::default(), limits);
+        let found = case.dependencies(&versions, Assumptions::default(), budget);
         let graph = Graph::of(case.transactions.len(), &found.arcs);
         let order = order::in_real_time(&case.transactions, &graph, &found.live);
         Some(!found.is_cut && order.is_none())
     };
     consistency == Consistency::StrictSerializable && is_cyclic() == Some(true)
-        || check(history, model, consistency, limits)
+        || check_within(history, model, consistency, Assumptions::default(), budget)
             .is_ok_and(|findings| findings.report.verdict == Verdict::Invalid)
 }
 
@@ -149,6 +161,16 @@ struct Search {
     any_dependency: bool,
     /// The answer about a level that `levels/` or `polygraph/` decided.
     level: Option<LevelAnswer>,
+    /// The anomalies that are cycles through a key which a scan did not find.
+    phantoms: Vec<Anomaly>,
+}
+
+impl Search {
+    /// Returns the models that the anomalies rule out.
+    fn ruled_out(&self) -> RuledOut {
+        let all = self.anomalies.iter().map(|found| found.anomaly.all_ruled_out());
+        all.fold(RuledOut::default(), RuledOut::and)
+    }
 }
 
 /// The answer about a level, if no anomaly convicted before.
@@ -161,27 +183,43 @@ enum LevelAnswer {
 }
 
 impl Case<'_> {
-    fn check(&self, assumptions: Assumptions, limits: &Limits) -> Result<Findings, DuplicateWrite> {
-        if self.transactions.has_deletes() {
-            return deletes::check(self, assumptions, limits);
-        }
-        let versions = Versions::of(&self.transactions)?;
-        Ok(self.findings(self.decide(&versions, assumptions, limits)))
+    fn check(&self, assumptions: Assumptions, budget: Budget) -> Result<Findings, DuplicateWrite> {
+        Ok(self.findings(match self.transactions.has_gaps() {
+            true => phantoms::check(self, assumptions, budget)?,
+            false => self.check_reads(assumptions, budget)?,
+        }))
     }
 
-    fn decide(&self, versions: &Versions, assumptions: Assumptions, limits: &Limits) -> Search {
-        let mut search = match self.in_real_time(versions, limits) {
+    /// Checks the transactions as if every read were of a single key.
+    fn check_reads(
+        &self,
+        assumptions: Assumptions,
+        budget: Budget,
+    ) -> Result<Search, DuplicateWrite> {
+        if self.transactions.has_deletes() {
+            return deletes::check(self, assumptions, budget);
+        }
+        let versions = Versions::of(&self.transactions)?;
+        Ok(self.decide(&versions, assumptions, budget))
+    }
+
+    fn decide(&self, versions: &Versions, assumptions: Assumptions, budget: Budget) -> Search {
+        let mut search = match self.in_real_time(versions, budget) {
             Some(search) => search,
-            None => self.search(self.dependencies(versions, assumptions, limits), limits),
+            None => self.search(self.dependencies(versions, assumptions, budget), budget),
         };
-        self.order_versions(versions, &mut search, limits);
-        self.decide_level(versions, &mut search, limits);
+        self.order_versions(versions, &mut search, budget);
+        // The search for a level can take all the time, where a stronger model is easy to prove.
+        self.decide_level(versions, &mut search, self.quick_steps(), budget);
+        if self.is_open(&search) && !self.prove_stronger(versions, &mut search, budget) {
+            self.decide_level(versions, &mut search, budget.steps, budget);
+        }
         search
     }
 
     /// Finds an order in real time that explains everything, without the graph of dependencies. It
     /// proves every model, and most histories have one.
-    fn in_real_time(&self, versions: &Versions, limits: &Limits) -> Option<Search> {
+    fn in_real_time(&self, versions: &Versions, budget: Budget) -> Option<Search> {
         let transactions = &self.transactions;
         let (order, any_dependency) = match transactions.model {
             Model::ListAppend => {
@@ -190,7 +228,7 @@ impl Case<'_> {
                 let live = states.live.clone();
                 (order::in_real_time_after(transactions, states, &live)?, any_dependency)
             }
-            _ => polygraph::in_real_time(transactions, versions, search_limits(limits))?,
+            _ => polygraph::in_real_time(transactions, versions, budget)?,
         };
         Some(Search { order: Some(order), any_dependency, ..Search::default() })
     }
@@ -199,15 +237,17 @@ impl Case<'_> {
         &self,
         versions: &Versions,
         assumptions: Assumptions,
-        limits: &Limits,
+        budget: Budget,
     ) -> Dependencies {
         match self.transactions.model {
-            Model::RwRegister => registers::dependencies(&self.transactions, versions, assumptions),
-            _ => lists::dependencies(&self.transactions, versions, arcs_max(limits)),
+            Model::RwRegister => {
+                registers::dependencies(&self.transactions, versions, assumptions, arcs_max(budget))
+            }
+            _ => lists::dependencies(&self.transactions, versions, arcs_max(budget)),
         }
     }
 
-    fn search(&self, dependencies: Dependencies, limits: &Limits) -> Search {
+    fn search(&self, dependencies: Dependencies, budget: Budget) -> Search {
         let Dependencies { arcs, live, exact, is_cut, mut anomalies } = dependencies;
         if is_cut {
             let cycle = |order| Shape::ALL.map(|shape| Anomaly::Cycle(shape, order));
@@ -239,7 +279,7 @@ impl Case<'_> {
         let none_but_cycles = anomalies.found.is_empty();
         let unsearched = match in_time {
             Some(_) => vec![],
-            None => self.find_cycles(&graph, &search.live, &mut anomalies, limits),
+            None => self.find_cycles(&graph, &search.live, &mut anomalies, budget),
         };
         let order = (none_but_cycles && self.consistency == Consistency::Serializable)
             .then(|| order::in_any_time(&graph, &search.live))
@@ -251,7 +291,7 @@ impl Case<'_> {
     /// Searches for an order of the versions where the dependencies leave it open: that of blind
     /// writes to registers, and that of appends which were never read. For the latter it matters
     /// only who saw whom at the time of the append.
-    fn order_versions(&self, versions: &Versions, search: &mut Search, limits: &Limits) {
+    fn order_versions(&self, versions: &Versions, search: &mut Search, budget: Budget) {
         let Some(isolation) = Isolation::of(self.consistency) else { return };
         let is_list = self.transactions.model == Model::ListAppend;
         if is_list && !isolation.has_snapshots()
@@ -261,8 +301,7 @@ impl Case<'_> {
         {
             return;
         }
-        let limits = search_limits(limits);
-        match polygraph::decide(&self.transactions, versions, &search.live, isolation, limits) {
+        match polygraph::decide(&self.transactions, versions, &search.live, isolation, budget) {
             Answer::Order(order) => {
                 search.order = Some(order);
                 search.unsearched.clear();
@@ -279,15 +318,20 @@ impl Case<'_> {
 
     /// Decides the level by its definition, unless an order of all transactions proves it or an
     /// anomaly convicts.
-    fn decide_level(&self, versions: &Versions, search: &mut Search, limits: &Limits) {
+    fn decide_level(
+        &self,
+        versions: &Versions,
+        search: &mut Search,
+        steps_max: u64,
+        budget: Budget,
+    ) {
         let is_open = search.order.is_none() && self.convicting(search).next().is_none();
         if !is_open || !levels::is_decided(self.consistency) {
             return;
         }
-        let mut steps = step_budget(limits);
         let Case { transactions, consistency } = self;
         search.level =
-            Some(match levels::decide(transactions, versions, *consistency, &mut steps) {
+            Some(match levels::decide(transactions, versions, *consistency, steps_max, budget) {
                 // The search for cycles did the rest.
                 Decision::Holds if *consistency == Consistency::StrongReadCommitted => return,
                 Decision::Holds => LevelAnswer::Holds,
@@ -310,9 +354,8 @@ impl Case<'_> {
         graph: &Graph,
         live: &[bool],
         anomalies: &mut Anomalies,
-        limits: &Limits,
+        mut budget: Budget,
     ) -> Vec<Anomaly> {
-        let mut steps = step_budget(limits);
         let mut unsearched = Vec::new();
         for order in [Order::Plain, Order::Process, Order::RealTime] {
             let component = graph::components_in(order, &self.transactions, graph, live);
@@ -322,10 +365,10 @@ impl Case<'_> {
                 if order != Order::Plain && is_known(anomaly, anomalies) {
                     continue;
                 }
-                match subgraph.shortest(shape, order, &mut steps) {
+                match subgraph.shortest(shape, order, &mut budget) {
                     Ok(Some(cycle)) => anomalies.record_cycle(anomaly, cycle),
                     Ok(None) => {}
-                    Err(cycles::StepLimitReached) => unsearched.push(anomaly),
+                    Err(budget::LimitReached) => unsearched.push(anomaly),
                 }
             }
         }
@@ -333,16 +376,8 @@ impl Case<'_> {
     }
 }
 
-fn step_budget(limits: &Limits) -> StepBudget {
-    StepBudget { left: (limits.time.as_secs_f64() * ARCS_PER_SECOND as f64) as u64 }
-}
-
-fn search_limits(limits: &Limits) -> SearchLimits {
-    SearchLimits { steps: step_budget(limits).left, memory_bytes: limits.memory_bytes }
-}
-
-fn arcs_max(limits: &Limits) -> usize {
-    usize::try_from(limits.memory_bytes / ARC_BYTES).unwrap_or(usize::MAX)
+fn arcs_max(budget: Budget) -> usize {
+    usize::try_from(budget.memory_bytes / ARC_BYTES).unwrap_or(usize::MAX)
 }
 
 /// Whether cycles that were found rule out everything that an anomaly would.

@@ -19,7 +19,7 @@ use super::anomaly::{Anomaly, Order};
 use super::findings::{Anomalies, Dependencies};
 use super::graph::{Arc, on_cycle};
 use super::lists::record_lost_updates;
-use super::micro::{Action, Micro, Transactions};
+use super::micro::{Action, Micro, Transactions, with_own_writes};
 use super::precedence::{Span, successors};
 use super::versions::{NONE, Versions};
 use crate::certificate::Dependency;
@@ -72,15 +72,21 @@ pub(super) fn dependencies(
     transactions: &Transactions<'_>,
     versions: &Versions,
     assumptions: Assumptions,
+    arcs_max: usize,
 ) -> Dependencies {
     let mut registers = Registers::new(transactions, versions);
     registers.read_all();
     registers.collect_writes();
     let exact = registers.is_exact();
     registers.order_versions(assumptions);
-    registers.connect();
+    // Scans can give the initial versions very many readers.
+    let missed = registers.pairs.iter().map(|pair| registers.readers(pair.before).len());
+    let is_cut = transactions.has_gaps() && missed.sum::<usize>() > arcs_max;
+    if !is_cut {
+        registers.connect();
+    }
     let Registers { arcs, live, anomalies, .. } = registers;
-    Dependencies { arcs, live, exact, is_cut: false, anomalies }
+    Dependencies { arcs, live, exact, is_cut, anomalies }
 }
 
 /// Finds lost updates: several transactions read the same version of a register and overwrote it.
@@ -91,12 +97,10 @@ pub(super) fn lost_updates(transactions: &Transactions<'_>, anomalies: &mut Anom
             continue;
         }
         let micros = transactions.micros(place);
-        for (at, micro) in micros.iter().enumerate() {
-            let touches = |other: &&Micro| other.key == micro.key;
-            let is_external =
-                micro.action == Action::Read && !micros[..at].iter().any(|m| touches(&m));
-            let mut later = micros[at..].iter().filter(touches);
-            if is_external && later.any(|other| other.action == Action::Write) {
+        for (_, write, own) in with_own_writes(micros).filter(|it| it.1.action == Action::Write) {
+            let first = micros.iter().find(|other| other.key == write.key && !other.is_gap);
+            if let Some(micro) = first.filter(|first| own.is_none() && first.action == Action::Read)
+            {
                 seen.entry((micro.key, micro.value)).or_default().push(place);
             }
         }
@@ -116,6 +120,8 @@ struct Registers<'a> {
     /// The index of the first read of each version, once reads are sorted.
     readers: Vec<u32>,
     writes: Vec<Write>,
+    /// The key and the value of each version that was written.
+    contents: Vec<(u32, ValueId)>,
     pairs: Vec<Pair>,
     live: Vec<bool>,
     arcs: Vec<Arc>,
@@ -133,6 +139,7 @@ impl<'a> Registers<'a> {
             contradicting: vec![],
             readers: vec![],
             writes: Vec::with_capacity(transactions.steps() / 2),
+            contents: vec![(NONE, ValueId::NIL); versions.len()],
             pairs: vec![],
             live: (0..transactions.len() as u32).map(is_ok).collect(),
             arcs: vec![],
@@ -158,15 +165,15 @@ impl<'a> Registers<'a> {
 
     /// Checks that every transaction agrees with itself, and collects its external reads.
     fn read_all(&mut self) {
-        let mut known: Vec<(u32, ValueId)> = Vec::new();
+        // The last transaction that touched each key, and the value that it knows.
+        let mut known = vec![(NONE, ValueId::NIL); self.transactions.keys.len()];
         for place in 0..self.transactions.len() as u32 {
             if self.transactions.outcome(place) != Outcome::Ok {
                 continue;
             }
-            known.clear();
             let transactions = self.transactions;
             for micro in transactions.micros(place) {
-                let last = known.iter_mut().find(|(key, _)| *key == micro.key);
+                let last = Some(&mut known[micro.key as usize]).filter(|last| last.0 == place);
                 match (micro.action, last) {
                     (Action::Write, Some((_, value))) => *value = micro.value,
                     (Action::Read, Some((_, value))) if *value != micro.value => {
@@ -180,7 +187,7 @@ impl<'a> Registers<'a> {
                     }
                     (Action::Read, Some(_)) => {}
                     (action, None) => {
-                        known.push((micro.key, micro.value));
+                        known[micro.key as usize] = (place, micro.value);
                         if action == Action::Read {
                             self.read(place, micro);
                         }
@@ -234,6 +241,7 @@ impl<'a> Registers<'a> {
         let transactions = self.transactions;
         for (place, micro) in transactions.writes() {
             let version = self.versions.number(micro.key, micro.value).unwrap_or(NONE);
+            self.contents[version as usize] = (micro.key, micro.value);
             if !self.live[place as usize] || self.versions.is_intermediate(version) {
                 continue;
             }
@@ -471,14 +479,8 @@ impl<'a> Registers<'a> {
         if from == to {
             return;
         }
-        let writer = self.versions.writer(version);
-        let is_it = |micro: &&Micro| {
-            micro.action == Action::Write
-                && self.versions.number(micro.key, micro.value) == Some(version)
-        };
-        if let Some(micro) = self.transactions.micros(writer).iter().find(is_it) {
-            let key = self.transactions.keys[micro.key as usize];
-            self.arcs.push(Arc { from, to, key, value: micro.value, kind, rests_on });
-        }
+        let (key, value) = self.contents[version as usize];
+        let key = self.transactions.keys[key as usize];
+        self.arcs.push(Arc { from, to, key, value, kind, rests_on });
     }
 }

@@ -12,8 +12,7 @@ use crate::verdict::{CheckReport, Verdict, Violation};
 
 impl Case<'_> {
     pub(super) fn findings(&self, search: Search) -> Findings {
-        let all = search.anomalies.iter().map(|found| found.anomaly.all_ruled_out());
-        let ruled_out = all.fold(RuledOut::default(), RuledOut::and);
+        let ruled_out = search.ruled_out();
         let report = self.report(&search, &ruled_out);
         let proofs = self.proofs(&search, report.verdict);
         Findings { report, proofs, anomalies: search.anomalies, ruled_out }
@@ -94,7 +93,7 @@ impl Case<'_> {
 
     fn proofs(&self, search: &Search, verdict: Verdict) -> Vec<ObjectProof> {
         let proofs: Vec<Proof> = match verdict {
-            Verdict::Invalid => self.convicting(search).map(proof).collect(),
+            Verdict::Invalid => self.convicting(search).map(|found| proof(search, found)).collect(),
             Verdict::Valid => {
                 let order = search.order.as_ref().or(search.commits.as_ref());
                 order.cloned().map(Proof::Order).into_iter().collect()
@@ -130,8 +129,9 @@ impl Case<'_> {
     }
 }
 
-fn proof(found: &FoundAnomaly) -> Proof {
+fn proof(search: &Search, found: &FoundAnomaly) -> Proof {
     match found.cycle.is_empty() {
+        false if search.phantoms.contains(&found.anomaly) => Proof::Cycle(found.cycle.clone()),
         _ if matches!(found.anomaly, Anomaly::Contradiction(_)) => {
             Proof::Core(found.transactions.clone())
         }

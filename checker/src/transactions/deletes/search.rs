@@ -10,15 +10,13 @@ use rustc_hash::FxHashSet;
 
 use super::sources::{Sources, Write};
 use crate::history::{Outcome, ValueId};
-use crate::linearizability::{Core, Limits, minimize};
+use crate::linearizability::{Core, minimize};
 use crate::transactions::consistency::Consistency::{self, *};
 use crate::transactions::levels::{Assumed, Contradiction, Source};
 use crate::transactions::micro::{Action, Micro, Transactions};
 use crate::transactions::polygraph::Isolation;
 use crate::transactions::versions::Versions;
-use crate::transactions::{
-    Anomaly, Assumptions, Case, FoundAnomaly, LevelAnswer, Search, step_budget,
-};
+use crate::transactions::{Anomaly, Assumptions, Budget, Case, FoundAnomaly, LevelAnswer, Search};
 
 /// The result of the search.
 pub(super) enum Conclusion {
@@ -61,16 +59,10 @@ pub(super) fn conclude(
     sources: &Sources<'_>,
     consistency: Consistency,
     assumptions: Assumptions,
-    limits: &Limits,
+    budget: Budget,
 ) -> Conclusion {
     let (guesses, steps_left) = (RefCell::new(guesses(sources)), Cell::new(0));
-    let solver = Solver { sources, assumptions, limits, guesses, steps_left };
-    let is_stronger = |model: &Consistency| *model != consistency && model.is_at_least(consistency);
-    for stronger in IN_REAL_TIME.into_iter().filter(is_stronger) {
-        if let Ok(search) = solver.solve_history(stronger) {
-            return Conclusion::Holds(search);
-        }
-    }
+    let solver = Solver { sources, assumptions, budget, guesses, steps_left };
     if StrongReadCommitted.is_at_least(consistency) {
         // Any write may be missed, so the initial state explains every read of null.
         solver.guesses.borrow_mut().fill(ValueId::NIL);
@@ -78,7 +70,13 @@ pub(super) fn conclude(
     match solver.solve_history(consistency) {
         Ok(search) => Conclusion::Holds(search),
         Err(Failure::Impossible(members)) => solver.explain(members, consistency),
-        Err(Failure::Limit) => Conclusion::Undecided,
+        Err(Failure::Limit) => {
+            solver.guesses.replace(self::guesses(sources));
+            let is_stronger = |it: &Consistency| *it != consistency && it.is_at_least(consistency);
+            let mut stronger = IN_REAL_TIME.into_iter().filter(is_stronger);
+            let found = stronger.find_map(|model| solver.solve_history(model).ok());
+            found.map_or(Conclusion::Undecided, Conclusion::Holds)
+        }
     }
 }
 
@@ -127,7 +125,7 @@ struct Part<'a> {
 struct Solver<'a> {
     sources: &'a Sources<'a>,
     assumptions: Assumptions,
-    limits: &'a Limits,
+    budget: Budget,
     /// The source of each ambiguous micro-operation.
     guesses: RefCell<Vec<ValueId>>,
     steps_left: Cell<u64>,
@@ -166,11 +164,12 @@ impl Solver<'_> {
 
     /// Gives the next phase its share of the time limit: there are at most four.
     fn begin_phase(&self) {
-        self.steps_left.set(step_budget(self.limits).left / 4);
+        self.steps_left.set(self.budget.steps / 4);
     }
 
     fn spend(&self, steps: usize) -> Result<(), Failure> {
-        let left = self.steps_left.get().checked_sub(steps as u64);
+        let left =
+            self.steps_left.get().checked_sub(steps as u64).filter(|_| !self.budget.is_late());
         self.steps_left.set(left.unwrap_or(0));
         left.map(drop).ok_or(Failure::Limit)
     }
@@ -318,7 +317,7 @@ impl Solver<'_> {
         self.spend(STEPS_PER_ITEM * (transactions.len() + transactions.steps()))?;
         let versions = Versions::of(&transactions).map_err(|_| Failure::Limit)?;
         let case = Case { transactions, consistency };
-        let search = case.decide(&versions, self.assumptions, self.limits);
+        let search = case.decide(&versions, self.assumptions, self.budget);
         let found = case.convicting(&search).min_by_key(|found| found.cycle.is_empty()).cloned();
         match found.is_none() && case.limit_reached(&search).is_some() {
             true => Err(Failure::Limit),

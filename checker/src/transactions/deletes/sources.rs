@@ -3,7 +3,7 @@
 use rustc_hash::FxHashSet;
 
 use crate::history::{Outcome, ValueId};
-use crate::transactions::micro::{Action, Micro, Transactions};
+use crate::transactions::micro::{Action, Micro, Transactions, with_own_writes};
 use crate::transactions::versions::{DuplicateWrite, Versions};
 use crate::transactions::{LevelAnswer, Search};
 
@@ -28,8 +28,8 @@ struct Key {
 /// Transactions whose deletes write tombstones. Ambiguous reads still return null.
 pub(super) struct Sources<'a> {
     pub(super) transactions: Transactions<'a>,
-    versions: Versions,
-    tombstones: FxHashSet<ValueId>,
+    pub(super) versions: Versions,
+    pub(super) tombstones: FxHashSet<ValueId>,
     keys: Vec<Key>,
     /// Whether each micro-operation is a read of null with several possible sources.
     ambiguous: Vec<bool>,
@@ -138,11 +138,11 @@ fn with_tombstones<'a>(recorded: &Transactions<'a>) -> (Transactions<'a>, FxHash
     let mut values: Vec<_> = recorded.all_micros().iter().map(|micro| micro.value).collect();
     for place in 0..recorded.len() as u32 {
         let (micros, values) = (recorded.micros(place), &mut values[recorded.range(place)]);
-        for (at, micro) in micros.iter().enumerate().filter(|(_, of)| of.value == ValueId::NIL) {
+        for (at, micro, own) in with_own_writes(micros).filter(|it| it.1.value == ValueId::NIL) {
             if micro.action == Action::Write {
                 values[at] = unused.next().unwrap_or_default();
                 tombstones.insert(values[at]);
-            } else if let Some(own) = micros[..at].iter().rposition(|of| of.writes(micro.key))
+            } else if let Some(own) = own
                 && micros[own].value == ValueId::NIL
             {
                 values[at] = values[own];
@@ -181,7 +181,7 @@ fn last_writes(transactions: &Transactions<'_>) -> impl Iterator<Item = (u32, Wr
     all.filter(|place| transactions.outcome(*place) != Outcome::Fail).flat_map(|writer| {
         let (micros, operation) = (transactions.micros(writer), transactions.operation(writer));
         let (invoked, completed) = (operation.invoked, operation.completed);
-        micros.iter().enumerate().filter_map(move |(at, &Micro { key, value, action })| {
+        micros.iter().enumerate().filter_map(move |(at, &Micro { key, value, action, .. })| {
             let is_last = || !micros[at + 1..].iter().any(|later| later.writes(key));
             let write = Write { writer, value, invoked, completed };
             (action == Action::Write && is_last()).then_some((key, write))
@@ -192,12 +192,11 @@ fn last_writes(transactions: &Transactions<'_>) -> impl Iterator<Item = (u32, Wr
 /// Marks the successful reads of null from deleted keys that their transaction has not written yet.
 fn ambiguous(transactions: &Transactions<'_>, keys: &[Key]) -> Vec<bool> {
     let of_transaction = |place: u32| {
-        let micros = transactions.micros(place);
-        micros.iter().enumerate().map(move |(at, micro)| {
+        with_own_writes(transactions.micros(place)).map(move |(_, micro, own)| {
             micro.value == ValueId::NIL
                 && transactions.outcome(place) == Outcome::Ok
                 && !keys[micro.key as usize].deletes.is_empty()
-                && !micros[..at].iter().any(|earlier| earlier.writes(micro.key))
+                && own.is_none()
         })
     };
     (0..transactions.len() as u32).flat_map(of_transaction).collect()

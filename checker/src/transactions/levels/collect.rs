@@ -3,7 +3,7 @@
 
 use super::super::anomaly::Anomaly;
 use super::super::findings::Anomalies;
-use super::super::micro::{Action, Micro, Transactions};
+use super::super::micro::{Action, Micro, Transactions, with_own_writes};
 use super::super::versions::{NONE, Versions};
 use super::facts::{Facts, Read, Write};
 use crate::history::{Outcome, ValueId};
@@ -50,8 +50,9 @@ impl<'a> Collector<'a> {
         let transactions = self.transactions;
         for place in self.successful() {
             let micros = transactions.micros(place);
-            for (at, read) in reads(micros) {
-                match micros[..at].iter().rfind(|micro| micro.writes(read.key)) {
+            for (at, read, own) in with_own_writes(micros).filter(|it| it.1.action == Action::Read)
+            {
+                match own.map(|own| micros[own]) {
                     None => self.read(place, at, read.key, read.value, true),
                     Some(own) if own.value == read.value => {}
                     Some(_) => self.miss_own_write(place, at, read),

@@ -1,6 +1,6 @@
 //! Dependencies that contradict each other in one order of the versions.
 
-use super::super::cycles::{StepBudget, StepLimitReached};
+use super::super::budget::{Budget, LimitReached};
 use super::super::versions::NONE;
 use super::commit_order::CommitOrder;
 use super::facts::{Facts, Read};
@@ -59,12 +59,11 @@ impl Link {
 pub(super) struct Attempt<'a> {
     pub(super) facts: &'a Facts,
     pub(super) order: &'a CommitOrder,
-    pub(super) steps: &'a mut StepBudget,
+    pub(super) steps: &'a mut Budget,
 }
 
 impl Attempt<'_> {
-    pub(super) fn step(&mut self) -> Result<(), StepLimitReached> {
-        self.steps.left = self.steps.left.checked_sub(1).ok_or(StepLimitReached)?;
-        Ok(())
+    pub(super) fn step(&mut self) -> Result<(), LimitReached> {
+        self.steps.spend(1)
     }
 }

@@ -17,8 +17,8 @@ use self::facts::Facts;
 use self::timeline::Snapshots;
 use self::visibility::Visible;
 use super::anomaly::Anomaly;
+use super::budget::{Budget, LimitReached};
 use super::consistency::Consistency;
-use super::cycles::{StepBudget, StepLimitReached};
 use super::findings::{Anomalies, FoundAnomaly};
 use super::micro::Transactions;
 use super::versions::{NONE, Versions};
@@ -72,7 +72,7 @@ impl Level {
         })
     }
 
-    fn conflicts(self, attempt: &mut Attempt<'_>) -> Result<Vec<Conflict>, StepLimitReached> {
+    fn conflicts(self, attempt: &mut Attempt<'_>) -> Result<Vec<Conflict>, LimitReached> {
         match self {
             Self::Committed => Ok(vec![]),
             Self::Visibility(visible) => visibility::conflicts(visible, attempt),
@@ -154,12 +154,14 @@ pub(super) struct Source {
     pub(super) delete: Option<u32>,
 }
 
-/// Decides whether a history has a level for which [`is_decided`] holds.
+/// Decides whether a history has a level for which [`is_decided`] holds. The search for an order
+/// takes at most `steps_max`, which does not limit the explanation.
 pub(super) fn decide(
     transactions: &Transactions<'_>,
     versions: &Versions,
     consistency: Consistency,
-    steps: &mut StepBudget,
+    steps_max: u64,
+    mut budget: Budget,
 ) -> Decision {
     let Some(level) = Level::of(consistency) else { return Decision::Undecided };
     let sessions = consistency.is_at_least(Consistency::StrongSessionReadUncommitted);
@@ -168,12 +170,12 @@ pub(super) fn decide(
         Err(Anomalies { found }) => return Decision::Forbidden(found),
     };
     let priority = priorities(transactions, &facts);
-    match search::refute(&facts, level, &priority, steps) {
-        Err(StepLimitReached) => Decision::Undecided,
+    match search::refute(&facts, level, &priority, &mut budget.at_most(steps_max)) {
+        Err(LimitReached) => Decision::Undecided,
         Ok(None) => Decision::Holds,
         Ok(Some(refutation)) => {
             let facts = facts.restricted(&refutation.nodes);
-            Decision::Contradiction(contradiction(transactions, facts, level, steps))
+            Decision::Contradiction(contradiction(transactions, facts, level, &mut budget))
         }
     }
 }
@@ -196,7 +198,7 @@ fn contradiction(
     transactions: &Transactions<'_>,
     mut facts: Facts,
     level: Level,
-    steps: &mut StepBudget,
+    steps: &mut Budget,
 ) -> Contradiction {
     let mut refute = |facts: &Facts| {
         let priority = priorities(transactions, facts);

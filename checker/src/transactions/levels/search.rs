@@ -5,7 +5,7 @@
 //! search tries each. It is complete, and polynomial for levels whose conflicts rest on one pair:
 //! those up to causal consistency (Biswas and Enea 2019).
 
-use super::super::cycles::{StepBudget, StepLimitReached};
+use super::super::budget::{Budget, LimitReached};
 use super::Level;
 use super::commit_order::CommitOrder;
 use super::conflict::{Attempt, Conflict};
@@ -20,7 +20,7 @@ pub(super) struct Search<'a> {
     level: Level,
     /// The moment at which each node seems to have committed.
     priority: &'a [u32],
-    steps: &'a mut StepBudget,
+    steps: &'a mut Budget,
     /// The order of writers that was learned or chosen, each with the conflict that fixed it.
     pairs: Vec<(u32, u32)>,
     reasons: Vec<Option<usize>>,
@@ -47,8 +47,8 @@ pub(super) fn refute(
     facts: &Facts,
     level: Level,
     priority: &[u32],
-    steps: &mut StepBudget,
-) -> Result<Option<Refutation>, StepLimitReached> {
+    steps: &mut Budget,
+) -> Result<Option<Refutation>, LimitReached> {
     let mut search = Search {
         facts,
         level,
@@ -65,11 +65,11 @@ pub(super) fn refute(
 }
 
 impl Search<'_> {
-    fn finds_order(&mut self) -> Result<bool, StepLimitReached> {
+    fn finds_order(&mut self) -> Result<bool, LimitReached> {
         loop {
             let work = self.facts.len() + self.facts.reads.all().len() + self.pairs.len();
             let work = work as u64;
-            self.steps.left = self.steps.left.checked_sub(work).ok_or(StepLimitReached)?;
+            self.steps.spend(work)?;
             let order = match CommitOrder::find(self.facts, &self.pairs, self.priority) {
                 Ok(order) => order,
                 Err(circle) => {
@@ -108,10 +108,10 @@ impl Search<'_> {
     }
 
     /// Tries to reverse each of the pairs on which a conflict rests.
-    fn choose(&mut self, conflict: usize, open: &[(u32, u32)]) -> Result<bool, StepLimitReached> {
+    fn choose(&mut self, conflict: usize, open: &[(u32, u32)]) -> Result<bool, LimitReached> {
         self.used.push(conflict);
         if self.depth == DEPTH_MAX {
-            return Err(StepLimitReached);
+            return Err(LimitReached);
         }
         let first = self.pairs.len();
         self.depth += 1;

@@ -2,7 +2,7 @@
 //! which they read. A version was committed before every snapshot that shows it, and after every
 //! snapshot that lacks it.
 
-use super::super::cycles::StepLimitReached;
+use super::super::budget::LimitReached;
 use super::super::graph::{Next, components};
 use super::super::rows::Rows;
 use super::super::versions::NONE;
@@ -27,7 +27,7 @@ pub(super) enum Snapshots {
 pub(super) fn conflicts(
     snapshots: Snapshots,
     attempt: &mut Attempt<'_>,
-) -> Result<Vec<Conflict>, StepLimitReached> {
+) -> Result<Vec<Conflict>, LimitReached> {
     let facts = attempt.facts;
     let is_late = |read: &&Read| !attempt.order.missed(read).is_empty();
     let late: Vec<Read> = facts.reads.all().iter().filter(is_late).copied().collect();
@@ -173,7 +173,7 @@ impl Walk {
         component: &[u32],
         (start, goal): (u32, u32),
         attempt: &mut Attempt<'_>,
-    ) -> Result<Option<Conflict>, StepLimitReached> {
+    ) -> Result<Option<Conflict>, LimitReached> {
         let facts = attempt.facts;
         self.round += 1;
         self.queue.clear();

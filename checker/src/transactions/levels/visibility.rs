@@ -1,7 +1,7 @@
 //! Levels that say which transactions another one must see. It may not read a version that one of
 //! them had overwritten.
 
-use super::super::cycles::StepLimitReached;
+use super::super::budget::LimitReached;
 use super::super::versions::NONE;
 use super::conflict::{Attempt, Conflict, Link};
 use super::facts::Read;
@@ -29,7 +29,7 @@ pub(super) enum Visible {
 pub(super) fn conflicts(
     visible: Visible,
     attempt: &mut Attempt<'_>,
-) -> Result<Vec<Conflict>, StepLimitReached> {
+) -> Result<Vec<Conflict>, LimitReached> {
     let mut walk = Walk { visible, met: vec![], round: 0, queue: vec![] };
     let mut conflicts = Vec::new();
     let facts = attempt.facts;
@@ -58,7 +58,7 @@ fn direct(
     read: &Read,
     missed: &[u32],
     attempt: &mut Attempt<'_>,
-) -> Result<Option<Link>, StepLimitReached> {
+) -> Result<Option<Link>, LimitReached> {
     let (facts, reader) = (attempt.facts, read.reader);
     if visible == Visible::OverwrittenKey {
         let overwrote = facts.write(reader, read.key).is_some();
@@ -113,7 +113,7 @@ impl Walk {
         read: &Read,
         oldest: u32,
         attempt: &mut Attempt<'_>,
-    ) -> Result<Option<Vec<Link>>, StepLimitReached> {
+    ) -> Result<Option<Vec<Link>>, LimitReached> {
         let (facts, order) = (attempt.facts, attempt.order);
         self.met.resize(facts.len(), 0);
         self.round += 1;
@@ -140,7 +140,7 @@ impl Walk {
         at_most: u32,
         next: u32,
         attempt: &mut Attempt<'_>,
-    ) -> Result<(), StepLimitReached> {
+    ) -> Result<(), LimitReached> {
         let (facts, order) = (attempt.facts, attempt.order);
         let reads = facts.reads.row(node).iter();
         let reads = reads.filter(|read| read.source != NONE && read.at <= at_most);

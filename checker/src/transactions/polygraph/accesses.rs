@@ -59,6 +59,8 @@ pub(super) struct Accesses {
     readers: Rows<u32>,
     /// The writer of the last version of each list that was read; [`NONE`] if there is none.
     newest: Vec<u32>,
+    /// The transactions whose last write to each key deletes it, if reads of null may see them.
+    deleters: Vec<Vec<u32>>,
 }
 
 impl Accesses {
@@ -119,6 +121,32 @@ impl Accesses {
             accesses.rank(key, writers.map(|place| number[place as usize]));
         }
         accesses
+    }
+
+    /// Lets reads of null see the writes of some values, and not only the initial state.
+    pub(super) fn with_deletes(
+        mut self,
+        transactions: &Transactions<'_>,
+        is_delete: impl Fn(ValueId) -> bool,
+    ) -> Self {
+        self.deleters = vec![vec![]; self.keys.len()];
+        for &Write { writer, key, .. } in &self.writes {
+            let mut micros = transactions.micros(self.places[writer as usize]).iter();
+            if micros.rfind(|micro| micro.writes(key)).is_some_and(|last| is_delete(last.value)) {
+                self.deleters[key as usize].push(writer);
+            }
+        }
+        self
+    }
+
+    /// Returns the transactions that delete a key, in ascending order.
+    pub(super) fn deleters(&self, key: u32) -> &[u32] {
+        self.deleters.get(key as usize).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns what a read has as its writer if it sees a write: [`NONE`] for a delete.
+    pub(super) fn seen_as(&self, key: u32, writer: u32) -> u32 {
+        if self.deleters(key).binary_search(&writer).is_ok() { NONE } else { writer }
     }
 
     /// Sets the places of the versions of a list, whose writers are given in order.

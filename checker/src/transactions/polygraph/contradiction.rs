@@ -5,7 +5,7 @@ use super::accesses::Accesses;
 use super::schedule::Schedule;
 use super::solver::{Solution, Solver};
 use super::topology::{Cause, Edge};
-use super::{Isolation, SearchLimits, StepLimitReached};
+use super::{Budget, Isolation, LimitReached};
 use crate::certificate::{self, Dependency};
 use crate::history::ValueId;
 use crate::linearizability::{Core, minimize};
@@ -29,10 +29,10 @@ pub(super) fn reduce(
     transactions: &Transactions<'_>,
     involved: Accesses,
     isolation: Isolation,
-    (steps, limits): (u64, SearchLimits),
+    (steps, limits): (u64, Budget),
 ) -> (Isolation, Contradiction) {
     let steps = limits.steps.min(STEPS_MIN + STEPS_FACTOR * steps);
-    let limits = SearchLimits { steps, ..limits };
+    let limits = Budget { steps, ..limits };
     let core = reduced(involved, isolation, limits);
     let all: Vec<_> = (0..core.len() as u32).collect();
     let is_broken = |weaker: &Isolation| impossible(&core, &all, *weaker, limits, &mut 0).is_some();
@@ -53,21 +53,21 @@ fn impossible(
     accesses: &Accesses,
     rest: &[u32],
     isolation: Isolation,
-    limits: SearchLimits,
+    limits: Budget,
     steps: &mut u64,
 ) -> Option<Vec<u32>> {
     let part = accesses.only(rest);
-    let limits = SearchLimits { steps: limits.steps.saturating_sub(*steps), ..limits };
+    let limits = Budget { steps: limits.steps.saturating_sub(*steps), ..limits };
     match Solver::new(&part, isolation, limits).solve(steps) {
         Ok(Solution::Impossible(needed)) => {
             Some(needed.into_iter().map(|at| rest[at as usize]).collect())
         }
-        Ok(Solution::Order(_)) | Err(StepLimitReached) => None,
+        Ok(Solution::Order(_)) | Err(LimitReached) => None,
     }
 }
 
 /// Removes every transaction without which the others are still impossible.
-fn reduced(accesses: Accesses, isolation: Isolation, limits: SearchLimits) -> Accesses {
+fn reduced(accesses: Accesses, isolation: Isolation, limits: Budget) -> Accesses {
     let steps = std::cell::Cell::new(0);
     let smaller = |rest: Vec<u32>| {
         let mut taken = steps.get();
@@ -88,7 +88,7 @@ struct Cases<'a> {
 
 impl Cases<'_> {
     /// Finds all cases. Returns whether there are few enough.
-    fn find(&mut self) -> Result<bool, StepLimitReached> {
+    fn find(&mut self) -> Result<bool, LimitReached> {
         if let Some(cycle) = self.schedule.insert_known()? {
             return Ok(self.add(&cycle));
         }
@@ -121,7 +121,7 @@ impl Cases<'_> {
     }
 
     /// Splits at the pair of writers that has the most cycles at once.
-    fn split(&mut self, pairs: &[u32]) -> Result<bool, StepLimitReached> {
+    fn split(&mut self, pairs: &[u32]) -> Result<bool, LimitReached> {
         let mut best: Option<(usize, u32)> = None;
         for pair in pairs {
             let mut cycles = 0;

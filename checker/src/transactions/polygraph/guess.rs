@@ -99,7 +99,7 @@ impl<'a> Guess<'a> {
                 continue;
             }
             for write in self.accesses.writes(transaction) {
-                self.current[write.key as usize] = transaction;
+                self.current[write.key as usize] = self.accesses.seen_as(write.key, transaction);
             }
             self.states[transaction as usize] = State::Done;
             self.order.push(transaction);

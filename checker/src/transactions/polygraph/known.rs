@@ -17,7 +17,7 @@ pub(super) fn initial_order(accesses: &Accesses, isolation: Isolation, order: &[
         let begin = isolation.begin(*transaction);
         nodes.extend((begin..=isolation.commit(*transaction)).map(|node| (latest, node)));
     }
-    if isolation.time == Order::RealTime {
+    if isolation.timely_writes {
         let first = nodes.len() as u32;
         let completions = accesses.completions().iter().zip(first..);
         nodes.extend(completions.map(|((event, _), node)| (*event, node)));
@@ -40,7 +40,7 @@ pub(super) fn known_edges(accesses: &Accesses, isolation: Isolation) -> Vec<(u32
         }
     }
     match isolation.time {
-        Order::Plain => {}
+        Order::Plain | Order::RealTime => {}
         Order::Process => {
             let mut last = HashMap::new();
             for next in transactions {
@@ -49,7 +49,9 @@ pub(super) fn known_edges(accesses: &Accesses, isolation: Isolation) -> Vec<(u32
                 }
             }
         }
-        Order::RealTime => in_real_time(accesses, isolation, &mut edges),
+    }
+    if isolation.timely_writes {
+        in_real_time(accesses, isolation, &mut edges);
     }
     edges
 }
@@ -71,8 +73,10 @@ fn in_real_time(accesses: &Accesses, isolation: Isolation, edges: &mut Vec<(u32,
         while completions.get(over as usize).is_some_and(|(event, _)| *event < invoked) {
             over += 1;
         }
-        if over > 0 {
+        if over > 0 && isolation.time == Order::RealTime {
             edges.push((first + over - 1, isolation.begin(transaction), Cause::Time));
+        } else if over > 0 && !accesses.writes(transaction).is_empty() {
+            edges.push((first + over - 1, isolation.commit(transaction), Cause::Time));
         }
     }
 }

@@ -7,6 +7,7 @@
 //! Each transaction reads at one node of a graph and writes at another one. For serializability
 //! both are the same node. An order of all nodes then is an execution.
 
+mod absence;
 mod accesses;
 mod contradiction;
 mod guess;
@@ -20,17 +21,14 @@ mod topology;
 use self::accesses::Accesses;
 use self::solver::{Solution, Solver};
 use super::anomaly::{Anomaly, Order, Shape};
+use super::budget::{Budget, LimitReached};
 use super::consistency::Consistency;
 use super::findings::FoundAnomaly;
 use super::levels::Contradiction;
 use super::micro::Transactions;
 use super::order::explains_registers;
 use super::versions::Versions;
-use crate::history::Outcome;
-
-/// The search took more steps than its limit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct StepLimitReached;
+use crate::history::{Outcome, ValueId};
 
 /// What a consistency model promises about the order of transactions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,18 +38,32 @@ pub(super) struct Isolation {
     snapshots: bool,
     /// The order in time that transactions keep.
     time: Order,
+    /// Whether writes take effect in real time, even if reads may be stale.
+    timely_writes: bool,
 }
 
 impl Isolation {
     /// All of them, weaker ones before those that imply them.
     const ALL: [Self; 6] = [
-        Self { snapshots: true, time: Order::Plain },
-        Self { snapshots: true, time: Order::Process },
-        Self { snapshots: false, time: Order::Plain },
-        Self { snapshots: true, time: Order::RealTime },
-        Self { snapshots: false, time: Order::Process },
-        Self { snapshots: false, time: Order::RealTime },
+        Self::new(true, Order::Plain),
+        Self::new(true, Order::Process),
+        Self::new(false, Order::Plain),
+        Self::new(true, Order::RealTime),
+        Self::new(false, Order::Process),
+        Self::new(false, Order::RealTime),
     ];
+
+    const fn new(snapshots: bool, time: Order) -> Self {
+        Self { snapshots, time, timely_writes: matches!(time, Order::RealTime) }
+    }
+
+    /// Lists stronger promises to try first. Real time leaves few orders, and most systems keep to
+    /// it even if they need not, at least with their writes.
+    fn shortcuts(self) -> impl Iterator<Item = Self> {
+        let both =
+            [Self::new(self.snapshots, Order::RealTime), Self { timely_writes: true, ..self }];
+        both.into_iter().filter(move |stronger| *stronger != self)
+    }
 
     /// Returns the promise of a model; nothing if it is weaker than snapshot isolation.
     pub(super) fn of(model: Consistency) -> Option<Self> {
@@ -64,7 +76,7 @@ impl Isolation {
             Consistency::StrongSnapshotIsolation => (true, Order::RealTime),
             _ => return None,
         };
-        Some(Self { snapshots, time })
+        Some(Self::new(snapshots, time))
     }
 
     /// Returns the anomaly: the kind of cycle that every order of versions has. None of them is its
@@ -110,21 +122,14 @@ pub(super) enum Answer {
     Undecided,
 }
 
-/// The limits of a search.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct SearchLimits {
-    pub(super) steps: u64,
-    pub(super) memory_bytes: u64,
-}
-
 /// The part of the steps that a search may take. If it finds no order soon, it seldom finds one.
-const SEARCHED_PART: u64 = 60;
+const SEARCHED_PART: u64 = 15;
 
 /// How many steps a search may take for each access besides, so that it can read a long history.
 const STEPS_PER_ACCESS: u64 = 32;
 
-impl SearchLimits {
-    /// Limits all searches for an order of these accesses together.
+impl Budget {
+    /// Limits one search for an order of these accesses.
     fn within(self, accesses: &Accesses) -> Self {
         let reading = STEPS_PER_ACCESS * accesses.count() as u64;
         Self { steps: self.steps / SEARCHED_PART + reading.min(self.steps), ..self }
@@ -139,15 +144,44 @@ const FIRST_STEPS_PER_ACCESS: u64 = 12;
 pub(super) fn in_real_time(
     transactions: &Transactions<'_>,
     versions: &Versions,
-    limits: SearchLimits,
+    limits: Budget,
 ) -> Option<(Vec<u32>, bool)> {
     let accesses = Accesses::of(transactions, versions, &observed(transactions, versions));
-    let steps = limits.steps.min(FIRST_STEPS_PER_ACCESS * accesses.count() as u64);
-    let strict = Isolation { snapshots: false, time: Order::RealTime };
-    let solver = Solver::new(&accesses, strict, SearchLimits { steps, ..limits });
-    let Ok(Solution::Order(order)) = solver.solve(&mut 0) else { return None };
-    let order: Vec<_> = order.iter().map(|at| accesses.places[*at as usize]).collect();
+    let steps = FIRST_STEPS_PER_ACCESS * accesses.count() as u64;
+    let strict = Isolation::new(false, Order::RealTime);
+    let order = order_of(&accesses, strict, limits.at_most(steps))?;
     explains_registers(transactions, &order).then(|| (order, accesses.any_dependency()))
+}
+
+/// Looks for an order that keeps any of these promises, and says whether any transaction depends on
+/// another. Anomalies other than cycles must have been excluded. A read of null may follow any
+/// write whose value `is_delete`. Finding none proves nothing.
+pub(super) fn find_order(
+    transactions: &Transactions<'_>,
+    versions: &Versions,
+    is_delete: impl Fn(ValueId) -> bool,
+    isolations: &[Isolation],
+    limits: Budget,
+) -> Option<(Vec<u32>, bool)> {
+    let mut live = observed(transactions, versions);
+    // One of unknown outcome that no read needs can take effect after all others.
+    for (place, _) in transactions.writes().filter(|(_, write)| is_delete(write.value)) {
+        live[place as usize] = transactions.outcome(place) != Outcome::Fail;
+    }
+    let accesses =
+        Accesses::of(transactions, versions, &live).with_deletes(transactions, is_delete);
+    let timely = isolations.iter().map(|it| Isolation { timely_writes: true, ..*it });
+    let others = isolations.iter().copied().filter(|it| !it.timely_writes);
+    let mut attempts = timely.chain(others).take_while(|_| !limits.is_late());
+    let order = attempts.find_map(|it| order_of(&accesses, it, limits.within(&accesses)))?;
+    Some((order, accesses.any_dependency()))
+}
+
+/// Returns the places of the transactions in an order that keeps a promise, if one is found.
+fn order_of(accesses: &Accesses, isolation: Isolation, limits: Budget) -> Option<Vec<u32>> {
+    let solution = Solver::new(accesses, isolation, limits).solve(&mut 0);
+    let Ok(Solution::Order(order)) = solution else { return None };
+    Some(order.iter().map(|at| accesses.places[*at as usize]).collect())
 }
 
 /// Returns which transactions took effect: they succeeded, or others read their writes.
@@ -157,7 +191,10 @@ fn observed(transactions: &Transactions<'_>, versions: &Versions) -> Vec<bool> {
     let mut live: Vec<_> = all().map(is_ok).collect();
     if live.contains(&false) {
         let reads = all().filter(|place| is_ok(*place)).flat_map(|at| transactions.micros(at));
-        let writers = reads.filter_map(|read| versions.writer_of(read.key, read.value));
+        let writers = reads.flat_map(|read| {
+            let values = transactions.elements(read).iter().chain([&read.value]);
+            values.filter_map(|value| versions.writer_of(read.key, *value))
+        });
         writers
             .filter(|writer| transactions.outcome(*writer) != Outcome::Fail)
             .for_each(|writer| live[writer as usize] = true);
@@ -172,23 +209,16 @@ pub(super) fn decide(
     versions: &Versions,
     live: &[bool],
     isolation: Isolation,
-    limits: SearchLimits,
+    limits: Budget,
 ) -> Answer {
     let accesses = Accesses::of(transactions, versions, live);
     let limits = limits.within(&accesses);
     let place = |transaction: &u32| accesses.places[*transaction as usize];
     let mut steps = 0;
-    // Real time leaves few orders to try, and most systems keep to it even if they need not.
-    let in_time = Isolation { time: Order::RealTime, ..isolation };
-    if isolation != in_time {
-        let limits = SearchLimits { steps: limits.steps / 4 * 3, ..limits };
-        let solver = Solver::new(&accesses, in_time, limits);
-        if let Ok(Solution::Order(order)) = solver.solve(&mut steps) {
-            return Answer::Order(order.iter().map(place).collect());
-        }
+    if let Some(order) = isolation.shortcuts().find_map(|it| order_of(&accesses, it, limits)) {
+        return Answer::Order(order);
     }
-    let rest = SearchLimits { steps: limits.steps.saturating_sub(steps), ..limits };
-    let solver = Solver::new(&accesses, isolation, rest);
+    let solver = Solver::new(&accesses, isolation, limits);
     match solver.solve(&mut steps) {
         Ok(Solution::Order(order)) => Answer::Order(order.iter().map(place).collect()),
         Ok(Solution::Impossible(involved)) => {
@@ -197,6 +227,6 @@ pub(super) fn decide(
                 contradiction::reduce(transactions, involved, isolation, (steps, limits));
             Answer::Impossible(contradiction.as_anomaly(isolation.anomaly()), contradiction)
         }
-        Err(StepLimitReached) => Answer::Undecided,
+        Err(LimitReached) => Answer::Undecided,
     }
 }

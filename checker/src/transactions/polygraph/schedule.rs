@@ -5,12 +5,12 @@ use std::collections::HashMap;
 
 use rustc_hash::FxBuildHasher;
 
-use super::accesses::{Accesses, Write};
+use super::absence::Absence;
+use super::accesses::{Accesses, Read, Write};
 use super::guess::guess;
 use super::known::{initial_order, known_edges};
 use super::topology::{Cause, EDGE_BYTES, Edge, Topology};
-use super::{Isolation, SearchLimits, StepLimitReached};
-use crate::transactions::Order;
+use super::{Budget, Isolation, LimitReached};
 use crate::transactions::versions::NONE;
 
 /// Two writers of a key. A literal `2 * pair` says that the first one wrote before the second, and
@@ -23,28 +23,45 @@ struct Pair {
     second: u32,
 }
 
+/// What a variable of the search decides.
+#[derive(Clone, Copy)]
+enum Question {
+    Order(Pair),
+    /// Its even literal says that this explanation holds. The odd one says nothing.
+    Absence(Absence),
+}
+
+/// What a replay of the current order got wrong.
+#[derive(Default)]
+pub(super) struct Mistakes {
+    /// Pairs of writers whose order is wrong, or matters and is not known: key and writers.
+    pub(super) pairs: Vec<(u32, u32, u32)>,
+    /// Reads of null from keys that are deleted, each with the writer that it would have seen.
+    pub(super) absences: Vec<Read>,
+}
+
 /// The order of the transactions, and the pairs of writers whose order was in question.
 pub(super) struct Schedule<'a> {
     pub(super) accesses: &'a Accesses,
     pub(super) isolation: Isolation,
     pub(super) topology: Topology,
-    pairs: Vec<Pair>,
+    questions: Vec<Question>,
     numbers: HashMap<Pair, u32, FxBuildHasher>,
     memory_bytes: u64,
 }
 
 impl<'a> Schedule<'a> {
     /// Creates a schedule, which begins with a guess.
-    pub(super) fn new(accesses: &'a Accesses, isolation: Isolation, limits: SearchLimits) -> Self {
+    pub(super) fn new(accesses: &'a Accesses, isolation: Isolation, limits: Budget) -> Self {
         let order = initial_order(accesses, isolation, &guess(accesses));
-        let topology = Topology::new(&order, limits.steps);
-        let (pairs, numbers) = (vec![], HashMap::default());
+        let topology = Topology::new(&order, limits);
+        let (questions, numbers) = (vec![], HashMap::default());
         let memory_bytes = limits.memory_bytes;
-        Self { accesses, isolation, topology, pairs, numbers, memory_bytes }
+        Self { accesses, isolation, topology, questions, numbers, memory_bytes }
     }
 
     /// Adds the edges that hold in every order. Returns a cycle if they close one.
-    pub(super) fn insert_known(&mut self) -> Result<Option<Vec<Edge>>, StepLimitReached> {
+    pub(super) fn insert_known(&mut self) -> Result<Option<Vec<Edge>>, LimitReached> {
         for (from, to, cause) in known_edges(self.accesses, self.isolation) {
             if let Some(cycle) = self.topology.insert(from, to, cause)? {
                 return Ok(Some(cycle));
@@ -57,22 +74,41 @@ impl<'a> Schedule<'a> {
     /// pair is new.
     pub(super) fn literal(&mut self, key: u32, before: u32, after: u32) -> (u32, bool) {
         let pair = Pair { key, first: before.min(after), second: before.max(after) };
-        let next = self.pairs.len() as u32;
+        let next = self.questions.len() as u32;
         let number = *self.numbers.entry(pair).or_insert(next);
         if number == next {
-            self.pairs.push(pair);
+            self.questions.push(Question::Order(pair));
         }
         (2 * number + u32::from(before > after), number == next)
     }
 
+    /// Returns a new literal that says that an explanation holds.
+    pub(super) fn absence_literal(&mut self, absence: Absence) -> u32 {
+        self.questions.push(Question::Absence(absence));
+        2 * (self.questions.len() as u32 - 1)
+    }
+
+    /// Whether the current order agrees with the even literal of a variable.
+    pub(super) fn holds(&self, variable: u32) -> bool {
+        let is_forward = |(from, to)| self.topology.position(from) < self.topology.position(to);
+        match self.questions[variable as usize] {
+            Question::Order(Pair { first, second, .. }) => {
+                is_forward((self.isolation.commit(first), self.isolation.commit(second)))
+            }
+            Question::Absence(absence) => absence.edges(self.isolation).all(is_forward),
+        }
+    }
+
     /// Adds the edges of a literal. Returns the cycle that they close, if any.
-    pub(super) fn insert_order(
-        &mut self,
-        literal: u32,
-    ) -> Result<Option<Vec<Edge>>, StepLimitReached> {
+    pub(super) fn insert_order(&mut self, literal: u32) -> Result<Option<Vec<Edge>>, LimitReached> {
         let (key, before, after) = self.ordered(literal);
         let (isolation, accesses) = (self.isolation, self.accesses);
         let cause = Cause::Ordered(literal);
+        if let Question::Absence(absence) = self.questions[literal as usize / 2] {
+            let mut edges = absence.edges(isolation).filter(|_| literal.is_multiple_of(2));
+            let cycle = |(from, to)| self.topology.insert(from, to, cause).transpose();
+            return edges.find_map(cycle).transpose();
+        }
         if before != NONE {
             let (from, to) = (isolation.commit(before), isolation.begin(after));
             if let Some(cycle) = self.topology.insert(from, to, cause)? {
@@ -80,7 +116,7 @@ impl<'a> Schedule<'a> {
             }
         }
         for reader in accesses.readers(accesses.version(key, before)) {
-            let in_time = isolation.time == Order::RealTime && accesses.is_before(*reader, after);
+            let in_time = isolation.timely_writes && accesses.is_before(*reader, after);
             if *reader == after || in_time {
                 continue;
             }
@@ -90,14 +126,17 @@ impl<'a> Schedule<'a> {
             }
         }
         match self.topology.len() as u64 * EDGE_BYTES > self.memory_bytes {
-            true => Err(StepLimitReached),
+            true => Err(LimitReached),
             false => Ok(None),
         }
     }
 
     /// Returns the key of a literal, the first writer, and the second one.
     pub(super) fn ordered(&self, literal: u32) -> (u32, u32, u32) {
-        let Pair { key, first, second } = self.pairs[literal as usize / 2];
+        let (key, first, second) = match self.questions[literal as usize / 2] {
+            Question::Order(Pair { key, first, second }) => (key, first, second),
+            Question::Absence(Absence { missed, deleter }) => (missed.key, missed.writer, deleter),
+        };
         if literal.is_multiple_of(2) { (key, first, second) } else { (key, second, first) }
     }
 
@@ -115,16 +154,15 @@ impl<'a> Schedule<'a> {
         all
     }
 
-    /// Replays the current order. Returns pairs of writers whose order is wrong or matters and is
-    /// not known: key and writers.
-    pub(super) fn wrong_pairs(&mut self) -> Result<Vec<(u32, u32, u32)>, StepLimitReached> {
+    /// Replays the current order.
+    pub(super) fn replay(&mut self) -> Result<Mistakes, LimitReached> {
         let (isolation, accesses) = (self.isolation, self.accesses);
         let order = self.topology.order();
         self.topology.take_steps(order.len())?;
         // The last write of each key, and the position at which it was committed.
         let none = Write { writer: NONE, key: NONE, rank: 0 };
         let mut last = vec![(none, 0); accesses.keys.len()];
-        let mut wrong = Vec::new();
+        let mut wrong = Mistakes::default();
         for (position, node) in order.into_iter().enumerate() {
             let transaction = isolation.transaction(node);
             if transaction as usize >= accesses.len() {
@@ -133,8 +171,11 @@ impl<'a> Schedule<'a> {
             if node == isolation.begin(transaction) {
                 for read in accesses.reads(transaction) {
                     let (write, _) = last[read.key as usize];
-                    if write.writer != read.writer {
-                        wrong.push((read.key, read.writer, write.writer));
+                    if read.writer == NONE && !accesses.deleters(read.key).is_empty() {
+                        let writer = accesses.seen_as(read.key, write.writer);
+                        wrong.absences.extend((writer != NONE).then_some(Read { writer, ..*read }));
+                    } else if write.writer != read.writer {
+                        wrong.pairs.push((read.key, read.writer, write.writer));
                     }
                 }
             }
@@ -145,9 +186,9 @@ impl<'a> Schedule<'a> {
                         std::mem::replace(&mut last[write.key as usize], (*write, position as u32));
                     if before.rank > write.rank {
                         // An append that was never read follows all others.
-                        wrong.push((write.key, accesses.newest(write.key), before.writer));
+                        wrong.pairs.push((write.key, accesses.newest(write.key), before.writer));
                     } else if before.writer != NONE && committed > began {
-                        wrong.push((write.key, before.writer, transaction));
+                        wrong.pairs.push((write.key, before.writer, transaction));
                     }
                 }
             }

@@ -11,10 +11,11 @@
 
 use std::collections::BTreeSet;
 
-use super::accesses::Accesses;
-use super::schedule::Schedule;
+use super::absence::Absence;
+use super::accesses::{Accesses, Read};
+use super::schedule::{Mistakes, Schedule};
 use super::topology::{Cause, Edge};
-use super::{Isolation, SearchLimits, StepLimitReached};
+use super::{Budget, Isolation, LimitReached};
 use crate::transactions::versions::NONE;
 
 /// The result of a search.
@@ -28,6 +29,9 @@ pub(super) enum Solution {
 
 /// How many transactions begin in a period. Variables of one period are decided together.
 const PERIOD: u32 = 256;
+
+/// What a new explanation counts as, so that the steps limit their memory too.
+const STEPS_PER_VARIABLE: usize = 8;
 
 /// The value of a variable.
 #[derive(Clone, Copy, Default)]
@@ -43,6 +47,8 @@ struct Variable {
     last_conflict: u32,
     /// Whether the analysis of the current conflict has met it.
     is_met: bool,
+    /// For an explanation of an absence: the clause of all explanations.
+    alternatives: Option<u32>,
 }
 
 pub(super) struct Solver<'a> {
@@ -69,7 +75,7 @@ pub(super) struct Solver<'a> {
 
 impl<'a> Solver<'a> {
     /// Creates a search.
-    pub(super) fn new(accesses: &'a Accesses, isolation: Isolation, limits: SearchLimits) -> Self {
+    pub(super) fn new(accesses: &'a Accesses, isolation: Isolation, limits: Budget) -> Self {
         Self {
             schedule: Schedule::new(accesses, isolation, limits),
             variables: vec![],
@@ -86,13 +92,13 @@ impl<'a> Solver<'a> {
     }
 
     /// Searches for an order, and counts the steps.
-    pub(super) fn solve(mut self, steps: &mut u64) -> Result<Solution, StepLimitReached> {
+    pub(super) fn solve(mut self, steps: &mut u64) -> Result<Solution, LimitReached> {
         let solution = self.search();
         *steps += self.schedule.topology.steps();
         solution
     }
 
-    fn search(&mut self) -> Result<Solution, StepLimitReached> {
+    fn search(&mut self) -> Result<Solution, LimitReached> {
         if let Some(cycle) = self.schedule.insert_known()? {
             self.involve(&cycle);
             return Ok(self.impossible());
@@ -110,13 +116,14 @@ impl<'a> Solver<'a> {
             } else if let Some(pair) = self.next_unordered() {
                 self.decide(pair);
             } else {
-                let wrong = self.schedule.wrong_pairs()?;
-                if wrong.is_empty() {
+                let Mistakes { pairs, absences } = self.schedule.replay()?;
+                if pairs.is_empty() && absences.is_empty() {
                     return Ok(Solution::Order(self.schedule.order()));
                 }
                 // New pairs are decided with those of their period, so that conflicts stay local.
                 self.backtrack(0)?;
-                wrong.into_iter().for_each(|(key, a, b)| self.add_pair(key, a, b));
+                pairs.into_iter().for_each(|(key, a, b)| self.add_pair(key, a, b));
+                absences.into_iter().try_for_each(|missed| self.add_absence(missed))?;
             }
         }
     }
@@ -147,6 +154,30 @@ impl<'a> Solver<'a> {
         }
     }
 
+    /// Requires one of the explanations of why a read of null missed a write.
+    fn add_absence(&mut self, missed: Read) -> Result<(), LimitReached> {
+        let period = missed.reader.max(missed.writer) / PERIOD;
+        let (clause, mut literals) = (self.clauses.len() as u32, Vec::new());
+        for absence in Absence::candidates(self.schedule.accesses, missed) {
+            literals.push(self.schedule.absence_literal(absence));
+            self.variables.push(Variable {
+                period,
+                alternatives: Some(clause),
+                ..Variable::default()
+            });
+            self.watches.extend([vec![], vec![]]);
+        }
+        if let [only] = literals[..] {
+            self.set(only, NONE, 0);
+        } else {
+            literals[..2].iter().for_each(|literal| self.watches[*literal as usize].push(clause));
+            self.reconsider(literals[0] / 2);
+        }
+        self.schedule.topology.take_steps(STEPS_PER_VARIABLE * literals.len())?;
+        self.clauses.push(literals);
+        Ok(())
+    }
+
     fn value(&self, literal: u32) -> Option<bool> {
         self.variables[literal as usize / 2].literal.map(|known| known == literal)
     }
@@ -168,25 +199,36 @@ impl<'a> Solver<'a> {
 
     fn next_unordered(&mut self) -> Option<u32> {
         while let Some((.., pair)) = self.unordered.pop_last() {
-            if self.variables[pair as usize].literal.is_none() {
+            let Variable { literal, alternatives, .. } = self.variables[pair as usize];
+            // An explanation that became false leaves its alternatives to decide.
+            if literal.is_none() || alternatives.is_some() {
                 return Some(pair);
             }
         }
         None
     }
 
-    /// Orders two writers as they are now.
+    /// Decides a variable so that the current order changes least.
     fn decide(&mut self, number: u32) {
-        let (_, first, second) = self.schedule.ordered(2 * number);
-        let Schedule { isolation, topology, .. } = &self.schedule;
-        let position = |writer| topology.position(isolation.commit(writer));
-        let is_later = position(first) > position(second);
-        self.decisions.push((self.trail.len(), topology.len()));
-        self.set(2 * number + u32::from(is_later), NONE, self.decisions.len() as u32);
+        let literal = match self.variables[number as usize].alternatives {
+            Some(clause) => self.best_alternative(clause),
+            None => Some(2 * number + u32::from(!self.schedule.holds(number))),
+        };
+        let Some(literal) = literal else { return };
+        self.decisions.push((self.trail.len(), self.schedule.topology.len()));
+        self.set(literal, NONE, self.decisions.len() as u32);
+    }
+
+    /// Chooses an explanation, unless one is true already. The others need no value.
+    fn best_alternative(&self, clause: u32) -> Option<u32> {
+        let literals = || self.clauses[clause as usize].iter().copied();
+        literals().all(|literal| self.value(literal) != Some(true)).then_some(())?;
+        let open = literals().filter(|literal| self.value(*literal).is_none());
+        open.min_by_key(|literal| (!self.schedule.holds(literal / 2), *literal))
     }
 
     /// Undoes later decisions than those of a level. What rests on earlier ones stays.
-    fn backtrack(&mut self, level: u32) -> Result<(), StepLimitReached> {
+    fn backtrack(&mut self, level: u32) -> Result<(), LimitReached> {
         let Some((trail, edges)) = self.decisions.get(level as usize).copied() else {
             return Ok(());
         };
@@ -209,7 +251,7 @@ impl<'a> Solver<'a> {
 
     /// Derives the consequences of all true literals. Returns a clause of false literals if there
     /// is a conflict.
-    fn propagate(&mut self) -> Result<Option<Vec<u32>>, StepLimitReached> {
+    fn propagate(&mut self) -> Result<Option<Vec<u32>>, LimitReached> {
         while let Some(literal) = self.trail.get(self.propagated).copied() {
             self.propagated += 1;
             if let Some(clause) = self.visit_clauses(literal ^ 1)? {
@@ -233,7 +275,7 @@ impl<'a> Solver<'a> {
     }
 
     /// Visits the clauses that watch a literal that became false. Returns one that is false.
-    fn visit_clauses(&mut self, literal: u32) -> Result<Option<u32>, StepLimitReached> {
+    fn visit_clauses(&mut self, literal: u32) -> Result<Option<u32>, LimitReached> {
         let watching = std::mem::take(&mut self.watches[literal as usize]);
         let mut conflict = None;
         for clause in watching {
@@ -269,7 +311,7 @@ impl<'a> Solver<'a> {
 
     /// Learns from a conflict: finds the single literal of its latest level that implies it with
     /// those of earlier ones, and turns it around.
-    fn learn(&mut self, conflict: Vec<u32>, level: u32) -> Result<(), StepLimitReached> {
+    fn learn(&mut self, conflict: Vec<u32>, level: u32) -> Result<(), LimitReached> {
         self.backtrack(level)?;
         self.conflicts += 1;
         let mut learned = vec![0];
@@ -311,7 +353,7 @@ impl<'a> Solver<'a> {
             self.variables[*literal as usize / 2].is_met = false;
         }
         let left = self.literals_left.checked_sub(learned.len() as u64);
-        self.literals_left = left.ok_or(StepLimitReached)?;
+        self.literals_left = left.ok_or(LimitReached)?;
         self.schedule.topology.take_steps(self.trail.len() - at)?;
         self.backtrack(level - 1)?;
         self.add_learned(learned);

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use super::StepLimitReached;
+use super::{Budget, LimitReached};
 use crate::transactions::versions::NONE;
 
 /// Why one node comes before another.
@@ -43,17 +43,17 @@ pub(super) struct Topology {
     /// The edge by which the current search reached each node, or [`NONE`].
     reached_by: Vec<u32>,
     steps: u64,
-    steps_max: u64,
+    budget: Budget,
 }
 
 impl Topology {
     /// Creates a graph without edges. `order` lists all nodes.
-    pub(super) fn new(order: &[u32], steps_max: u64) -> Self {
+    pub(super) fn new(order: &[u32], budget: Budget) -> Self {
         let mut position = vec![0; order.len()];
         order.iter().enumerate().for_each(|(at, node)| position[*node as usize] = at as u32);
         let none = vec![NONE; order.len()];
         let last = [none.clone(), none.clone()];
-        Self { edges: vec![], last, position, reached_by: none, steps: 0, steps_max }
+        Self { edges: vec![], last, position, reached_by: none, steps: 0, budget }
     }
 
     /// Returns the position of a node in the current order.
@@ -74,10 +74,10 @@ impl Topology {
         self.edges.len()
     }
 
-    /// Counts steps. The number of steps limits a search, and not its time.
-    pub(super) fn take_steps(&mut self, count: usize) -> Result<(), StepLimitReached> {
+    /// Counts steps.
+    pub(super) fn take_steps(&mut self, count: usize) -> Result<(), LimitReached> {
         self.steps += count as u64;
-        if self.steps > self.steps_max { Err(StepLimitReached) } else { Ok(()) }
+        self.budget.spend(count as u64)
     }
 
     /// Returns the number of steps so far.
@@ -91,7 +91,7 @@ impl Topology {
         from: u32,
         to: u32,
         cause: Cause,
-    ) -> Result<Option<Vec<Edge>>, StepLimitReached> {
+    ) -> Result<Option<Vec<Edge>>, LimitReached> {
         self.take_steps(1)?;
         let previous = [self.last[FORWARD][from as usize], self.last[BACKWARD][to as usize]];
         let edge = Edge { from, to, cause, previous };
@@ -117,7 +117,7 @@ impl Topology {
 
     /// Moves `from` before `to`, with all nodes between them that must move too. Returns the path
     /// from `to` to `from` if there is one.
-    fn make_room(&mut self, from: u32, to: u32) -> Result<Option<Vec<Edge>>, StepLimitReached> {
+    fn make_room(&mut self, from: u32, to: u32) -> Result<Option<Vec<Edge>>, LimitReached> {
         let (low, high) = (self.position(to), self.position(from));
         let mut after = self.reachable(to, FORWARD, |position| position <= high)?;
         if from == to || self.reached_by[from as usize] != NONE {
@@ -146,7 +146,7 @@ impl Topology {
         start: u32,
         direction: usize,
         is_within: impl Fn(u32) -> bool,
-    ) -> Result<Vec<u32>, StepLimitReached> {
+    ) -> Result<Vec<u32>, LimitReached> {
         let mut found = vec![start];
         let mut pending = VecDeque::from([start]);
         while let Some(node) = pending.pop_front() {
@@ -197,7 +197,7 @@ mod tests {
         for _ in 0..2_000 {
             let nodes = 1 + random(8);
             let order: Vec<_> = (0..nodes).collect();
-            let mut topology = Topology::new(&order, u64::MAX);
+            let mut topology = Topology::new(&order, Budget::of_steps(u64::MAX));
             for _ in 0..random(24) {
                 let (from, to) = (random(nodes.into()), random(nodes.into()));
                 let cycle = topology.insert(from, to, Cause::Time).unwrap();

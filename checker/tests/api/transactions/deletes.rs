@@ -18,7 +18,7 @@ use super::support::{Random, findings, history, of_events};
 const CASES: u64 = 300;
 
 /// Checks a history, and verifies the proofs of the verdict.
-fn verified(history: &History, level: Consistency) -> Findings {
+pub(super) fn verified(history: &History, level: Consistency) -> Findings {
     let found = findings(history, RwRegister, level);
     let verdict = found.report.verdict;
     if verdict == Invalid || !found.proofs.is_empty() {
@@ -38,7 +38,7 @@ fn lines(history: &History) -> String {
 }
 
 /// Transactions that succeed one after another, each of a process of its own.
-fn sequential(transactions: &[Value]) -> History {
+pub(super) fn sequential(transactions: &[Value]) -> History {
     let both = |(steps, process): (&Value, u64)| {
         ["invoke", "ok"].map(|kind| (process, kind.to_string(), steps.clone()))
     };
@@ -88,7 +88,7 @@ fn search_for_sources_that_reaches_its_limit_is_unknown() {
 }
 
 /// Checks a file as the command does, with a guessed model.
-fn analyzed(history: &History, options: &str) -> Result<Judged, String> {
+pub(super) fn analyzed(history: &History, options: &str) -> Result<Judged, String> {
     let file = tempfile::NamedTempFile::new().unwrap();
     history.write(Format::Json, &mut file.as_file()).unwrap();
     let mut settings = Settings::default();
@@ -105,7 +105,7 @@ fn predicate_reads_are_refused_by_name() {
         let asked = format!(r#"1 invoke [["{write}", 4, 42], ["rp", ["mod", 3, 0], null]]"#);
         let answered = format!(r#"1 ok [["{write}", 4, 42], ["rp", ["mod", 3, 0], {{}}]]"#);
         let reason = analyzed(&history(&[&asked, &answered]), "{}").unwrap_err();
-        assert!(reason.contains("range and predicate reads are not supported"), "{reason}");
+        assert!(reason.contains("predicate reads are not supported"), "{reason}");
     }
 }
 

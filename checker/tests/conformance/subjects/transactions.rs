@@ -2,19 +2,21 @@
 //! from which committed states each transaction may have read (Crooks et al., *Seeing is
 //! believing*, 2017). It knows nothing of dependencies and cycles.
 
+use std::ops::Range;
+
 use checker::Model;
 use checker::history::Outcome;
 use checker::judge::Settings;
 use serde_json::{Value, json};
 
-use self::Isolation::{Committed, Serial, Snapshot};
+use self::Isolation::{Committed, Repeatable, Serial, Snapshot};
 use crate::case::{Case, Op};
 use crate::mutation;
 use crate::random::Random;
 use crate::schedule::schedule;
 use crate::subject::Subject;
 
-const KEYS: usize = 2;
+const KEYS: usize = 3;
 
 /// The consistency models, each with what it promises.
 const LEVELS: [(&str, Isolation, Time); 7] = [
@@ -28,12 +30,14 @@ const LEVELS: [(&str, Isolation, Time); 7] = [
 ];
 
 pub(crate) fn subjects() -> Vec<Box<dyn Subject>> {
-    let of_model = |model| {
-        LEVELS.map(|(level, isolation, must_see)| {
-            Box::new(Database { model, level, isolation, must_see }) as Box<dyn Subject>
-        })
+    let subject = |model, has_scans, (level, isolation, must_see): (_, _, Time)| {
+        Box::new(Database { model, level, isolation, must_see, has_scans }) as Box<dyn Subject>
     };
-    [Model::ListAppend, Model::RwRegister].into_iter().flat_map(of_model).collect()
+    let of_model = |model| LEVELS.map(|level| subject(model, false, level));
+    let repeatable: (_, _, Time) = ("repeatable-read", Repeatable, |_, _| false);
+    let scanning = [LEVELS[0], LEVELS[2], LEVELS[4], LEVELS[6], repeatable];
+    let scanning = scanning.map(|level| subject(Model::RwRegister, true, level));
+    [Model::ListAppend, Model::RwRegister].into_iter().flat_map(of_model).chain(scanning).collect()
 }
 
 /// The states from which a transaction reads.
@@ -41,6 +45,8 @@ pub(crate) fn subjects() -> Vec<Box<dyn Subject>> {
 enum Isolation {
     /// The one before its commit.
     Serial,
+    /// The same, but a scan may miss keys that its transaction has neither written nor found.
+    Repeatable,
     /// One for all reads, after which nobody else wrote what it writes.
     Snapshot,
     /// Any for each read.
@@ -89,11 +95,12 @@ struct Database {
     level: &'static str,
     isolation: Isolation,
     must_see: Time,
+    has_scans: bool,
 }
 
 impl Subject for Database {
     fn name(&self) -> String {
-        format!("{}, {}", self.model, self.level)
+        format!("{}, {}{}", self.model, self.level, if self.has_scans { ", scans" } else { "" })
     }
 
     fn model(&self) -> Model {
@@ -132,7 +139,7 @@ impl Subject for Database {
 
     /// The writers of what the listed transactions read. Any delete may explain a read of null.
     fn is_context(&self, op: &Op, listed: &[&Op]) -> bool {
-        let mut reads = listed.iter().flat_map(|op| steps(&op.response)).filter(|step| step.0);
+        let mut reads = listed.iter().flat_map(|op| reads(&op.response));
         reads.any(|(_, key, seen)| {
             let values = seen.as_array().map_or_else(|| std::slice::from_ref(seen), Vec::as_slice);
             writes(op).any(|(_, of, value)| of == key && values.contains(value))
@@ -147,6 +154,16 @@ impl Subject for Database {
         }
         let at = random.below(steps(&op.response).count());
         let (_, _, donor) = random.pick(&steps(&other.response).collect::<Vec<_>>());
+        if op.response[at][0] == "scan" {
+            let rows = op.response[at][2].as_array_mut().unwrap();
+            let (key, value) = (random.below(KEYS), random.pick(&[json!(0), json!(false)]));
+            match rows.binary_search_by_key(&Some(key as u64), |row| row[0].as_u64()) {
+                Ok(found) if rows[found][1] == value => drop(rows.remove(found)),
+                Ok(found) => rows[found][1] = value,
+                Err(next) => rows.insert(next, json!([key, value])),
+            }
+            return;
+        }
         match &mut op.response[at][2] {
             Value::Array(list) if !donor.is_array() && !donor.is_null() && random.one_in(3) => {
                 list.push(donor.clone());
@@ -159,7 +176,11 @@ impl Subject for Database {
 impl Database {
     /// Draws a step. A key gets a value again only seldom, because that leaves the verdict unknown.
     fn step(&self, written: &mut [usize; KEYS], random: &mut Random) -> Value {
-        let key = random.below(KEYS);
+        let key = random.below(if self.has_scans { KEYS } else { 2 });
+        if self.has_scans && random.one_in(3) {
+            let ranges = json!([[null, null], [0, 2], [1, null], [0, 3, 1], [null, 9, 2], [1, 1]]);
+            return json!(["scan", random.pick(ranges.as_array().unwrap()), null]);
+        }
         if random.one_in(2) {
             return json!(["r", key, null]);
         }
@@ -185,7 +206,9 @@ impl Database {
             if self.isolation == Committed {
                 snapshot = random.below(states.len());
             }
-            if is_read {
+            if response[at][0] == "scan" {
+                response[at][2] = self.scan(&states[snapshot], op, at);
+            } else if is_read {
                 response[at][2] = self.read(&states[snapshot], op, at, key);
             }
         }
@@ -196,7 +219,7 @@ impl Database {
     fn visible_states<'a>(&self, log: &'a Log<'_>, op: &Op) -> &'a [State] {
         let conflicts = |other: &Op| writes(other).any(|a| writes(op).any(|b| a.1 == b.1));
         let is_included = |other: &&Op| match self.isolation {
-            Serial => true,
+            Serial | Repeatable => true,
             Snapshot => (self.must_see)(other, op) || conflicts(other),
             Committed => false,
         };
@@ -211,6 +234,12 @@ impl Database {
             Model::ListAppend => values.cloned().collect(),
             _ => values.last().cloned().unwrap_or_default(),
         }
+    }
+
+    fn scan(&self, state: &State, op: &Op, at: usize) -> Value {
+        let (keys, limit) = range(&op.argument[at][1]);
+        let rows = keys.map(|key| json!([key, self.read(state, op, at, key)]));
+        rows.filter(|row| !row[1].is_null()).take(limit).collect()
     }
 
     /// Whether all successful transactions can follow in some order, with any of the others.
@@ -232,15 +261,21 @@ impl Database {
 
     /// Whether a transaction can have read what it did if it commits next.
     fn has_reads(&self, log: &Log<'_>, op: &Op) -> bool {
-        let mut reads = steps(&op.response).enumerate().filter(|(_, (is_read, ..))| *is_read);
-        let shows = |state: &State, (at, (_, key, seen)): (usize, Step<'_>)| {
+        let mut reads = reads(&op.response).into_iter();
+        let shows = |state: &State, (at, key, seen): (usize, usize, &Value)| {
             let value = self.read(state, op, at, key);
             value == *seen || value == json!([]) && seen.is_null()
         };
         let states = self.visible_states(log, op);
         match self.isolation {
             Committed => reads.all(|read| states.iter().any(|state| shows(state, read))),
-            _ => states.iter().any(|state| reads.clone().all(|read| shows(state, read))),
+            Repeatable => reads.all(|read| is_gap(&op.response, read) || shows(&states[0], read)),
+            _ => states.iter().any(|state| {
+                steps(&op.response).enumerate().all(|(at, (is_read, key, seen))| match op.response[at][0] == "scan" {
+                    true => self.scan(state, op, at) == *seen,
+                    false => !is_read || shows(state, (at, key, seen)),
+                })
+            }),
         }
     }
 
@@ -250,6 +285,9 @@ impl Database {
         let is_element = |value: &Value| !value.is_array() && !value.is_null();
         let is_step = |(asked, step): (&Value, &Value)| {
             let Some([f, key, value]) = step.as_array().map(Vec::as_slice) else { return false };
+            if f == "scan" {
+                return *asked == json!([f, key, null]) && is_scan(key, value, op.is_ok());
+            }
             let is_value = match (f.as_str(), value) {
                 (Some("r"), Value::Array(list)) => is_list && list.iter().all(is_element),
                 (Some("r"), _) => !is_list || value.is_null(),
@@ -267,9 +305,53 @@ impl Database {
 
 fn steps(txn: &Value) -> impl Iterator<Item = Step<'_>> + Clone {
     let steps = txn.as_array().unwrap().iter();
-    steps.map(|step| (step[0] == "r", step[1].as_u64().unwrap() as usize, &step[2]))
+    steps.map(|step| (step[0] == "r" || step[0] == "scan", step[1].as_u64().unwrap_or(0) as usize, &step[2]))
 }
 
 fn writes(op: &Op) -> impl Iterator<Item = Step<'_>> {
     steps(&op.argument).filter(|(is_read, ..)| !is_read)
+}
+
+/// Returns the keys and the limit of a scan.
+fn range(request: &Value) -> (Range<usize>, usize) {
+    let number = |at: usize, default| request[at].as_u64().map_or(default, |it| it as usize);
+    (number(0, 0)..number(1, KEYS).min(KEYS), number(2, usize::MAX))
+}
+
+/// Whether a scan is well-formed, and has rows that some state would give it.
+fn is_scan(request: &Value, rows: &Value, is_ok: bool) -> bool {
+    let (mut keys, limit) = range(request);
+    let is_bound = |bound: &Value| bound.is_u64() || bound.is_null();
+    let is_request = |all: &Vec<Value>| matches!(all.len(), 2 | 3) && all.iter().all(is_bound);
+    let is_row = |row: &Value| !row[1].is_null() && !row[1].is_array() && keys.any(|key| *row == json!([key, row[1]]));
+    request.as_array().is_some_and(is_request)
+        && rows.as_array().map_or(!is_ok, |rows| rows.len() <= limit && rows.iter().all(is_row))
+}
+
+/// Lists what a transaction saw of single keys: the step, the key and the value.
+fn reads(txn: &Value) -> Vec<(usize, usize, &Value)> {
+    let mut reads = Vec::new();
+    for (at, (_, key, seen)) in steps(txn).enumerate().filter(|(_, step)| step.0) {
+        if txn[at][0] == "r" {
+            reads.push((at, key, seen));
+            continue;
+        }
+        let ((keys, limit), mut found) = (range(&txn[at][1]), 0);
+        for key in keys {
+            if seen[found][0] == key {
+                reads.push((at, key, &seen[found][1]));
+                found += 1;
+            } else if found < limit {
+                reads.push((at, key, &Value::Null));
+            }
+        }
+    }
+    reads
+}
+
+/// Whether a scan missed a key that its transaction had neither written nor found.
+fn is_gap(txn: &Value, (at, key, seen): (usize, usize, &Value)) -> bool {
+    let has_written = steps(txn).take(at).any(|step| !step.0 && step.1 == key);
+    let has_found = reads(txn).iter().any(|it| it.0 < at && it.1 == key && !it.2.is_null());
+    txn[at][0] == "scan" && seen.is_null() && !has_written && !has_found
 }

@@ -7,6 +7,8 @@ use rustc_hash::FxBuildHasher;
 
 use super::super::specification::micro_operations;
 use super::super::verifier::{Refusal, Verifier, refuse};
+use super::level::{allows_phantoms, parts};
+use super::scans::Scans;
 use crate::history::{NEVER, Outcome, ValueId};
 use crate::models::Model;
 
@@ -127,11 +129,18 @@ pub(super) struct Facts {
 }
 
 impl Facts {
+    /// Collects the facts that count at the claimed level.
     pub(super) fn read(verifier: &mut Verifier<'_>) -> Result<Self, Refusal> {
+        Self::with_gaps(verifier, !allows_phantoms(parts(verifier.consistency).0))
+    }
+
+    /// Collects the facts, with or without the keys that scans did not find.
+    pub(super) fn with_gaps(verifier: &mut Verifier<'_>, has_gaps: bool) -> Result<Self, Refusal> {
+        let mut scans = Scans::new(verifier.history, has_gaps);
         let lists = verifier.model == Model::ListAppend;
         let mut transactions = Vec::with_capacity(verifier.history.operations().len());
         for place in 0..verifier.history.operations().len() as u32 {
-            transactions.push(transaction(verifier, place)?);
+            transactions.push(transaction(verifier, &mut scans, place)?);
         }
         let mut facts = Self {
             lists,
@@ -244,9 +253,13 @@ impl Facts {
     }
 }
 
-fn transaction(verifier: &mut Verifier<'_>, place: u32) -> Result<Transaction, Refusal> {
+fn transaction(
+    verifier: &mut Verifier<'_>,
+    scans: &mut Scans<'_>,
+    place: u32,
+) -> Result<Transaction, Refusal> {
     let operation = &verifier.history.operations()[place as usize];
-    let steps = steps(verifier, place);
+    let steps = steps(verifier, scans, place);
     let steps = steps.or_else(|reason| refuse(format!("{} {reason}", verifier.describe(place))))?;
     Ok(Transaction {
         steps,
@@ -257,7 +270,11 @@ fn transaction(verifier: &mut Verifier<'_>, place: u32) -> Result<Transaction, R
     })
 }
 
-fn steps(verifier: &mut Verifier<'_>, place: u32) -> Result<Vec<Step>, &'static str> {
+fn steps(
+    verifier: &mut Verifier<'_>,
+    scans: &mut Scans<'_>,
+    place: u32,
+) -> Result<Vec<Step>, &'static str> {
     let operation = &verifier.history.operations()[place as usize];
     let lists = verifier.model == Model::ListAppend;
     let mut steps = Vec::new();
@@ -269,7 +286,8 @@ fn steps(verifier: &mut Verifier<'_>, place: u32) -> Result<Vec<Step>, &'static 
         match step.f {
             "append" if step.value == ValueId::NIL => return Err("appends null"),
             "d" | "del" | "delete" if !lists => steps.push(Step::Write((key, ValueId::NIL))),
-            "r" | "read" if operation.outcome != Outcome::Ok => {}
+            "r" | "read" | "scan" if operation.outcome != Outcome::Ok => {}
+            "scan" if !lists => scans.expand(step, &mut steps)?,
             "r" | "read" if lists => {
                 steps.push(Step::ReadList(key, verifier.actions.elements(step.value)?));
             }

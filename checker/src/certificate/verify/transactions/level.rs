@@ -78,6 +78,11 @@ pub(super) fn allows_old_reads(level: &str) -> bool {
     implies("read-committed", level)
 }
 
+/// Whether a level allows a scan to miss keys that others wrote.
+pub(super) fn allows_phantoms(level: &str) -> bool {
+    implies("repeatable-read", level)
+}
+
 /// Whether a level requires at least that transactions read from snapshots.
 pub(super) fn requires_snapshots(level: &str) -> bool {
     implies(level, "snapshot-isolation")

@@ -12,6 +12,7 @@ mod cycle;
 mod facts;
 mod level;
 mod order;
+mod scans;
 mod updates;
 
 use self::core::is_executed;
@@ -26,6 +27,17 @@ impl Verifier<'_> {
             return self.execution(places, order);
         }
         let facts = Facts::read(self)?;
+        match self.violation(facts, proof) {
+            // These name the first read of a key, which a gap of a scan may precede.
+            Err(refusal) if !matches!(proof, Proof::Core(_)) => {
+                let items = Facts::with_gaps(self, false)?;
+                self.violation(items, proof).or(Err(refusal))
+            }
+            result => result,
+        }
+    }
+
+    fn violation(&mut self, facts: Facts, proof: &Proof) -> Result<(), Refusal> {
         match proof {
             Proof::Cycle(edges) => self.cycle(&facts.without_ambiguous_reads(), edges),
             // It compares values, whatever their sources are.

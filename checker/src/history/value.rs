@@ -265,7 +265,7 @@ impl Values {
     /// Whether a value is a step of a transaction that reads: `["r", key, …]`.
     pub(crate) fn is_read(&self, step: ValueId) -> bool {
         let [name, _key, ..] = self.list(step).unwrap_or_default() else { return false };
-        matches!(self.as_text(*name), Some("r" | "read"))
+        matches!(self.as_text(*name), Some("r" | "read" | "scan"))
     }
 
     /// Leaves the reads out of a transaction if none has a result. Any other value stays as it is.

@@ -149,8 +149,8 @@ pub(super) fn has_steps(history: &History, f: &str) -> bool {
 fn is_transaction(values: &Values, value: ValueId) -> bool {
     let is_step = |step: &ValueId| match values.list(*step) {
         Some([f, _, ..]) => {
-            const STEPS: [&str; 9] =
-                ["r", "w", "append", "read", "write", "d", "del", "delete", "rp"];
+            const STEPS: [&str; 10] =
+                ["r", "w", "append", "read", "write", "d", "del", "delete", "rp", "scan"];
             values.as_text(*f).is_some_and(|f| STEPS.contains(&f))
         }
         _ => false,

@@ -4,6 +4,7 @@
 //! system had made one mistake, with all later responses in agreement (`lies.rs`). Only the part
 //! that differs is checked.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use rayon::prelude::*;
@@ -40,6 +41,9 @@ pub(super) fn with_witnesses<T>(
 ) -> T {
     let object_model = told_as(model);
     let Ok(history) = models::named(history, object_model) else { return measure(&[]) };
+    let expanded =
+        (model == Model::RwRegister).then(|| transactions::with_point_reads(&history, consistency));
+    let history = expanded.flatten().map_or(history, Cow::Owned);
     // Only these checks ask for an order that explains everything.
     let has_order = match model.family() {
         Family::Object => true,

@@ -157,6 +157,8 @@ clients:
       ok: status == 200 and body.succeeded is true
       fail: status == 200 and body.header is defined
 
+  rw-register: { stdio: { program: python3, arguments: ["{{ here }}/transactions.py"] } }
+
   # A lease takes two requests.
   lease: { stdio: { program: python3, arguments: ["{{ here }}/leases.py"] } }
 

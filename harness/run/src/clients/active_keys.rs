@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-use faultline_spec::plan::{Action, Micro, Operation};
+use faultline_spec::plan::{Action, Micro, Operation, Scan};
 use faultline_spec::workload::Work;
 use tokio::time::Instant;
 
@@ -51,8 +51,11 @@ impl ActiveKeys {
 
 impl Rotation {
     fn assign_step(&mut self, step: &mut Micro) {
-        let is_write = !matches!(step, Micro::Read { .. });
-        let (Micro::Read { key } | Micro::Write { key, .. } | Micro::Append { key, .. }) = step;
+        let is_write = !matches!(step, Micro::Read { .. } | Micro::Scan(_));
+        let (Micro::Read { key }
+        | Micro::Scan(Scan { key, .. })
+        | Micro::Write { key, .. }
+        | Micro::Append { key, .. }) = step;
         self.assign(key, is_write);
     }
 

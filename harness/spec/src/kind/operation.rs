@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use super::Scan;
+
 /// An operation of a client.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Operation {
@@ -111,6 +113,8 @@ pub enum LeaseStep {
 pub enum Micro {
     /// `["r", key, null]`
     Read { key: String },
+    /// `["scan", [from, to, limit], null]`
+    Scan(Scan),
     /// `["w", key, value]`
     Write { key: String, value: i64 },
     /// `["append", key, element]`
@@ -133,7 +137,7 @@ impl Operation {
             | Action::Send(value)
             | Action::Publish(value) => Some((self.key.as_deref()?, value)),
             Action::Transaction(steps) => steps.iter_mut().find_map(|step| match step {
-                Micro::Read { .. } => None,
+                Micro::Read { .. } | Micro::Scan(_) => None,
                 Micro::Write { key, value } | Micro::Append { key, element: value } => {
                     Some((key.as_str(), value))
                 }
@@ -235,6 +239,7 @@ impl Micro {
     pub fn value(&self) -> Value {
         match self {
             Self::Read { key } => json!(["r", key, null]),
+            Self::Scan(scan) => json!(["scan", scan.request(), null]),
             Self::Write { key, value } => json!(["w", key, value]),
             Self::Append { key, element } => json!(["append", key, element]),
         }

@@ -13,7 +13,7 @@ impl Transactional for RwRegister {
             initial: Initial::Number(read, Self::write_alone),
             overwrites: true,
             has_optional_value: true,
-            ..profile(Model::RwRegister, &["r", "w"])
+            ..profile(Model::RwRegister, &["r", "w", "scan"])
         }
     }
 

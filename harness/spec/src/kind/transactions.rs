@@ -4,7 +4,7 @@ use checker::models::Model;
 
 use super::generator::key_name;
 use super::{
-    Action, FinalStep, Generator, Kind, Micro, Objections, Operation, Profile, Work, once,
+    Action, FinalStep, Generator, Kind, Micro, Objections, Operation, Profile, Scan, Work, once,
 };
 use crate::check::Check;
 
@@ -29,6 +29,7 @@ impl<T: Transactional> Kind for T {
         let length = 1 + generator.random.below(generator.work.txn_length.unwrap_or(4).into());
         let step = |_| match (active_key(generator), generator.f()) {
             (key, "r") => Micro::Read { key },
+            (key, "scan") => Micro::Scan(Scan::around(key, generator)),
             (key, _) => T::write(key, generator.value()),
         };
         transaction((0..length).map(step).collect())
@@ -49,6 +50,8 @@ impl<T: Transactional> Kind for T {
     fn validate(&self, work: &Work, objections: &mut Objections) {
         objections.within("txn_length", work.txn_length, 1..=64);
         objections.key_rotation(work);
+        let is_checkable = !work.has_scans() || work.initial.is_none();
+        objections.require(is_checkable, &["initial"], "`initial` cannot be combined with scans");
     }
 }
 

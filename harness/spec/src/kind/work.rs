@@ -37,7 +37,8 @@ pub struct Work {
     #[serde(default = "one")]
     pub keys: u32,
     /// The relative weight of each operation, or of each step type in transactions. If `mix` is
-    /// given, an operation that it leaves out has weight 0. Without `mix`, all weights are equal.
+    /// given, an operation that it leaves out has weight 0. Without `mix`, all weights are equal,
+    /// but `rw-register` has no `scan`.
     pub mix: Option<BTreeMap<String, u32>>,
     /// `set`: the number of elements that clients contend for; default 16.
     pub elements: Option<u32>,
@@ -158,7 +159,14 @@ impl Work {
 
     /// Returns the weight of an operation that `mix` can weigh.
     pub(super) fn weight(&self, name: &str) -> u32 {
-        self.mix.as_ref().map_or(1, |mix| mix.get(name).copied().unwrap_or(0))
+        // Not every client of transactions can scan.
+        let default = u32::from(name != "scan" || self.kind != ObjectKind::RwRegister);
+        self.mix.as_ref().map_or(default, |mix| mix.get(name).copied().unwrap_or(0))
+    }
+
+    /// Whether transactions read ranges of keys.
+    pub fn has_scans(&self) -> bool {
+        self.kind == ObjectKind::RwRegister && self.weight("scan") > 0
     }
 
     /// Returns the operations that `mix` can weigh.

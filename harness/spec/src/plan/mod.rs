@@ -29,7 +29,9 @@ pub use resolve::{CLIENTS, ClusterView, links_between, packet_links, targets};
 pub use schedule::{Condition, Occurrence, PlannedFault, RuleOccurrence, Schedule, Step};
 pub use swarm::drawn;
 
-pub use crate::kind::{Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation, WrongCas};
+pub use crate::kind::{
+    Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation, Scan, WrongCas,
+};
 
 /// A directed link: from, to.
 type Link = (String, String);

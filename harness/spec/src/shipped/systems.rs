@@ -28,7 +28,7 @@ macro_rules! ready_made {
 /// All ready-made systems.
 pub const READY_MADE: &[ReadyMade] = &[
     ready_made!("consul", "locks.py"),
-    ready_made!("etcd", "leases.py", "watch.py"),
+    ready_made!("etcd", "leases.py", "transactions.py", "watch.py"),
     ready_made!("galera"),
     ready_made!("mongodb", "bridge.py"),
     ready_made!("nats", "bridge.py", "broker.py", "remove.py"),

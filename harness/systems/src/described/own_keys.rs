@@ -28,6 +28,7 @@ impl OwnKeys {
         let own = |key: &String| key.clone() + &self.ending;
         let step = |step: &Micro| match step {
             Micro::Read { key } => Micro::Read { key: own(key) },
+            Micro::Scan(_) => unreachable!("validation refuses scans"),
             Micro::Write { key, value } => Micro::Write { key: own(key), value: *value },
             Micro::Append { key, element } => Micro::Append { key: own(key), element: *element },
         };

@@ -125,6 +125,7 @@ fn transaction(steps: &[Micro]) -> StoreRequest {
     }
     let step = |step: &Micro| match step.clone() {
         Micro::Read { key } => Step::Read { key },
+        Micro::Scan(_) => unreachable!("validation refuses scans"),
         Micro::Write { key, value } => Step::Write { key, value },
         Micro::Append { key, element } => Step::Append { key, element },
     };

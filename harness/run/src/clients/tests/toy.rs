@@ -163,6 +163,7 @@ impl State {
         match step {
             Micro::Read { .. } if object.items.is_empty() => done[2] = object.read(quirk),
             Micro::Read { .. } => done[2] = json!(object.visible()),
+            Micro::Scan(_) => unreachable!("no toy workload scans"),
             Micro::Write { value, .. } => object.write(quirk, *value),
             Micro::Append { element, .. } => object.push(quirk, *element),
         }

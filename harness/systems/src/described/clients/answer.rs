@@ -196,6 +196,10 @@ fn transaction(steps: &[Micro], returned: &Value) -> Option<Value> {
         if matches!(step, Micro::Read { .. }) && !result.is_null() {
             value[2] = integer(result).or_else(|| list(result))?;
         }
+        if matches!(step, Micro::Scan(_)) {
+            let row = |row: &Value| Some(json!([row[0].as_str()?, row[1].as_i64()?]));
+            value[2] = result.as_array()?.iter().map(row).collect::<Option<_>>()?;
+        }
         Some(value)
     };
     steps.iter().zip(returned).map(step).collect()

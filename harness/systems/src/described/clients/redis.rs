@@ -282,6 +282,7 @@ fn transaction(steps: &[Micro]) -> Command {
     for step in steps {
         let (f, key, value) = match step {
             Micro::Read { key } => ("r", key, None),
+            Micro::Scan(_) => unreachable!("validation refuses scans"),
             Micro::Write { key, value } => ("w", key, Some(value)),
             Micro::Append { key, element } => ("append", key, Some(element)),
         };

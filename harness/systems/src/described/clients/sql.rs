@@ -6,7 +6,7 @@
 //! dirty write.
 
 use async_trait::async_trait;
-use faultline_spec::plan::{Action, Micro, Operation};
+use faultline_spec::plan::{Action, Micro, Operation, Scan};
 use faultline_spec::workload::ObjectKind;
 use serde_json::{Value, json};
 use thiserror::Error;
@@ -193,6 +193,7 @@ impl<'a, D: Dialect> Transaction<'a, D> {
             match step {
                 Micro::Read { key } if self.has_lists => result[2] = self.list(key).await?,
                 Micro::Read { key } => result[2] = json!(self.register(key).await?),
+                Micro::Scan(scan) => result[2] = self.scan(scan).await?,
                 Micro::Write { key, value } => drop(self.write(key, *value).await?),
                 Micro::Append { key, element } => {
                     self.change(&D::append(key, *element)).await?;
@@ -201,6 +202,20 @@ impl<'a, D: Dialect> Transaction<'a, D> {
             results.push(result);
         }
         Ok(Value::Array(results))
+    }
+
+    async fn scan(&mut self, scan: &Scan) -> Result<Value, Failure> {
+        let (key, [from, to]) = (D::KEY, scan.bounds().map(|bound| literal(&bound)));
+        let limit = scan.limit.map_or_else(String::new, |limit| format!(" limit {limit}"));
+        let select = format!(
+            "select {key}, value from faultline_registers \
+             where {key} >= {from} and {key} < {to} order by {key}{limit}"
+        );
+        let row = |row: &Row| match &row[..] {
+            [Some(key), Some(value)] => Ok(json!([key, integer(value)?])),
+            _ => Err(Failure::Lost("a scan returned a row without a key and a value".into())),
+        };
+        self.connection.rows(&select).await?.iter().map(row).collect()
     }
 
     async fn list(&mut self, key: &str) -> Result<Value, Failure> {

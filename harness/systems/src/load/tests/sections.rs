@@ -328,3 +328,15 @@ fn rules_of_raft_can_be_named_where_messages_show_them() {
         told("kind: etcd, links: relay", "vote-once").contains("`links: relay` applies only to")
     );
 }
+
+#[test]
+fn scans_need_a_client_that_has_them() {
+    for (system, words) in [("raft", "scans need a system file"), ("redis", "cannot scan")] {
+        let text = format!(
+            "system: {{ kind: {system}, nodes: 3 }}\nclients: {{ count: 2, rate: 10/s }}\n\
+             workload: {{ kind: rw-register, keys: 9, mix: {{ scan: 1, w: 1 }} }}\nduration: 5s\n"
+        );
+        let error = read(&text).unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
+    }
+}

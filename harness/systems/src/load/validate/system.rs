@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use checker::properties::raft;
 use faultline_spec::plan::{final_steps, preparations};
-use faultline_spec::workload::{Check, LinkKind, ObjectKind, SystemSection, Work};
+use faultline_spec::workload::{Check, LinkKind, ObjectKind, SystemKind, SystemSection, Work};
 use faultline_spec::yaml::{Diagnostic, Segment, suggest};
 
 use super::Validation;
 use super::support::unreadable;
+use crate::described::clients::ClientSpec;
 use crate::described::file::SystemFile;
 
 /// What consumers do with offsets, by the names in histories.
@@ -17,6 +18,9 @@ const COMMITS: [&str; 2] = ["commit", "committed"];
 impl Validation<'_> {
     pub(super) fn system(&mut self) {
         let system = &self.workload.system;
+        let has_client =
+            system.file.is_some() || matches!(system.kind, Some(SystemKind::ReadyMade(_)));
+        self.scans(has_client, "scans need a system file; try `kind: postgres` or `kind: etcd`");
         let path = path!["system"];
         let named = system.kind.is_some() != system.file.is_some();
         let message =
@@ -174,6 +178,11 @@ impl Validation<'_> {
         self.require(system.links != Some(LinkKind::Relay), &path!["system", "links"], message);
     }
 
+    fn scans(&mut self, are_possible: bool, message: &str) {
+        let holds = are_possible || !self.workload.workload.has_scans();
+        self.require(holds, &path!["workload", "mix"], message);
+    }
+
     /// Requires the system file to say how each operation of the workload is performed.
     fn operations(&mut self, file: &SystemFile) {
         let Work { kind, described, commits, .. } = &self.workload.workload;
@@ -199,6 +208,8 @@ impl Validation<'_> {
             );
             return self.require(false, &path, message);
         };
+        self.scans(!matches!(clients, ClientSpec::Redis(_)), "the `redis` client cannot scan");
+        self.scans(!file.runs_already(), "scans of an existing cluster would see other runs' keys");
         let weighed = self.workload.workload.functions().into_iter();
         let drawn = weighed.filter(|(_, weight)| *weight > 0).map(|(name, _)| name);
         let drawn = drawn.filter(|name| !COMMITS.contains(name));

@@ -1,6 +1,6 @@
 //! What every SQL database must do.
 
-use faultline_spec::plan::Micro;
+use faultline_spec::plan::{Micro, Scan};
 
 use super::*;
 
@@ -15,6 +15,8 @@ pub(in super::super) async fn expect_every_operation(client: impl Fn(ObjectKind)
     let append = |element| Micro::Append { key: "x".into(), element };
     let write = |value| Micro::Write { key: "x".into(), value };
     let transfer = |amount| Action::Transfer { from: 0, to: 1, amount };
+    let put = |value| Micro::Write { key: format!("s{value}"), value };
+    let scan = |limit| Micro::Scan(Scan { key: "s2".into(), reach: 1, limit });
     for (kind, action, expected) in [
         (ObjectKind::Register, read(), json!(null)),
         (ObjectKind::Register, Action::Cas { old: None, new: 4 }, json!([null, 4])),
@@ -41,6 +43,17 @@ pub(in super::super) async fn expect_every_operation(client: impl Fn(ObjectKind)
             ObjectKind::RwRegister,
             steps(write),
             json!([["r", "x", null], ["w", "x", 1], ["w", "x", 2], ["r", "x", 2]]),
+        ),
+        (
+            ObjectKind::RwRegister,
+            Action::Transaction(vec![put(4), put(3), put(1), scan(None), scan(Some(1))]),
+            json!([
+                ["w", "s4", 4],
+                ["w", "s3", 3],
+                ["w", "s1", 1],
+                ["scan", ["s1", "s4"], [["s1", 1], ["s3", 3]]],
+                ["scan", ["s1", "s4", 1], [["s1", 1]]]
+            ]),
         ),
         (ObjectKind::Queue, Action::Enqueue(1), json!(1)),
         (ObjectKind::Queue, Action::Enqueue(2), json!(2)),

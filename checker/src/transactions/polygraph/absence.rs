@@ -10,7 +10,7 @@ use crate::transactions::versions::NONE;
 const NEIGHBOURS_MAX: usize = 512;
 
 /// How many of them are tried. So a search with deletes can find an order, but refutes none.
-const DELETES_MAX: usize = 32;
+const DELETES_MAX: usize = 128;
 
 /// One explanation.
 #[derive(Clone, Copy)]
@@ -27,9 +27,12 @@ impl Absence {
         let Read { reader, key, writer } = missed;
         let all = accesses.deleters(key);
         let first = all.partition_point(|it| *it < writer).saturating_sub(NEIGHBOURS_MAX);
-        let fits = |it: &u32| {
-            *it != reader && !accesses.is_before(*it, writer) && !accesses.is_before(reader, *it)
+        let is_over = |it: u32| {
+            let versions = accesses.writes(it).iter().map(|write| accesses.version(write.key, it));
+            let readers = versions.filter_map(|version| accesses.readers(version).first());
+            [&it].into_iter().chain(readers).any(|witness| accesses.is_before(*witness, writer))
         };
+        let fits = |it: &u32| *it != reader && !accesses.is_before(reader, *it) && !is_over(*it);
         let near = all[first..].iter().copied().take(2 * NEIGHBOURS_MAX);
         let mut deleters: Vec<_> = near.filter(fits).collect();
         deleters.sort_by_key(|it| (accesses.interval(*it).completed == NEVER, it.abs_diff(writer)));

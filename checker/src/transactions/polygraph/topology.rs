@@ -34,6 +34,9 @@ pub(super) const EDGE_BYTES: u64 = size_of::<Edge>() as u64;
 const FORWARD: usize = 0;
 const BACKWARD: usize = 1;
 
+/// A cycle with more edges is replaced by the one with the fewest assumptions.
+const LONG_PATH: usize = 16;
+
 pub(super) struct Topology {
     edges: Vec<Edge>,
     /// The last edge that starts at each node, and the last that ends there.
@@ -123,7 +126,11 @@ impl Topology {
         if from == to || self.reached_by[from as usize] != NONE {
             let path = self.path(to, from);
             self.forget(&after);
-            return Ok(Some(path));
+            return Ok(Some(if path.len() > LONG_PATH {
+                self.surest_path(to, from)?
+            } else {
+                path
+            }));
         }
         self.forget(&after);
         let mut before = self.reachable(from, BACKWARD, |position| position >= low)?;
@@ -164,6 +171,32 @@ impl Topology {
             }
         }
         Ok(found)
+    }
+
+    /// Finds the path with the fewest assumed edges. The shortest one takes them as shortcuts
+    /// through time, and a search would then try each of their combinations in vain.
+    fn surest_path(&mut self, from: u32, to: u32) -> Result<Vec<Edge>, LimitReached> {
+        let (mut found, mut pending) = (Vec::new(), VecDeque::from([(from, NONE)]));
+        let mut assumed = VecDeque::new();
+        while let Some((node, by)) = pending.pop_front().or_else(|| assumed.pop_front()) {
+            if self.reached_by[node as usize] != NONE || self.position(node) > self.position(to) {
+                continue;
+            }
+            self.reached_by[node as usize] = by;
+            found.push(node);
+            let mut at = self.last[FORWARD][node as usize];
+            while let Some(edge) = self.edges.get(at as usize).copied() {
+                self.take_steps(1)?;
+                match edge.cause {
+                    Cause::Ordered(_) => assumed.push_back((edge.to, at)),
+                    Cause::Time | Cause::Read(_) => pending.push_back((edge.to, at)),
+                }
+                at = edge.previous[FORWARD];
+            }
+        }
+        let path = self.path(from, to);
+        self.forget(&found);
+        Ok(path)
     }
 
     fn path(&self, from: u32, to: u32) -> Vec<Edge> {

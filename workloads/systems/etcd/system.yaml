@@ -80,6 +80,7 @@ hooks:
 logs: { convict: ['^panic: ', '"level":"panic"', 'WARNING: DATA RACE'] }
 
 search:
+  skip: [rw-register]   # etcd refuses transactions that write a key twice
   with: { pre_vote: [true, false] }
   damage: member/wal/*.wal   # only the log has checksums
 

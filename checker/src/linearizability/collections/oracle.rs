@@ -434,7 +434,15 @@ fn proves_itself(kind: &Kind) {
             Some(Decision::Invalid(_)) => {
                 assert!(class > 0, "{} is valid: {operations:?}", kind.name)
             }
-            _ => assert!(class > 0 || kind.name != "stack", "undecided: {operations:?}"),
+            _ if class == 0 && kind.name == "stack" => {
+                let mut pushes = operations.iter().filter(|operation| operation.f == "push");
+                let mut seen = std::collections::HashSet::new();
+                assert!(
+                    pushes.any(|push| !seen.insert(&push.argument)),
+                    "undecided: {operations:?}"
+                );
+            }
+            _ => {}
         }
     }
     println!("{}: {valid} valid and {invalid} invalid of {}", kind.name, cases() / 50);

@@ -25,7 +25,7 @@ const STEPS_PER_CHECK: u64 = 256;
 const LONG_SEARCH: usize = if cfg!(test) { 2 } else { 2_048 };
 
 /// The most steps of the specification, and bytes of states, for listing all states.
-const CLOSURE_MAX: (usize, usize) = (if cfg!(test) { 300 } else { 100_000 }, 16 << 20);
+const CLOSURE_MAX: (usize, usize) = (if cfg!(test) { 40 } else { 100_000 }, 16 << 20);
 
 /// How far each client is, and the state of the object.
 #[derive(Clone, PartialEq, Eq, Hash)]

@@ -3,7 +3,7 @@
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use checker::verdict::ExitCode;
 use clap::Args;
@@ -19,9 +19,14 @@ pub(super) struct EnterArguments {
 }
 
 pub(super) fn enter(arguments: &EnterArguments) -> ExitCode {
-    let [program, rest @ ..] = arguments.program.as_slice() else { return ExitCode::Usage };
+    exec(&arguments.program, Stdio::inherit())
+}
+
+/// Becomes a program of the image, with this standard input.
+pub(super) fn exec(words: &[OsString], input: Stdio) -> ExitCode {
+    let [program, rest @ ..] = words else { return ExitCode::Usage };
     let mut command = Command::new(program);
-    match container::enter(command.args(rest)) {
+    match container::enter(command.args(rest).stdin(input)) {
         Ok(()) => {
             let error = command.exec();
             err!("{ENTER_FAILED}cannot run `{}` of the image: {error}", program.to_string_lossy());

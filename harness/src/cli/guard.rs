@@ -12,6 +12,7 @@ use std::process::Command;
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::err;
+use faultline_os::processes::OURSELVES;
 use rustix::process::{Gid, Signal, Uid, getppid, set_parent_process_death_signal};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
@@ -51,6 +52,13 @@ pub(super) fn guard(arguments: GuardArguments) -> ExitCode {
         return ExitCode::RunFailed;
     }
     let [program, rest @ ..] = arguments.program.as_slice() else { return ExitCode::Usage };
+    // That saves an exec, but only an exec makes the files in /proc those of a new user.
+    if program == OURSELVES
+        && arguments.user.is_none()
+        && let Some(code) = super::starter::run(rest)
+    {
+        return code;
+    }
     let error = Command::new(program).args(rest).exec();
     err!("faultline guard: cannot run {}: {error}", program.to_string_lossy());
     ExitCode::RunFailed

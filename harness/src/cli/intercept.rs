@@ -12,6 +12,7 @@ use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::err;
 use faultline_os::disk::{groups, hand_over, take_over};
+use faultline_os::processes::OURSELVES;
 use faultline_spec::workload::FileOperation;
 
 /// Arguments of the interception.
@@ -50,7 +51,13 @@ pub(super) fn intercept(arguments: InterceptArguments) -> ExitCode {
         true => take_over(std::io::stdin()).ok().flatten().map(Stdio::from),
         false => None,
     };
-    let error = Command::new(program).args(rest).stdin(input.unwrap_or_else(Stdio::null)).exec();
+    let input = input.unwrap_or_else(Stdio::null);
+    if program == OURSELVES
+        && let Some(words) = rest.strip_prefix(&["enter".into(), "--".into()])
+    {
+        return super::enter::exec(words, input); // That saves an exec.
+    }
+    let error = Command::new(program).args(rest).stdin(input).exec();
     err!("faultline intercept: cannot run {}: {error}", program.to_string_lossy());
     ExitCode::RunFailed
 }

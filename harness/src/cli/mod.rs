@@ -48,6 +48,7 @@ mod serve;
 mod shrink;
 mod simulate;
 mod sleep;
+mod starter;
 #[cfg(test)]
 mod tests;
 mod trust;
@@ -169,6 +170,9 @@ type Exit = Result<ExitCode, ExitCode>;
 
 /// Runs the command line and returns its exit code.
 pub(crate) fn main() -> ProcessExitCode {
+    if let Some(code) = starter::run(&Vec::from_iter(std::env::args_os().skip(1))) {
+        return ProcessExitCode::from(code as u8);
+    }
     let arguments = groups::grouped(Cli::command()).try_get_matches();
     let command = match arguments.and_then(|found| Cli::from_arg_matches(&found)) {
         Ok(cli) => cli.command,

@@ -45,7 +45,11 @@ impl Injected for PowerlessNodes {
         let cluster = &mut system.cluster;
         let mut report = Report::new();
         // Where nothing was ever written, a power loss is a kill.
-        let writes = self.nodes.iter().filter_map(|node| Some(node.loss.as_ref()?.writes));
+        let writes = self.nodes.iter().filter_map(|lost| match system.system.suite() {
+            // Test commands may take seconds to start, and so write nothing between two faults.
+            Some(_) => cluster.disk_writes(&lost.node),
+            None => Some(lost.loss.as_ref()?.writes),
+        });
         report.effective = writes.sum::<u64>() > 0;
         let warnings = self.nodes.iter().filter_map(warning).collect();
         for lost in self.nodes {

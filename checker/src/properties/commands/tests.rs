@@ -21,7 +21,9 @@ fn report(outline: Value, steps: Value) -> CheckReport {
         } else if let Some(f) = step[0].as_str() {
             lines.push(line(f, step[1].clone()));
         } else {
-            let ok = json!({ "id": id, "f": "driver", "command": "d", "began": id, "ended": id, "end": "ok" });
+            let ok = json!({
+                "id": id, "f": "driver", "command": "d", "began": id, "ended": id, "end": "ok",
+            });
             let operation =
                 |kind| json!({ "process": id, "type": kind, "f": "driver", "value": id });
             lines.extend([operation("invoke"), operation("ok"), line("command", with(ok, step))]);
@@ -84,7 +86,9 @@ fn suite_that_gives_up_with_zero_is_unknown() {
 
 #[test]
 fn cluster_that_stays_down_neither_passes_nor_fails() {
-    let down = json!(["conditions", { "voters": [["n1"]], "down": ["n1"], "impaired": [], "clients_impaired": [] }]);
+    let down = json!(["conditions", {
+        "voters": [["n1"]], "down": ["n1"], "impaired": [], "clients_impaired": [],
+    }]);
     for end in ["ok", "failed"] {
         is_unknown(
             json!({}),

@@ -11,7 +11,7 @@ use super::{last_words, quoted};
 const ADVICE: &str = "`ok_output` can define what counts as work";
 
 /// Says what the executions lack to show work. `first_fault` is when the first fault began, and
-/// `healed` when the last had ended. The harness keeps the drivers running until nothing is missing.
+/// `healed` when the last had ended. The harness runs drivers until nothing is missing.
 pub fn missing_work(
     outline: &Outline,
     all: &[Execution],
@@ -60,9 +60,8 @@ impl Work<'_> {
             || self.after.iter().any(|it| it.satisfied().next().is_some())
             || drivers().any(|it| self.has_worked(it) && !blind.contains(&it.command));
         let command = quoted(&last.command);
-        (!is_shown).then(|| {
-            format!("{command} also exits with 0 while the cluster is down, so that shows nothing ({ADVICE})")
-        })
+        (!is_shown)
+            .then(|| format!("{command} also exits with 0 while the cluster is down ({ADVICE})"))
     }
 
     /// A singleton is not restarted, so another command may have to show that the system works.

@@ -48,7 +48,7 @@ pub(crate) use self::power::PowerLost;
 use self::process::Process;
 pub use self::process::{Exit, StartError};
 use self::starter::Starter;
-pub(crate) use self::starter::is_crash;
+pub(crate) use self::starter::{describe, is_crash};
 pub(crate) use self::starting::StartingNodes;
 use self::starve::Starvation;
 pub(crate) use self::starve::Starved;

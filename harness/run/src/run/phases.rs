@@ -275,8 +275,8 @@ impl TestBed {
     }
 
     fn serves_again(&self, workload: &Workload) -> bool {
-        if self.suite.as_ref().is_some_and(|suite| suite.is_singleton()) {
-            return true; // It does not start again.
+        if self.suite.as_ref().is_some_and(|suite| !suite.awaits_drivers()) {
+            return true;
         }
         let mut wanted = self.recorder.served("drive");
         wanted.extend(required_successes(workload).into_keys());

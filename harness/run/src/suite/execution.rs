@@ -93,6 +93,9 @@ impl Job {
         if processes.finish(is_up) {
             runner.recorder.record(Line::nemesis(LEFTOVERS, self.command.name.as_str().into()));
         }
+        if processes.has_crashed_orphan {
+            runner.doubt(&format!("a background process of `{}` crashed", self.command.name));
+        }
         runner.suite.sdk.detach(file);
     }
 

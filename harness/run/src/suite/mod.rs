@@ -147,12 +147,11 @@ impl SuiteRunner {
     /// execution for that.
     pub(crate) async fn await_work(&self, patience: Duration) {
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
-        while !self.is_singleton()
+        while self.awaits_drivers()
             && (self.lacks_work() || self.is_refused())
             && !(deadline.has_passed() && self.has_tried_all())
             && began.elapsed() < patience.max(2 * self.timeout)
             && !self.drivers.kill.is_cancelled()
-            && !self.violated().is_cancelled()
         {
             sleep(PAUSE).await;
         }
@@ -170,7 +169,7 @@ impl SuiteRunner {
         )
         .await;
         self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
-        if !self.is_singleton() && self.is_refused() {
+        if !self.outline.is_singleton && self.is_refused() {
             self.doubt(
                 "after the heal, every TCP connection that the commands tried to open failed",
             );
@@ -205,9 +204,10 @@ impl SuiteRunner {
         self.suite.sdk.violated()
     }
 
-    /// Whether its only driver runs once.
-    pub(crate) fn is_singleton(&self) -> bool {
-        self.outline.is_singleton
+    /// Whether a driver has to succeed after the heal. A singleton does not start again, and a
+    /// failure has decided the run.
+    pub(crate) fn awaits_drivers(&self) -> bool {
+        !self.outline.is_singleton && !self.violated().is_cancelled()
     }
 
     /// A template gets only one, because each may destroy the data.

@@ -13,6 +13,8 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, ioctl_fionbio, read};
 use rustix::process::Signal;
 
+use crate::cluster::{describe, is_crash};
+
 /// How much of the output is kept, from its end.
 const OUTPUT_MAX: usize = 64 * 1024;
 /// The most reads of a pipe in a row. They empty the largest one.
@@ -30,6 +32,8 @@ pub(super) struct Processes {
     omitted: usize,
     status: Option<ExitStatus>,
     are_gone: bool,
+    /// Whether a process has crashed that had no parent left to notice it.
+    pub(super) has_crashed_orphan: bool,
 }
 
 impl Processes {
@@ -44,7 +48,15 @@ impl Processes {
         let (kept, stdout, stderr) = Kept::start(spawner, placement, command, &invocation, family)?;
         let pipes: Vec<OwnedFd> = vec![stdout.into(), stderr.into()];
         pipes.iter().try_for_each(|pipe| ioctl_fionbio(pipe, true))?;
-        Ok(Self { kept, pipes, output: Vec::new(), omitted: 0, status: None, are_gone: false })
+        Ok(Self {
+            kept,
+            pipes,
+            output: Vec::new(),
+            omitted: 0,
+            status: None,
+            are_gone: false,
+            has_crashed_orphan: false,
+        })
     }
 
     /// Waits for the command itself. None if it was killed because its time `is_up`.
@@ -61,7 +73,7 @@ impl Processes {
 
     /// Waits for its background processes. Returns whether any were killed because their time
     /// `is_up`.
-    pub(super) fn finish(mut self, is_up: impl Fn() -> bool) -> bool {
+    pub(super) fn finish(&mut self, is_up: impl Fn() -> bool) -> bool {
         while !self.are_gone && !is_up() {
             self.step();
         }
@@ -95,7 +107,8 @@ impl Processes {
         if poll(&mut polled, Some(&POLL)).is_ok() && !polled[0].revents().is_empty() {
             match self.kept.next_report(None) {
                 Report::Program(status) => self.status = Some(status),
-                Report::Orphan(_) | Report::Nothing => {}
+                Report::Orphan(status) => self.has_crashed_orphan |= is_crash(&describe(status)),
+                Report::Nothing => {}
                 Report::Done => {
                     self.are_gone = true;
                     // The kernel kills a program whose keeper was killed.

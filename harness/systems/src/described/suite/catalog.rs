@@ -56,7 +56,8 @@ pub(super) fn listed(suite: &Suite, on: &[String]) -> Vec<Command> {
 }
 
 /// Returns the commands of each template at a path, by the name of the template. Directories of the
-/// same name in several `images` form one. If none has any, they are on the host, and run `on` nodes.
+/// same name in several `images` form one. If none has any, they are on the host, and run in the
+/// nodes `on`.
 pub(super) fn templates(
     path: &Path,
     images: &[(String, Files)],

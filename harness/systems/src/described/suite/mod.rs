@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::Error;
+use anyhow::{Error, bail};
 use checker::properties::commands::Outline;
 use faultline_base::random::stream;
 use faultline_os::container::Bind;
@@ -74,6 +74,9 @@ impl InstalledSuite {
         if let Some(path) = &spec.template {
             let images = nodes.images(if on.is_empty() { &layout.nodes } else { &on })?;
             suite.choose_template(path, &images, &on, setup.seed).map_err(Error::msg)?;
+        }
+        if let Some(name) = missing_program(spec) {
+            bail!("cannot find the executable `{name}` on the PATH, which a command needs");
         }
         Ok(Some(Arc::new(suite)))
     }
@@ -188,6 +191,15 @@ impl InstalledSuite {
 /// Returns what is wrong with the templates in a directory of the host.
 pub(crate) fn template_error(directory: &Path) -> Option<String> {
     catalog::templates(directory, &[], &[]).err()
+}
+
+/// Names a program that commands would look for in vain on the PATH of the harness.
+fn missing_program(suite: &Suite) -> Option<&str> {
+    let sets_path = suite.environment.iter().any(|variables| variables.contains_key("PATH"));
+    let mut names = suite.listed().map(|(_, words)| words[0].source());
+    let missing =
+        names.find(|name| !name.contains(['/', '{']) && find_program(name, None).is_none());
+    missing.filter(|_| suite.on.is_none() && !sets_path)
 }
 
 /// Makes a directory of the host visible to a program, and returns where it sees it.

@@ -73,7 +73,9 @@ impl Group {
             Self::Checks => checks(),
             Self::Models => Model::all().map(model).collect(),
             Self::Objects => variants::<ObjectKind>(|kind| {
-                Some(format!("workload: {{ kind: {kind}, keys: 8 }}"))
+                let keys =
+                    if kind == "commands" { "drivers: [[pytest, tests]]" } else { "keys: 8" };
+                Some(format!("workload: {{ kind: {kind}, {keys} }}"))
             }),
             Self::Operations => OPERATIONS.iter().copied().map(operation).collect(),
             Self::Bugs => PlantedBug::ALL.map(bug).into(),

@@ -149,15 +149,17 @@ fn draft(arguments: &NewArguments, workload: &Path) -> Result<Draft, dialoguer::
         None => FAULTS.map(String::from).into(),
     };
     let faults = faults.iter().filter(|name| *name != "none").map(|name| example(name)).collect();
-    let mut draft = Draft { system, nodes, kind, rate, duration, faults, mix: None };
+    let mut draft =
+        Draft { system, nodes, kind, rate, duration, faults, mix: None, has_commands: false };
     file.iter().for_each(|file| draft.fit_to(file));
     Ok(draft)
 }
 
-/// Returns `register`, unless the system has clients only for other built-in kinds.
+/// Returns `register`, unless the system has only commands, or clients for other built-in kinds.
 fn default_kind(file: Option<&SystemFile>) -> &'static str {
     let kinds = file.into_iter().flat_map(|file| file.clients.keys());
     let names = kinds.filter(|kind| !kind.is_custom()).map(|kind| kind.name());
+    let names = names.chain(file.filter(|file| file.has_commands()).map(|_| "commands"));
     names.min_by_key(|name| *name != "register").unwrap_or("register")
 }
 

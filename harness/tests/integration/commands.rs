@@ -1,5 +1,6 @@
 //! The user's own tests as a workload.
 
+use crate::installed::installed;
 use crate::support::{Place, can_lose_power, check};
 
 /// A node that only hosts commands.
@@ -73,7 +74,32 @@ fn assertion_outlives_truncation_and_its_template_is_bundled() {
 }
 
 #[test]
+fn new_workload_runs_the_commands_of_its_system_file() {
+    let place = template(&[("anytime_a", "true")]);
+    check(&place, &["new", "w.yaml", "--system", "system.yaml"], 0, &[]);
+    check(&place, &["plan", "w.yaml"], 0, &["4 clients run commands"]);
+}
+
+#[test]
 fn driver_that_something_else_kills_prevents_a_pass() {
     let place = template(&[("parallel_driver_a", "if mkdir once; then kill -9 $$; fi")]);
     place.run(&workload(""), 3, &["did not come from Faultline"]);
+}
+
+#[test]
+fn crash_in_the_background_prevents_a_pass() {
+    let place = template(&[("anytime_a", "(sh -c 'ulimit -c 0; sleep 0.3; kill -SEGV $$' &)")]);
+    place.run(&workload(""), 3, &["a background process of `anytime_a` crashed"]);
+}
+
+#[test]
+fn suite_that_hides_refused_connections_is_unknown_and_a_missing_program_is_named() {
+    let place = Place::new();
+    place.file("system.yaml", SYSTEM.split("commands").next().unwrap());
+    let with = |driver| workload("").replace("commands", &format!("commands, drivers: [{driver}]"));
+    place.run(&with("[no-such-program]"), 4, &["cannot find the executable `no-such-program`"]);
+    if installed("bash") {
+        let hides = with("[bash, -c, 'echo >/dev/tcp/$FAULTLINE_NODES/1; true']");
+        place.run(&(hides + "expect: { recovers_within: 3s }"), 3, &["every TCP connection"]);
+    }
 }

@@ -23,6 +23,8 @@ pub struct Draft {
     pub faults: Vec<String>,
     /// The weights of operations, unless all are equal.
     pub mix: Option<&'static str>,
+    /// Whether the system file names commands.
+    pub has_commands: bool,
 }
 
 impl Draft {
@@ -40,6 +42,7 @@ impl Draft {
 
     /// Avoids what a system does not offer: a leader as a target, and `cas`.
     pub fn fit_to(&mut self, file: &SystemFile) {
+        self.has_commands = file.has_commands();
         if !file.tells_leader() {
             let any = |text: &str| text.replace(": leader", ": any").replace(": follower", ": any");
             self.faults = self.faults.iter().map(|fault| any(fault)).collect();
@@ -65,6 +68,15 @@ impl Draft {
             _ => "",
         };
         let key = if is_file(system) { "file" } else { "kind" };
+        if kind == "commands" {
+            let example = "  drivers: [[pytest, -x, tests]]   # replace it by your command\n";
+            let drivers = if self.has_commands { "" } else { example };
+            return format!(
+                "# Runs your own tests under faults (docs/own-tests.md). Expected verdict: valid.\n\
+                 system:\n  {key}: {system}\n{nodes}clients: {{ count: 4, rate: {rate} }}\n\
+                 workload:\n  kind: commands\n{drivers}duration: {duration}\n{faults}"
+            );
+        }
         let object = match is_file(kind) {
             true => format!("object: {kind}     # docs/objects.md"),
             false => format!("kind: {kind}     # `faultline list objects`"),
@@ -137,6 +149,7 @@ mod tests {
     #[test]
     fn draft_is_a_valid_workload() {
         let draft = |faults: &[&str], seconds| Draft {
+            has_commands: false,
             system: "raft".into(),
             nodes: Some(3),
             mix: None,

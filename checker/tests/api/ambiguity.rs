@@ -175,3 +175,22 @@ fn response_that_contradicts_its_outcome_is_asked_for() {
     let put = "'op':'put','value':1,'output':{'ok':false}";
     check_rejected(&json(&[put, "'op':'get'", "'op':'get','output':1"]), &[], "does not use");
 }
+
+#[test]
+fn zero_values_of_go_are_not_taken_literally() {
+    let (put, cas) = ("'op':'put','value':1,'output':{}", "'op':'cas','value':[2,3],'output':{}");
+    check_rejected(&json(&[put, cas]), &[], "whether this cas succeeded");
+    check_rejected(&table("op,value", &["read,0", "write,1"]), &[], "--initial");
+    check(&table("op,value", &["write,1", "read,0"]), &[], Invalid);
+}
+
+#[test]
+fn pass_that_ignores_a_key_or_a_contradictory_delete_is_rejected() {
+    let read = |group| format!("'input':{{'op':'get','group':{group}}},'output':1");
+    let groups = json(&["'input':{'op':'put','group':0,'value':1}", &read(0), &read(1)]);
+    check_rejected(&groups, &[], "`group` is the `key`");
+    let deletes =
+        |second| table("op,value,output", &["put,5,", "del,,1", second, "del,,0", "get,,"]);
+    check_rejected(&deletes("del,,1"), &[], "line 4: deletes return 1");
+    check(&deletes("del,,0"), &[], Valid);
+}

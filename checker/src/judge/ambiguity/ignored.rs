@@ -9,6 +9,7 @@ use super::{Case, Change, Doubt, Kind};
 use crate::history::{History, OUTPUT, Shape, ValueId, Values, field_name};
 use crate::models::{Model, uses_field};
 use crate::text::name;
+use crate::verdict::Verdict;
 
 /// How many parts are examined, the most frequent first. More are the keys of data.
 const PARTS_MAX: usize = 64;
@@ -99,7 +100,7 @@ pub(super) fn doubts(case: &Case<'_>, parts: &[Part]) -> Vec<Doubt> {
     doubts
 }
 
-/// Finds a part that removes a violation if it is the key of a history without keys.
+/// Finds a part that reverses the verdict if it is the key of a history without keys.
 pub(super) fn key(case: &Case<'_>, history: &History, parts: &[Part]) -> Option<String> {
     let operations = history.operations();
     let is_key = |part: &&Part| {
@@ -116,6 +117,11 @@ pub(super) fn key(case: &Case<'_>, history: &History, parts: &[Part]) -> Option<
             case.is_reversed(&other)
         }
     };
-    let part = parts.iter().filter(|part| !part.is_response).find(is_key)?;
+    // Nearly any field would break a valid history, so there only a part of the request counts.
+    let is_candidate = |part: &&Part| match case.verdict {
+        Verdict::Valid => case.rows.is_some_and(|it| it.layout.input_fields.contains(&part.name)),
+        _ => !part.is_response,
+    };
+    let part = parts.iter().filter(is_candidate).find(is_key)?;
     Some(format!("the verdict depends on whether the ignored `{}` is the `key`", part.name))
 }

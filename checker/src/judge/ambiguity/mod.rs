@@ -7,6 +7,7 @@
 mod errors;
 mod flag;
 mod ignored;
+mod responses;
 mod units;
 mod values;
 
@@ -132,19 +133,27 @@ impl<'a> Case<'a> {
 
     /// Finds a reading that turns a pass into a violation.
     fn hidden_violation(&self, parts: &[Part]) -> Option<String> {
-        let doubts = errors::doubts(self).into_iter().chain(errors::of_successes(self));
+        let doubts = errors::doubts(self)
+            .into_iter()
+            .chain(errors::of_successes(self))
+            .chain(responses::unconfirmed(self));
         let doubts =
             doubts.chain(ignored::doubts(self, parts)).chain(errors::in_responses(self, parts));
         let mut doubts = doubts.filter(|doubt| doubt.change != Change::Unknown);
         let is_decisive =
             |doubt: &Doubt| self.is_reversed(&self.changed(std::slice::from_ref(doubt)));
-        doubts.find(is_decisive).map(|doubt| doubt.cause)
+        doubts
+            .find(is_decisive)
+            .map(|doubt| doubt.cause)
+            .or_else(|| ignored::key(self, self.history, parts))
+            .or_else(|| responses::contradictory_delete(self))
     }
 
     /// Finds out whether a violation needs a doubtful operation. All doubts apply at once, because
     /// each may cause a violation of its own.
     fn false_violation(&self, parts: &[Part]) -> Option<String> {
         let mut doubts = values::doubts(self);
+        doubts.extend(responses::unconfirmed(self));
         doubts.extend(errors::of_successes(self));
         doubts.extend(ignored::doubts(self, parts));
         let weakened = (!doubts.is_empty()).then(|| self.changed(&doubts));

@@ -85,9 +85,15 @@ pub(super) fn doubts(case: &Case<'_>) -> Vec<Doubt> {
     let is_recoded = |value: ValueId| {
         !value.is_scalar() || has_structures || spelled.contains(&values.words(value))
     };
+    let may_begin_at_zero = case.rows.is_some()
+        && matches!(case.model, Register | CasRegister)
+        && case.settings.options.initial.is_empty();
     let change = |value: ValueId| match values.shape(value) {
         _ if case.written.contains(&value) => None,
         Shape::Text("") | Shape::Integer(-1) if !has_nulls && types.len() == 1 => {
+            Some(Change::Negative)
+        }
+        Shape::Integer(0) if may_begin_at_zero && !has_nulls && types.len() == 1 => {
             Some(Change::Negative)
         }
         Shape::Text(text) if Hint::of(text) == Some(Hint::Absent) => Some(Change::Negative),
@@ -99,7 +105,7 @@ pub(super) fn doubts(case: &Case<'_>) -> Vec<Doubt> {
         let places = reads.clone().filter(|it| change(case.value(*it)) == Some(wanted)).collect();
         case.doubt(places, wanted, |place| {
             format!(
-                "what the result {} means, which is unlike the written values",
+                "what the result {} means, which nothing wrote (--initial gives a first value)",
                 case.show(case.value(place))
             )
         })

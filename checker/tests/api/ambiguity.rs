@@ -180,6 +180,12 @@ fn response_that_contradicts_its_outcome_is_asked_for() {
 fn zero_values_of_go_are_not_taken_literally() {
     let (put, cas) = ("'op':'put','value':1,'output':{}", "'op':'cas','value':[2,3],'output':{}");
     check_rejected(&json(&[put, cas]), &[], "whether this cas succeeded");
+    let swapped = cas.replace("[2,3]", "[1,4]");
+    check(
+        &json(&[put, &swapped, &cas.replace("{}", "{'err':'nope'}"), "'op':'get','output':4"]),
+        &[],
+        Valid,
+    );
     check_rejected(&table("op,value", &["read,0", "write,1"]), &[], "--initial");
     check(&table("op,value", &["write,1", "read,0"]), &[], Invalid);
 }

@@ -136,7 +136,7 @@ impl<'a> Case<'a> {
         let doubts = errors::doubts(self)
             .into_iter()
             .chain(errors::of_successes(self))
-            .chain(responses::unconfirmed(self));
+            .chain(responses::unconfirmed(self, parts));
         let doubts =
             doubts.chain(ignored::doubts(self, parts)).chain(errors::in_responses(self, parts));
         let mut doubts = doubts.filter(|doubt| doubt.change != Change::Unknown);
@@ -153,7 +153,7 @@ impl<'a> Case<'a> {
     /// each may cause a violation of its own.
     fn false_violation(&self, parts: &[Part]) -> Option<String> {
         let mut doubts = values::doubts(self);
-        doubts.extend(responses::unconfirmed(self));
+        doubts.extend(responses::unconfirmed(self, parts));
         doubts.extend(errors::of_successes(self));
         doubts.extend(ignored::doubts(self, parts));
         let weakened = (!doubts.is_empty()).then(|| self.changed(&doubts));

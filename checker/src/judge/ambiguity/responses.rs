@@ -2,21 +2,25 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Case, Doubt, Kind};
+use super::ignored::Part;
+use super::{Case, Doubt, Kind, errors};
 use crate::history::wrapper::{Wrappers, is_acknowledgement};
 use crate::history::{Outcome, Shape, ValueId};
 use crate::models::implies_value;
 
 /// Doubts each cas whose response has just the fields of a write's, if none failed. A flag that is
 /// false may have been omitted.
-pub(super) fn unconfirmed(case: &Case<'_>) -> Option<Doubt> {
+pub(super) fn unconfirmed(case: &Case<'_>, parts: &[Part]) -> Option<Doubt> {
     let (rows, values) = (case.rows?, case.history.values());
     let names = |place: usize| match values.shape(rows.all[place].output) {
         Shape::Map(entries) => Some(entries.iter().step_by(2).collect::<Vec<_>>()),
         _ => None,
     };
     let all = (0..rows.all.len()).filter(|place| case.name(*place) == "cas");
-    if all.clone().any(|place| case.history.view(place).outcome() == Outcome::Fail) {
+    let mut refused = errors::in_responses(case, parts).into_iter().flat_map(|it| it.places);
+    if refused.any(|place| case.name(place) == "cas")
+        || all.clone().any(|place| case.history.view(place).outcome() == Outcome::Fail)
+    {
         return None;
     }
     let of_writes: FxHashSet<_> = case.successes(Kind::Update).filter_map(names).collect();

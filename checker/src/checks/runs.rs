@@ -8,7 +8,8 @@ use super::{Check, Error, Output};
 use crate::models::Model;
 use crate::nemesis::Note;
 use crate::properties::{
-    Writes, availability, final_reads, nodes_alive, operations, progress, recovery, run_complete,
+    Writes, availability, commands, final_reads, nodes_alive, operations, progress, recovery,
+    run_complete,
 };
 use crate::trace::Trace;
 use crate::verdict::{CheckReport, Verdict};
@@ -70,7 +71,14 @@ pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<CheckReport> 
 
 pub(super) fn recovery(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     let within = Duration::from_nanos(run.plan.expect.recovers_within?);
-    Some(recovery::check(input.history, within, &run.host))
+    let report = recovery::check(input.history, within, &run.host);
+    let heal = input.history.phase("heal").map_or(0, |heal| heal.time);
+    let limit = heal.saturating_add(within.as_nanos() as u64);
+    if report.verdict == Verdict::Invalid && commands::is_busy_at(input.history, limit) {
+        let detail = format!("{}, but a command was still running at that limit", report.detail);
+        return Some(CheckReport::new(recovery::NAME, Verdict::Unknown, detail));
+    }
+    Some(report)
 }
 
 pub(super) fn operations(input: &Input<'_>) -> Option<CheckReport> {

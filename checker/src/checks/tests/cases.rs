@@ -51,7 +51,7 @@ fn of_models() -> Vec<Case> {
     let digests =
         r#"! state-digest {"digest":"a"@} node=n1; ! state-digest {"digest":"<a|b>"@} node=n2"#;
     let family = |family, model, history| Case { row: When::Family(family), ..of(model, history) };
-    let suite = r#"! phase {"phase":"heal"}; 0 anytime 1 1;
+    let suite = r#"! phase {"phase":"heal"}; 0 read null 1;
                    ! command {"f":"anytime","end":"<ok|failed>"}"#;
     vec![
         Case::new(When::Named("commands"), "commands", suite),

@@ -64,7 +64,7 @@ impl Suite<'_> {
     }
 
     fn killed_before(&self, time: u64) -> String {
-        let killed = self.executions.iter().filter(|it| it.was_killed());
+        let killed = self.executions.iter().filter(|it| it.was_cut_short());
         let killed = killed.map(|it| (it.ended, &it.command, it.status.as_str()));
         let leftovers = self.leftovers.iter().map(|(at, it)| (*at, it, "background processes"));
         let mut killed: Vec<_> = killed.chain(leftovers).filter(|it| it.0 <= time).collect();

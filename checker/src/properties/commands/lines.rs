@@ -149,8 +149,15 @@ impl Execution {
         Ok(read(history, Self::F)?.into_iter().map(|(_, execution)| execution).collect())
     }
 
-    /// Whether it did not end by itself.
-    pub fn was_killed(&self) -> bool {
+    /// Whether a kill or a disk error may have stopped it in the middle of its bookkeeping.
+    pub fn was_cut_short(&self) -> bool {
+        self.was_killed()
+            || self.end == End::Disturbed
+            || self.end == End::Excused && self.had_disk_error
+    }
+
+    /// Whether Faultline killed it.
+    pub(super) fn was_killed(&self) -> bool {
         matches!(self.end, End::Killed | End::TimedOut)
     }
 

@@ -19,6 +19,7 @@ use super::counted;
 use super::evidence::{printable, unsupported};
 use super::findings::Findings;
 use crate::history::{Event, History, Stage};
+use crate::nemesis::Note;
 use crate::verdict::{CheckReport, Judgement, Verdict};
 
 /// Name of the check.
@@ -43,6 +44,15 @@ pub(crate) fn check(history: &History) -> CheckReport {
         Ok(suite) => suite.report(),
         Err(why) => CheckReport::new(NAME, Verdict::Unknown, why),
     }
+}
+
+/// Whether a command was running at a time, and did not fail later. Nobody knows whether the
+/// system was serving it.
+pub(crate) fn is_busy_at(history: &History, time: u64) -> bool {
+    let is_busy = |it: &Execution| {
+        (it.began..it.ended).contains(&time) && (it.end == End::Ok || it.was_killed())
+    };
+    Execution::all(history).is_ok_and(|all| all.iter().any(is_busy))
 }
 
 /// What a history says about its suite. Numbers are times.
@@ -77,7 +87,13 @@ impl<'a> Suite<'a> {
     fn report(&self) -> CheckReport {
         let (mut findings, mut doubts) = (Findings::default(), Vec::new());
         for (time, assertion) in self.assertions.iter().filter(|it| it.1.state == State::Violated) {
-            findings.add("violated assertions", || self.violated(*time, assertion));
+            let execution = self.executions.iter().find(|it| Some(it.id) == assertion.execution);
+            match execution.and_then(|it| self.outage_during(it)) {
+                Some(cause) => {
+                    doubts.push(format!("{} is violated, but {cause}", quoted(&assertion.message)))
+                }
+                None => findings.add("violated assertions", || self.violated(*time, assertion)),
+            }
         }
         let mut failed = BTreeMap::new();
         for execution in self.executions.iter().filter(|it| it.end == End::Failed) {
@@ -98,9 +114,16 @@ impl<'a> Suite<'a> {
 
     /// Names a cause of a failure that lies in the test setup.
     fn excuse(&self, failed: &Execution) -> Option<String> {
-        let outage = self.outage.as_ref().filter(|(heal, _)| failed.began >= *heal);
-        let is_earlier = |line: &Event| line.node == failed.node && line.time <= failed.ended;
-        outage.map(|(_, why)| why.clone()).or_else(|| unsupported(self.history, is_earlier))
+        let has_died =
+            |line: &Event| Note::NodeDied.lines(self.history).any(|it| it.node == line.node);
+        let counts = |line: &Event| {
+            line.time <= failed.ended && (line.node == failed.node || has_died(line))
+        };
+        self.outage_during(failed).or_else(|| unsupported(self.history, counts))
+    }
+
+    fn outage_during(&self, execution: &Execution) -> Option<String> {
+        self.outage.clone().filter(|(heal, _)| execution.began >= *heal).map(|(_, why)| why)
     }
 
     /// Lists why the run cannot pass, the causes before their effects.

@@ -61,7 +61,11 @@ fn pass_needs_a_successful_driver_after_the_heal_and_the_final_command() {
 fn successes_do_not_make_up_for_a_command_without_a_result() {
     is_unknown(json!({}), json!([{ "end": "disturbed" }, "heal", {}]), "has no result");
     let hangs = json!({ "command": "check", "end": "timed-out" });
-    is_unknown(json!({}), json!([hangs, "heal", {}]), "never succeeded: `check`");
+    is_unknown(
+        json!({}),
+        json!([{ "command": "check" }, "heal", hangs, {}]),
+        "never succeeded: `check`",
+    );
     is_unknown(json!({}), json!([[DOUBT, "a torn record"], "heal", {}]), "a torn record");
 }
 
@@ -69,6 +73,9 @@ fn successes_do_not_make_up_for_a_command_without_a_result() {
 fn driver_that_succeeds_without_a_cluster_needs_other_evidence() {
     let run = |last: Value| json!(["fault", { "without_cluster": true }, "heal", last]);
     is_unknown(json!({}), run(json!({})), "while the cluster is down");
+    let blind = json!({ "without_cluster": true, "held": ["sum"] });
+    let last = json!({ "f": "eventually", "held": ["no loss"] });
+    is_unknown(json!({}), json!([blind, "heal", { "held": ["sum"] }, last]), "cluster is down");
     passes(json!({}), run(json!({ "reached": ["wrote"] })));
     passes(json!({ "has_ok_output": true }), run(json!({ "has_ok_output": true })));
 }
@@ -99,12 +106,11 @@ fn cluster_that_stays_down_neither_passes_nor_fails() {
 }
 
 #[test]
-fn singleton_must_meet_a_fault_and_something_must_succeed_after_the_last() {
+fn singleton_must_work_until_the_last_fault_has_ended() {
     let (once, last) = (json!({ "is_singleton": true }), json!({ "f": "eventually" }));
     passes(once.clone(), json!(["fault", {}, "heal"]));
-    passes(once.clone(), json!(["fault", { "end": "killed" }, "heal", last]));
-    is_unknown(once.clone(), json!([{}, "fault", "heal", last]), "before the first fault");
-    is_unknown(once, json!(["fault", { "end": "killed" }, "heal"]), "no command succeeded");
+    is_unknown(once.clone(), json!([{}, "fault", "heal", last]), "before the last fault");
+    is_unknown(once, json!(["fault", { "end": "killed" }, "heal", last]), "showed no work");
 }
 
 #[test]

@@ -24,7 +24,7 @@ pub fn missing_work(
     let is_before = |it: &&Execution| it.end == End::Ok && Some(it.ended) < first_fault;
     let after = all.iter().copied().filter(is_after).collect();
     let before = all.iter().copied().filter(is_before).collect();
-    let work = Work { outline, all, before, after };
+    let work = Work { outline, all, before, after, healed };
     let missing = if outline.is_singleton { work.idle_singleton() } else { work.idle_drivers() };
     missing.or_else(|| work.never_succeeded()).or_else(|| {
         let missing = work.no_assertion().or_else(|| work.lost_assertion());
@@ -40,6 +40,7 @@ struct Work<'a> {
     before: Vec<&'a Execution>,
     /// Those after the last fault.
     after: Vec<&'a Execution>,
+    healed: u64,
 }
 
 impl Work<'_> {
@@ -55,26 +56,26 @@ impl Work<'_> {
             return Some(format!("no driver {what} after the heal{}", last.unwrap_or_default()));
         };
         let blind = self.all.iter().filter(|it| it.without_cluster && it.end == End::Ok);
+        let vacuous: BTreeSet<_> = blind.clone().flat_map(|it| it.satisfied()).collect();
+        let reached = self.after.iter().flat_map(|it| &it.reached);
         let blind: BTreeSet<_> = blind.map(|it| &it.command).collect();
         let is_shown = self.outline.has_ok_output
-            || self.after.iter().any(|it| it.satisfied().next().is_some())
+            || drivers().flat_map(|it| &it.held).chain(reached).any(|it| !vacuous.contains(it))
             || drivers().any(|it| self.has_worked(it) && !blind.contains(&it.command));
         let command = quoted(&last.command);
         (!is_shown)
             .then(|| format!("{command} also exits with 0 while the cluster is down ({ADVICE})"))
     }
 
-    /// A singleton is not restarted, so another command may have to show that the system works.
+    /// A singleton is not restarted, so it has to outlast the faults.
     fn idle_singleton(&self) -> Option<String> {
         let Some(driver) = self.all.iter().find(|it| it.f == "driver") else {
             return Some("the singleton driver did not run".into());
         };
-        let missing = if self.before.iter().any(|it| it.id == driver.id) {
-            "the singleton driver ended before the first fault"
-        } else if self.outline.has_ok_output && !driver.has_ok_output {
-            "the output of the singleton driver does not match `ok_output`"
-        } else if !self.after.iter().any(|it| it.end == End::Ok) {
-            "no command succeeded after the last fault"
+        let missing = if driver.ended < self.healed {
+            "the singleton driver ended before the last fault did"
+        } else if !self.has_worked(driver) {
+            "the singleton driver showed no work"
         } else {
             return None;
         };
@@ -90,18 +91,16 @@ impl Work<'_> {
         }
     }
 
-    /// Names a command that always hangs or gives up. It may be the one that checks.
+    /// Names a command that only hangs or gives up after the faults. It may be the one that checks.
     fn never_succeeded(&self) -> Option<String> {
-        let worked = self.all.iter().filter(|it| it.end == End::Ok || self.has_worked(it));
+        let worked = self.after.iter().filter(|it| it.end == End::Ok || self.has_worked(it));
         let worked: BTreeSet<_> = worked.map(|it| &it.command).collect();
         let stuck = self.all.iter().rfind(|it| {
-            let is_stuck = match it.f.as_str() {
-                "driver" => !self.outline.is_singleton && it.end != End::Killed,
-                _ => !it.is_final(),
-            };
-            is_stuck && !worked.contains(&it.command)
+            // Templates expect `eventually_` to cut their drivers short.
+            let was_cut_short = it.f == "driver" && it.end == End::Killed && it.ended > self.healed;
+            !it.is_final() && !was_cut_short && !worked.contains(&it.command)
         })?;
-        Some(format!("a command never succeeded: {}", last_words(stuck)))
+        Some(format!("after the heal, a command never succeeded: {}", last_words(stuck)))
     }
 
     fn no_assertion(&self) -> Option<String> {
@@ -134,9 +133,9 @@ impl Work<'_> {
     }
 
     fn no_goal(&self) -> Option<String> {
-        let missed = self.all.iter().find_map(|it| it.missed.first())?;
-        self.all.iter().all(|it| it.reached.is_empty()).then(|| {
-            format!("every Sometimes of the commands was false, such as {}", quoted(missed))
+        let missed = self.after.iter().find_map(|it| it.missed.first())?;
+        self.after.iter().all(|it| it.reached.is_empty()).then(|| {
+            format!("every Sometimes was false after the heal, such as {}", quoted(missed))
         })
     }
 }

@@ -132,8 +132,16 @@ impl TestBed {
     ) -> anyhow::Result<()> {
         let passed = self.injector.network().passed();
         phase(&self.recorder, "heal");
-        self.suite.iter().for_each(|suite| suite.note_heal());
+        if let Some(suite) = &self.suite {
+            let is_starting = |node: &&String| !self.injector.cluster().was_ready(node);
+            suite.avoid(self.names.iter().filter(is_starting).cloned().collect());
+        }
         self.await_operator(workload, interrupt).await;
+        if let Some(suite) = self.suite.clone() {
+            // Nothing else tells when the nodes are back, and a command may not retry.
+            self.await_readiness(workload, interrupt).await;
+            suite.avoid(Vec::new());
+        }
         self.recover(workload, interrupt).await;
         if self.has_stalled(workload) {
             self.give_up(workload, interrupt);
@@ -141,9 +149,7 @@ impl TestBed {
             return driving.clients.await.context("a client panicked");
         }
         self.verify_links(&passed, interrupt).await;
-        if let Some(suite) = self.suite.clone() {
-            // Nothing else tells when the nodes are back, and a final command may not retry.
-            self.await_readiness(workload, interrupt).await;
+        if let Some(suite) = &self.suite {
             suite.await_work(recovery_limit(workload)).await;
             driving.stop.cancel();
             return suite.stop_drivers(driving.clients).await.context("a client panicked");

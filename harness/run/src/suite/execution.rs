@@ -91,6 +91,7 @@ impl Job {
         let is_up =
             || self.group.kill.is_cancelled() || is_crowded || prefix != Prefix::First && is_late();
         if processes.finish(is_up) {
+            runner.journal().had_leftovers = true;
             runner.recorder.record(Line::nemesis(LEFTOVERS, self.command.name.as_str().into()));
         }
         if processes.has_crashed_orphan {

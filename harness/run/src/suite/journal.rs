@@ -20,6 +20,8 @@ const LOG_MAX: usize = 32 << 20;
 pub(super) struct Journal {
     /// Those that have ended, without their output.
     pub(super) executions: Vec<Execution>,
+    /// Whether background processes were killed.
+    pub(super) had_leftovers: bool,
     recorder: Arc<Recorder>,
     log: File,
     logged: usize,
@@ -32,7 +34,16 @@ pub(super) struct Journal {
 impl Journal {
     pub(super) fn new(recorder: Arc<Recorder>, log: File, clients: u64) -> Self {
         let (executions, processes) = Default::default();
-        Self { executions, recorder, log, logged: 0, begun: 0, clients, processes }
+        Self {
+            executions,
+            had_leftovers: false,
+            recorder,
+            log,
+            logged: 0,
+            begun: 0,
+            clients,
+            processes,
+        }
     }
 
     /// Records an invocation.

@@ -18,6 +18,7 @@ use faultline_base::run_directory::RunDirectory;
 use faultline_spec::workload::{Fault, FaultRule, Workload, duration_words};
 use faultline_systems::described::suite::{Command, InstalledSuite, Prefix};
 use serde_json::json;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -45,6 +46,8 @@ pub(crate) struct SuiteRunner {
     journal: Mutex<Journal>,
     hosts: Hosts,
     starting: StartingNodes,
+    /// The nodes that are still starting after the heal.
+    avoided: watch::Sender<Vec<String>>,
     voters: Vec<String>,
     clients: usize,
     /// The least time between the starts of two drivers.
@@ -55,7 +58,7 @@ pub(crate) struct SuiteRunner {
     first: Group,
     drivers: Group,
     last: Group,
-    /// The time of the heal, and the connections until then.
+    /// When the nodes were ready after the heal, and the connections until then.
     healed: OnceLock<(u64, Connections)>,
 }
 
@@ -106,6 +109,7 @@ impl SuiteRunner {
             journal: Mutex::new(Journal::new(recorder.clone(), log, clients as u64 + 1)),
             hosts: cluster.hosts.clone(),
             starting: cluster.starting().clone(),
+            avoided: watch::Sender::default(),
             voters: workload.system.layout().voters(),
             clients,
             interval: Duration::from_secs_f64(1.0 / workload.clients.rate),
@@ -138,14 +142,16 @@ impl SuiteRunner {
         self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await
     }
 
-    /// Notes that the faults have ended.
-    pub(crate) fn note_heal(&self) {
-        self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
+    /// Starts no command in these nodes until the next call.
+    pub(crate) fn avoid(&self, nodes: Vec<String>) {
+        self.avoided.send_replace(nodes);
     }
 
     /// Lets the drivers go on until they have shown work, or have had `patience` and a full
     /// execution for that.
     pub(crate) async fn await_work(&self, patience: Duration) {
+        // Only now, because readiness probes open connections too.
+        self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
         while self.awaits_drivers()
             && (self.lacks_work() || self.is_refused())
@@ -185,7 +191,7 @@ impl SuiteRunner {
         let commands = self.final_commands();
         if commands.is_empty() && self.outline.has_final {
             self.doubt(
-                "a command was killed, so no `finally_` command may run: add an `eventually_` one",
+                "a command was cut short, so no `finally_` command may run: add an `eventually_` one",
             );
         }
         self.run_in_order(&commands, &self.last).await;
@@ -212,7 +218,10 @@ impl SuiteRunner {
 
     /// A template gets only one, because each may destroy the data.
     fn final_commands(&self) -> Vec<&Command> {
-        let mut commands = match self.journal().executions.iter().any(Execution::was_killed) {
+        let journal = self.journal();
+        let had_kills =
+            journal.had_leftovers || journal.executions.iter().any(Execution::was_cut_short);
+        let mut commands = match had_kills {
             true => self.suite.with(&[Prefix::Eventually]),
             false => self.suite.with(&[Prefix::Eventually, Prefix::Finally]),
         };
@@ -250,7 +259,9 @@ impl SuiteRunner {
     /// Prepares an execution in the first node of the command that is up. None if none is.
     fn job(self: &Arc<Self>, command: &Command, client: usize, group: &Group) -> Option<Job> {
         let up = |node: &String| {
-            let host = self.hosts.running(node).filter(|_| !self.starting.is_unready(node))?;
+            let is_ready =
+                |_: &Host| !self.starting.is_unready(node) && !self.avoided.borrow().contains(node);
+            let host = self.hosts.running(node).filter(is_ready)?;
             Some((Some(node.clone()), host))
         };
         let (node, host) = match command.nodes.is_empty() {

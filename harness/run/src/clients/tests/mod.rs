@@ -32,7 +32,7 @@ fn expect(verdict: Verdict, workload: &Workload, servers: &[Quirk]) {
 /// does not compile.
 macro_rules! toys {
     ($($test:ident: $kind:pat, $system:expr, $work:expr, $bugs:expr;)*) => {
-        const _: fn(ObjectKind) = |kind| match kind { $($kind => {})* };
+        const _: fn(ObjectKind) = |kind| match kind { $($kind => {})* ObjectKind::Commands => {} };
         $(#[test]
         fn $test() {
             let workload = workload($system, $work);

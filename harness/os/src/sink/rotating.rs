@@ -8,7 +8,7 @@ use std::fs::{self, File, Permissions};
 use std::io::{self, Read};
 use std::mem::MaybeUninit;
 use std::os::fd::OwnedFd;
-use std::os::unix::fs::{FileExt, PermissionsExt};
+use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -66,6 +66,7 @@ impl RotatingFiles {
     }
 
     pub(super) fn create(&mut self, number: u64) -> io::Result<()> {
+        self.check_name(number);
         let new = tempfile::NamedTempFile::new_in(&self.directory)?;
         new.as_file().write_all_at(&MARKER, 0)?;
         new.as_file().set_permissions(Permissions::from_mode(0o666))?;
@@ -78,6 +79,7 @@ impl RotatingFiles {
 
     pub(super) fn remove(&mut self, number: u64) {
         self.flush();
+        self.check_name(number);
         let _ = fs::remove_file(self.directory.join(number.to_string()));
         self.watched.retain(|_, watched| watched.number != number);
     }
@@ -91,6 +93,16 @@ impl RotatingFiles {
         }
         let is_old = |it: &Watched| it.replaced.is_some_and(|at| at.elapsed() > LINGER);
         self.watched.retain(|_, it| it.closes < it.opens || !is_old(it));
+    }
+
+    /// Reports a file that a writer has removed or replaced.
+    fn check_name(&self, number: u64) {
+        let inode = |found: io::Result<fs::Metadata>| found.ok().map(|found| found.ino());
+        let named = inode(self.directory.join(number.to_string()).symlink_metadata());
+        let latest = self.watched.values().rfind(|watched| watched.number == number);
+        if latest.is_some_and(|latest| inode(latest.file.metadata()) != named) {
+            self.receiver.lost(number);
+        }
     }
 
     fn handle(&mut self, watch: i32, event: ReadFlags) {

@@ -33,7 +33,7 @@ pub struct Clients {
     #[serde(default, with = "units::ShareText")]
     pub read_after_write: f64,
     /// How long a client waits for a response; default 1s. After that the operation is *info*, or
-    /// is retried if `retry_for` is given. Drivers have 1m by default, and other commands 5m.
+    /// is retried if `retry_for` is given. Drivers have 1m by default, other commands at least 5m.
     #[serde(default = "default_timeout", with = "units::DurationText")]
     pub timeout: Duration,
     /// How long a client retries an operation without a response on other nodes, counted from its

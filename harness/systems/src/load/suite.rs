@@ -10,7 +10,7 @@ use faultline_spec::yaml::{Diagnostic, Node};
 use crate::described::file::SystemFile;
 use crate::described::suite::template_error;
 
-/// The default time limit of drivers, and that of the first and the final commands.
+/// The default time limit of drivers, and the least one of the first and the final commands.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const LONG_TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -24,9 +24,9 @@ pub(super) fn complete(workload: &mut Workload, map: &Node, here: &Path) {
     let mut suite = Suite::merged(workload.workload.clone(), here, base, &file.folder);
     suite.directory =
         Path::new(".").join(suite.directory()).canonicalize().ok().or(suite.directory);
-    suite.long_timeout = workload.clients.timeout;
+    suite.long_timeout = workload.clients.timeout.max(LONG_TIMEOUT);
     if map.key_at(&["clients", "timeout"]).is_none() {
-        (workload.clients.timeout, suite.long_timeout) = (TIMEOUT, LONG_TIMEOUT);
+        workload.clients.timeout = TIMEOUT;
     }
     workload.workload.suite = Some(Arc::new(suite));
 }
@@ -34,7 +34,13 @@ pub(super) fn complete(workload: &mut Workload, map: &Node, here: &Path) {
 /// Returns what is wrong with the files of a suite, as far as that needs no image.
 pub(super) fn file_error(workload: &Workload, map: &Node) -> Option<Diagnostic> {
     let suite = workload.workload.suite()?;
-    let (key, message) = if suite.directory().is_dir() {
+    let (file, has) =
+        (SystemFile::of(&workload.system)?, |key| map.key_at(&["workload", key]).is_some());
+    let is_mixed =
+        suite.listed().any(|(key, _)| has(key)) && suite.listed().any(|(key, _)| !has(key));
+    let (key, message) = if is_mixed && !has("directory") && suite.directory() != file.folder {
+        ("directory", "commands come from files in two directories: set `directory`".into())
+    } else if suite.directory().is_dir() {
         let path = suite.template.as_ref()?.source();
         let path = Some(path).filter(|path| !path.starts_with('/') && !path.contains('{'))?;
         ("template", template_error(&suite.directory().join(path))?)

@@ -95,7 +95,7 @@ impl Place {
     /// starts it.
     fn run(&self, mut command: Command) -> Output {
         let (ours, theirs) = UnixStream::pair().unwrap();
-        supervisor::start(ours, None, self.calls.clone()).unwrap();
+        supervisor::start(ours, None, self.calls.clone(), None).unwrap();
         let thread = std::thread::spawn(move || {
             let filter = seccomp::install(&groups(&ALL)).unwrap();
             hand_over(&theirs, &filter).unwrap();

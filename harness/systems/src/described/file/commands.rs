@@ -34,6 +34,8 @@ impl SystemFile {
         let sections = [section(&self.text, "commands"), section(workload, "workload")];
         let keys = ["template", "first", "drivers", "eventually"];
         let words = sections.iter().flat_map(|it| keys.map(|key| &it[key])).flat_map(words);
+        // pytest names a test as `FILE::NAME`.
+        let words = words.filter_map(|word| word.split("::").next());
         let names = words
             .map(|it| Path::new(it.trim_start_matches("{{ here }}/").trim_start_matches("./")));
         let is_below = |name: &&Path| {

@@ -132,7 +132,7 @@ impl Receiver for Collector {
     fn lost(&self, file: u64) {
         let mut collected = self.lock();
         let doubt = format!(
-            "{} truncated its SDK records before they were read: append to the file, as current \
+            "{} erased its SDK records before they were read: append to the file, as current \
              SDKs do, or allow access to /dev/fuse",
             collected.source(file).name
         );

@@ -160,6 +160,11 @@ impl InstalledSuite {
                 _ => self.sdk.shared(),
             }
         });
+        if let Some(word) = misplaced(&program, directory) {
+            return Err(format!(
+                "it starts in the node's directory: write `{{{{ here }}}}/{word}`"
+            ));
+        }
         let placement = program.placement(site.namespace, site.memory.as_ref());
         Ok((program, placement))
     }
@@ -222,6 +227,12 @@ fn locate(name: &str, program: &Program, directory: &Path) -> Result<PathBuf, St
         (None, Some(_)) => Ok(name.into()),
         (None, None) => Err(format!("there is no executable `{name}` in {}", directory.display())),
     }
+}
+
+/// Returns an argument that names a file of the suite, which a program of the host would not find.
+fn misplaced<'a>(program: &'a Program, suite: &Path) -> Option<&'a String> {
+    let start = program.directory.as_ref().filter(|_| program.container.is_none())?;
+    program.arguments.iter().find(|word| suite.join(word).exists() && !start.join(word).exists())
 }
 
 fn field(scope: &Scope, name: &str) -> String {

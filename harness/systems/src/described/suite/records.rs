@@ -13,8 +13,12 @@ const DETAILS_MAX: usize = 1_800;
 const ASSERT: &str = "antithesis_assert";
 
 /// A JSON string, or a number that only Python writes.
-static NOT_FINITE: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r#""(?:[^"\\]|\\.)*"|(NaN|-?Infinity)"#).expect("it is valid"));
+static NOT_FINITE: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r#""(?:[^"\\]|\\.)*"|(NaN|-?Infinity|-?[0-9]{300,})"#).expect("it is valid")
+});
+/// Half of a character, as Python writes for bytes that it could not decode.
+static SURROGATE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"\\ud[89a-f][0-9a-f]{2}").expect("it is valid"));
 /// The beginning of a record, up to the end of its key.
 static KEY: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r#"^\{\s*"[^"]*""#).expect("it is valid"));
@@ -41,7 +45,9 @@ impl Parser {
     pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<Record> {
         self.pending.extend(bytes);
         let (mut records, mut rest) = (Vec::new(), self.pending.trim_ascii_start());
-        if bytes.contains(&b'\n') || bytes.ends_with(b"}") {
+        // Parsing a long record again for each of its indented lines would take quadratic time.
+        let is_inner = rest.len() > 64 * 1024 && bytes.len() < 1024 && bytes.starts_with(b"  ");
+        if !is_inner && (bytes.contains(&b'\n') || bytes.contains(&b'}')) {
             while let Some((record, length)) = first(rest) {
                 records.push(record);
                 rest = rest[length..].trim_ascii_start();
@@ -90,8 +96,9 @@ fn lenient(line: &[u8]) -> Record {
         Some(number) => format!("\"{}\"", number.as_str()),
         None => found[0].to_string(),
     };
-    match serde_json::from_str(&NOT_FINITE.replace_all(line.trim_start_matches('\u{feff}'), quote))
-    {
+    let text = NOT_FINITE.replace_all(line.trim_start_matches('\u{feff}'), quote);
+    let without_surrogates = |_| serde_json::from_str(&SURROGATE.replace_all(&text, r"\ufffd"));
+    match serde_json::from_str(&text).or_else(without_surrogates) {
         Ok(value) => record(&value),
         Err(_) if KEY.is_match(&line) && !line.contains(ASSERT) => Record::Other,
         Err(_) => Record::Unreadable(message(&line)),
@@ -199,6 +206,7 @@ mod tests {
             (bad.replace('7', "[NaN,-Infinity]") + "\n", "Violated"),
             (format!("{}\n{bad}\n", &bad[..40]), "? Violated"),
             (format!("{{\"event\":\n{bad}\n"), "Other Violated"),
+            (bad.replace('7', &format!(r#"["\udc80",{}]"#, "9".repeat(400))), "Violated"),
             (bad[..9].into(), "?"),
             (r#"{"antithesis_setup":{"status":"complete"}}{"event":{"a"#.into(), "Setup Other"),
         ] {

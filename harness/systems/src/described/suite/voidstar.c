@@ -13,17 +13,31 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-/* The file is opened each time, because a daemon closes descriptors that it does not know. */
-void fuzz_json_data(const char *record, size_t length) {
+/* For a process that can no longer open files, as under a limit of descriptors. */
+static int spare = -1;
+
+static int open_output(void) {
     const char *path = getenv("ANTITHESIS_SDK_LOCAL_OUTPUT");
-    struct iovec line[] = {{(void *)record, length}, {"\n", 1}};
     int output;
     do {
         /* The default serves a process of an image whose environment was cleared. */
         output = open(path ? path : "/faultline/suite/records/0", O_WRONLY | O_APPEND | O_CLOEXEC);
     } while (output < 0 && errno == EINTR);
+    return output;
+}
+
+/* The owner has no effect on a file. It marks the descriptor, whose number a daemon may reuse. */
+__attribute__((constructor)) static void open_spare(void) {
+    spare = open_output();
+    fcntl(spare, F_SETOWN, 1);
+}
+
+void fuzz_json_data(const char *record, size_t length) {
+    struct iovec line[] = {{(void *)record, length}, {"\n", 1}};
+    int opened = open_output();
+    int output = opened < 0 && fcntl(spare, F_GETOWN) == 1 ? spare : opened;
     while (writev(output, line, 2) < 0 && errno == EINTR) {}
-    close(output);
+    close(opened);
 }
 
 void fuzz_flush(void) {}

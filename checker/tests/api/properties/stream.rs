@@ -533,18 +533,19 @@ fn exactly_once_forbids_two_commits_of_one_entry_in_a_group() {
             "0 ok send [[:send 1 [0 7]]]",
             "1 invoke txn [[:poll]]",
             "1 ok txn [[:poll {1 [[0 7]]}]]",
-            &format!("2 invoke {join} [1] {group}"),
-            &format!("2 ok {join} [1] {group}"),
+            &format!("2 invoke {join} {group}"),
+            &format!("2 ok {join} {group}"),
             "2 invoke txn [[:poll]]",
             &format!("2 {outcome} txn [[:poll {{1 [[0 7]]}}]]"),
         ];
         of_file(&edn(&events), options).unwrap().verdict
     };
     let once = r#"{"delivery":"exactly-once"}"#;
-    assert_eq!(verdict("subscribe", "", "ok", once), Verdict::Invalid);
-    assert_eq!(verdict("subscribe", "", "ok", "{}"), Verdict::Valid);
-    assert_eq!(verdict("subscribe", "", "fail", once), Verdict::Valid);
-    assert_eq!(verdict("subscribe", "", "info", once), Verdict::Valid);
-    assert_eq!(verdict("subscribe", ":group 2", "ok", once), Verdict::Valid);
-    assert_eq!(verdict("assign", "", "ok", once), Verdict::Valid);
+    assert_eq!(verdict("subscribe [1]", "", "ok", once), Verdict::Invalid);
+    assert_eq!(verdict("subscribe [1]", "", "ok", "{}"), Verdict::Valid);
+    assert_eq!(verdict("subscribe [1]", "", "fail", once), Verdict::Valid);
+    assert_eq!(verdict("subscribe [1]", "", "info", once), Verdict::Valid);
+    assert_eq!(verdict("subscribe [1]", ":group 2", "ok", once), Verdict::Valid);
+    assert_eq!(verdict("crash nil", "", "ok", once), Verdict::Invalid);
+    assert_eq!(verdict("assign [1]", "", "ok", once), Verdict::Valid);
 }

@@ -45,6 +45,12 @@ impl Budget {
         Self { steps: steps.min(self.steps), ..self }
     }
 
+    /// Returns the same budget with half of the time that is left, for a search that cannot refute.
+    pub(super) fn for_shortcut(self) -> Self {
+        let halfway = |end: Instant| end - end.saturating_duration_since(Instant::now()) / 2;
+        Self { deadline: self.deadline.map(halfway), ..self }
+    }
+
     /// Spends steps. After a failure none are left.
     #[inline]
     pub(super) fn spend(&mut self, steps: u64) -> Result<(), LimitReached> {

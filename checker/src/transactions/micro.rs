@@ -15,6 +15,9 @@ use crate::text::describe_value;
 const PREDICATE_READS: [&str; 7] =
     ["rp", "predicate", "read-predicate", "range", "read-range", "select", "query"];
 
+/// A transaction of so many micro-operations needs no list of its writes.
+const SHORT: usize = 8;
+
 /// The names of a delete, beside a write of nil.
 const DELETES: [&str; 3] = ["d", "del", "delete"];
 
@@ -55,6 +58,9 @@ pub(super) fn with_own_writes(
     // Scans make transactions long, but add no writes.
     let mut writes: Vec<usize> = Vec::new();
     micros.iter().enumerate().map(move |(at, micro)| {
+        if micros.len() <= SHORT {
+            return (at, micro, micros[..at].iter().rposition(|it| it.writes(micro.key)));
+        }
         let own = writes.iter().copied().rfind(|write| micros[*write].key == micro.key);
         writes.extend((micro.action == Action::Write).then_some(at));
         (at, micro, own)

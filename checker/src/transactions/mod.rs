@@ -214,6 +214,7 @@ impl Case<'_> {
         if self.is_open(&search) && !self.prove_stronger(versions, &mut search, budget) {
             self.decide_level(versions, &mut search, budget.steps, budget);
         }
+        self.certify_repeatable_read(versions, &mut search, budget);
         search
     }
 

@@ -19,16 +19,16 @@ pub(super) fn check(
     assumptions: Assumptions,
     budget: Budget,
 ) -> Result<Search, DuplicateWrite> {
-    let check = |with_gaps: bool, consistency| {
+    let check = |with_gaps: bool, consistency, budget| {
         let all = &case.transactions;
         let transactions =
             all.select(&all.places(), |_, it| (with_gaps || !it.is_gap).then_some(it.value));
         Case { transactions, consistency }.check_reads(assumptions, budget)
     };
     if allows_phantoms(case.consistency) {
-        let mut items = check(false, case.consistency)?;
+        let mut items = check(false, case.consistency, budget)?;
         // This only names the phantoms, and searches for no order.
-        let whole = check(true, ReadUncommitted)?;
+        let whole = check(true, ReadUncommitted, budget.at_most(case.quick_steps()))?;
         items.any_dependency |= whole.any_dependency;
         return Ok(with_phantoms(case, items, cycles(whole)));
     }
@@ -37,7 +37,7 @@ pub(super) fn check(
         return Ok(whole);
     }
     let is_violated = case.convicting(&whole).next().is_some();
-    let items = check(false, if is_violated { case.consistency } else { ReadUncommitted })?;
+    let items = check(false, if is_violated { case.consistency } else { ReadUncommitted }, budget)?;
     if case.convicting(&items).next().is_some() {
         return Ok(with_phantoms(case, items, cycles(whole)));
     }

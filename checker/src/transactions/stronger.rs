@@ -28,6 +28,29 @@ impl Case<'_> {
         left.filter(|model| model.is_at_least(self.consistency)).collect()
     }
 
+    /// Finds the order for a certificate, which `levels` does not give. Without gaps, repeatable
+    /// read is serializability.
+    pub(super) fn certify_repeatable_read(
+        &self,
+        versions: &Versions,
+        search: &mut Search,
+        budget: Budget,
+    ) {
+        let lacks_order =
+            search.order.is_none() && matches!(search.level, Some(LevelAnswer::Holds));
+        if lacks_order && self.consistency == Consistency::RepeatableRead {
+            let serial = Isolation::of(Consistency::Serializable);
+            let found = polygraph::find_order(
+                &self.transactions,
+                versions,
+                |_| false,
+                serial.as_slice(),
+                budget,
+            );
+            search.commits = found.map(|(order, _)| order);
+        }
+    }
+
     /// Tries to prove a stronger model. Returns whether the requested one therefore holds.
     pub(super) fn prove_stronger(
         &self,

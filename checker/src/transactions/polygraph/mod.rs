@@ -163,6 +163,7 @@ pub(super) fn find_order(
     isolations: &[Isolation],
     limits: Budget,
 ) -> Option<(Vec<u32>, bool)> {
+    let limits = limits.for_shortcut();
     let mut live = observed(transactions, versions);
     // One of unknown outcome that no read needs can take effect after all others.
     for (place, _) in transactions.writes().filter(|(_, write)| is_delete(write.value)) {
@@ -215,7 +216,8 @@ pub(super) fn decide(
     let limits = limits.within(&accesses);
     let place = |transaction: &u32| accesses.places[*transaction as usize];
     let mut steps = 0;
-    if let Some(order) = isolation.shortcuts().find_map(|it| order_of(&accesses, it, limits)) {
+    let half = limits.for_shortcut();
+    if let Some(order) = isolation.shortcuts().find_map(|it| order_of(&accesses, it, half)) {
         return Answer::Order(order);
     }
     let solver = Solver::new(&accesses, isolation, limits);

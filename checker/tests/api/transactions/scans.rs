@@ -94,6 +94,8 @@ fn no_model_passes_that_the_check_of_another_rules_out() {
         let all: Vec<_> = Consistency::all().map(|it| (it, verified(&history, it))).collect();
         for (level, found) in &all {
             let is_ruled_out = all.iter().any(|(_, other)| other.ruled_out.has(*level));
+            let is_certified = *level == RepeatableRead && found.report.verdict == Valid;
+            assert!(!is_certified || !found.proofs.is_empty(), "{}", json!(transactions));
             let wrong = if is_ruled_out { Valid } else { Invalid };
             assert_ne!(found.report.verdict, wrong, "{level}: {}", json!(transactions));
         }

@@ -436,7 +436,7 @@ fn proves_itself(kind: &Kind) {
             }
             _ if class == 0 && kind.name == "stack" => {
                 let mut pushes = operations.iter().filter(|operation| operation.f == "push");
-                let mut seen = std::collections::HashSet::new();
+                let mut seen = HashSet::new();
                 assert!(
                     pushes.any(|push| !seen.insert(&push.argument)),
                     "undecided: {operations:?}"

@@ -39,7 +39,10 @@ impl Monitor for DescribedMonitor {
                 since = led.map(|led| led.at);
                 (led.is_some(), led.and_then(|led| led.term), "log")
             } else {
-                let answer = self.requester.ask(&source.request, &self.scope, limit).await;
+                // A truncated term would seem to have decreased.
+                let has_term = source.rules.term.is_some();
+                let answer =
+                    self.requester.ask_for(&source.request, &self.scope, limit, has_term).await;
                 let Ok(answer) = answer else { continue };
                 let leads = source.rules.leads.as_ref();
                 let leads = leads

@@ -181,8 +181,8 @@ async fn exchange(
     let answer = async {
         stream.write_all(send.as_bytes()).await.map_err(|error| error.to_string())?;
         let output = read(Some(stream)).await?;
-        if needs_body && output.is_empty() && ping(&address).await.is_err() {
-            return Err("the server ended without a response".to_string());
+        if needs_body && ping(&address).await.is_err() {
+            return Err("the response may be truncated: the server ended".to_string());
         }
         Ok(output)
     };

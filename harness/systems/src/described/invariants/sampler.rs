@@ -80,7 +80,7 @@ impl Shared {
         loop {
             if let Some(incarnation) = running() {
                 let request = &self.status.request;
-                match requester.ask(request, &scope, default_timeout(request)).await {
+                match requester.ask_for(request, &scope, default_timeout(request), true).await {
                     // Either process may have responded.
                     _ if running() != Some(incarnation) => requester.disconnect(),
                     Ok(scope) => {

@@ -29,20 +29,23 @@ async fn body_without_a_length_counts_only_if_its_server_is_still_there() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn tcp_server_that_ends_has_not_sent_an_empty_response() {
+async fn tcp_output_counts_only_if_its_server_is_still_there() {
     let yaml = "read: { tcp: { port: '{{ with.port }}', send: r }, ok: 'true', \
         value: output | int if output else none }";
     let (port, _) = server(&[Reply::Close]).await;
     check(&Bed::new(yaml, port).perform(read(), LONG).await, Success, "");
 
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let mut client = Bed::new(yaml, listener.local_addr().unwrap().port());
-    let (outcome, ()) = tokio::join!(client.perform(read(), LONG), async {
-        let (mut stream, _) = listener.accept().await.unwrap();
-        stream.read_u8().await.unwrap();
-        drop(listener);
-    });
-    check(&outcome, Info, "ended without a response");
+    for sent in ["", "1"] {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut client = Bed::new(yaml, listener.local_addr().unwrap().port());
+        let (outcome, ()) = tokio::join!(client.perform(read(), LONG), async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            stream.read_u8().await.unwrap();
+            stream.write_all(sent.as_bytes()).await.unwrap();
+            drop(listener);
+        });
+        check(&outcome, Info, "may be truncated");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

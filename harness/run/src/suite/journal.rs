@@ -8,6 +8,7 @@ use std::sync::Arc;
 use checker::history::{EventType, Process};
 use checker::properties::commands::{End, Execution};
 use faultline_base::recorder::{Line, Recorder};
+use faultline_base::sanitize::secrets;
 use faultline_systems::described::suite::Command;
 use serde_json::json;
 
@@ -63,6 +64,8 @@ impl Journal {
 
     /// Records a completion.
     pub(super) fn end(&mut self, client: usize, mut execution: Execution) {
+        // Before it is shortened, because half of a secret is not recognised.
+        execution.output = secrets::masked(&execution.output).into_owned();
         let (outcome, kept) = match execution.end {
             End::Ok => (EventType::Ok, OF_SUCCESS_MAX),
             End::Failed => (EventType::Fail, OF_OTHERS_MAX),

@@ -270,7 +270,8 @@ impl SuiteRunner {
         };
         let (runner, command, group) = (self.clone(), command.clone(), group.clone());
         let (outage, had_disk_error) = (self.outage(), Arc::default());
-        Some(Job { runner, command, client, node, host, group, had_disk_error, outage })
+        let created = std::time::Instant::now();
+        Some(Job { runner, command, client, node, host, group, had_disk_error, outage, created })
     }
 
     /// A singleton driver runs for the whole duration.

@@ -244,6 +244,13 @@ impl Nodes {
         })
     }
 
+    /// Returns the nodes whose data a node sees through `shared`.
+    pub(super) fn data_owners(&self, node: &str) -> Vec<String> {
+        let sources = self.spec(node).into_iter().flat_map(|spec| spec.shared.values());
+        let sources = sources.filter_map(|source| source.render(self.own.get(node)?).ok());
+        sources.filter_map(|source| Some(source.split_once(':')?.0.into())).collect()
+    }
+
     /// Returns where the host has a path in the `data` of a node.
     fn data_on_host(&self, node: &str, path: &str) -> anyhow::Result<PathBuf> {
         let (scope, spec) = self.own.get(node).zip(self.spec(node)).context("no such node")?;

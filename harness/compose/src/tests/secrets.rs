@@ -41,3 +41,14 @@ fn names_and_paths_are_filled_in_and_reported() {
     assert_eq!(result.node("a"), expected);
     result.assert_says("possibly secret: CREDENTIALS");
 }
+
+#[test]
+fn variables_are_secret_by_their_place_or_a_numbered_name() {
+    let compose = service(
+        "command: 'x --requirepass ${A}', entrypoint: [x, --password, $B], \
+         environment: ['U=db://u:${C}@a', G=$DB_PASSWORD_1, H=$REDISCLI_AUTH]",
+    );
+    let variables = ["A", "B", "C", "DB_PASSWORD_1", "REDISCLI_AUTH"].map(|it| (it, "CANARY"));
+    let text = attempt(&compose, &[], &variables).unwrap().conversion.text;
+    assert!(!text.contains("CANARY"), "{text}");
+}

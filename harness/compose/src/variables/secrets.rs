@@ -42,6 +42,18 @@ impl Secrets {
         }
     }
 
+    /// Declares `X` secret after `--password $X` or `db://user:$X@host`.
+    pub(super) fn note_uses(&self, text: &str) {
+        // `literals` skips references, so they are disguised as values.
+        let mark = OPEN.to_string();
+        let text = text.replace("$$", "").replace("${", &mark).replace('$', &mark);
+        for range in literals(&text) {
+            if let Some(reference) = text[range].strip_prefix(OPEN) {
+                self.declare(name_at(reference));
+            }
+        }
+    }
+
     /// Returns a placeholder if the variable is secret, and otherwise its value.
     pub(super) fn hide(&self, name: &str, value: String, env_file: Option<&Path>) -> String {
         let is_declared = self.declared.borrow().contains(name) && looks_secret("secret", &value);
@@ -72,7 +84,9 @@ impl Secrets {
 /// Whether a value seems to be or to contain a password that is no placeholder.
 pub(crate) fn has_literal(name: &str, value: &str) -> bool {
     let is_literal = |text: &str| !text.contains(OPEN);
-    name != "PWD" && looks_secret(name, value) && !value.contains(OPEN)
+    let stem = name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '_');
+    let stem = if name == "REDISCLI_AUTH" { "password" } else { stem };
+    name != "PWD" && looks_secret(stem, value) && !value.contains(OPEN)
         || literals(value).into_iter().any(|range| is_literal(&value[range]))
 }
 

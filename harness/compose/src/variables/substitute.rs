@@ -28,6 +28,7 @@ impl Variables<'_> {
                 let key = path.last().copied().unwrap_or_default();
                 let (key, assigned) = text.split_once('=').unwrap_or((key, text));
                 self.secrets.note_assignment(key, assigned);
+                self.secrets.note_uses(text);
                 *text = self.substitute(text).with_context(|| format!("`{}`", path.join(".")))?;
                 let is_extension = path.first().is_some_and(|key| key.starts_with("x-"));
                 if !is_extension && !path.iter().skip(2).any(|key| WITH_PLACEHOLDERS.contains(key))
@@ -36,6 +37,8 @@ impl Variables<'_> {
                 }
             }
             Value::Sequence(items) => {
+                let words: Vec<_> = items.iter().filter_map(Value::as_str).collect();
+                self.secrets.note_uses(&words.join(", "));
                 items.iter_mut().try_for_each(|item| self.interpolate_at(item, path))?;
             }
             Value::Mapping(map) => {

@@ -120,6 +120,9 @@ impl Folder {
             return self.leave_out(name, Omission::PrivateKey.reason());
         }
         if name.ends_with(".yaml") {
+            if name == "system.yaml" && self.redactor.has_images {
+                return self.write_configuration(to, &text); // Its paths are those of the images.
+            }
             let text = self.redactor.clean(&text);
             self.note_secrets(to, &text);
             return self.write_clean(to, text.as_bytes());
@@ -167,3 +170,20 @@ impl Folder {
 
 /// Why a file is left out.
 const TOO_LARGE: &str = "the bundle would be too large";
+
+#[cfg(test)]
+mod tests {
+    use super::super::machine::Machine;
+    use super::*;
+
+    #[test]
+    fn system_file_of_a_run_keeps_the_paths_in_its_images() {
+        let (run, text) = (tempfile::tempdir().unwrap(), "data: [/data]");
+        std::fs::write(run.path().join("system.yaml"), text).unwrap();
+        let machine = Machine { folders: ["data".into()].into(), ..Machine::this() };
+        let mut bundle = Folder::new(run.path().join("bundle"), Redactor::new(machine, text));
+        bundle.redactor.has_images = true;
+        bundle.copy(run.path(), "system.yaml", "copy").unwrap();
+        assert_eq!(std::fs::read_to_string(bundle.file("copy")).unwrap(), text);
+    }
+}

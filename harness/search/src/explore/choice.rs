@@ -123,7 +123,7 @@ impl Chooser<'_> {
         if family == Family::Swarm && self.jobs.subject.file.is_none() {
             return Setup::default();
         }
-        let clients = self.clients(family).map(|it| (json!(it.name), it.weight())).collect();
+        let clients = self.clients(family).map(|it| (json!(it.name), it.weight(family))).collect();
         let unweighted =
             |values: &[Value]| values.iter().map(|value| (value.clone(), 1.0)).collect();
         let options = self

@@ -6,6 +6,7 @@ use anyhow::bail;
 use faultline_spec::workload::ObjectKind;
 use serde_json::{Value, json};
 
+use super::scenario::Family;
 use super::setup::merge;
 use super::subject::Subject;
 
@@ -24,8 +25,13 @@ pub(super) struct Client {
 
 impl Client {
     /// Returns its share of the runs, relative to the other clients.
-    pub(super) fn weight(&self) -> f64 {
-        if SENSITIVE.contains(&self.name.as_str()) { 3.0 } else { 1.0 }
+    pub(super) fn weight(&self, family: Family) -> f64 {
+        match self.name.as_str() {
+            // A crash point loses only a few writes, and a set keeps track of every one.
+            "set-full" if family == Family::CrashPoint => 9.0,
+            name if SENSITIVE.contains(&name) => 3.0,
+            _ => 1.0,
+        }
     }
 
     /// Returns the highest rate at which the final reads stay short.

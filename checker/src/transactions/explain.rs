@@ -206,7 +206,8 @@ impl Explanation<'_> {
             }
             Dependency::ReadWrite if self.is_phantom(edge) => {
                 format!(
-                    "a scan of T{from} did not find key {key}, to which T{to} wrote {value} (a phantom)"
+                    "a scan of T{from} did not find key {key}, to which T{to} wrote {value} \
+                     (a phantom)"
                 )
             }
             Dependency::ReadWrite => {

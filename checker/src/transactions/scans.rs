@@ -1,5 +1,5 @@
 //! Range reads: `["scan", [from, to, limit], [[key, value], …]]`. A scan reads every key from
-//! `from` up to but excluding `to`, in ascending order, and stops at the row that reaches its limit.
+//! `from` up to but excluding `to` in ascending order, and stops at the row that reaches its limit.
 
 use std::collections::BTreeMap;
 use std::mem::discriminant;

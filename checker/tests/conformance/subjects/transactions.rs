@@ -271,9 +271,11 @@ impl Database {
             Committed => reads.all(|read| states.iter().any(|state| shows(state, read))),
             Repeatable => reads.all(|read| is_gap(&op.response, read) || shows(&states[0], read)),
             _ => states.iter().any(|state| {
-                steps(&op.response).enumerate().all(|(at, (is_read, key, seen))| match op.response[at][0] == "scan" {
-                    true => self.scan(state, op, at) == *seen,
-                    false => !is_read || shows(state, (at, key, seen)),
+                steps(&op.response).enumerate().all(|(at, (is_read, key, seen))| {
+                    match op.response[at][0] == "scan" {
+                        true => self.scan(state, op, at) == *seen,
+                        false => !is_read || shows(state, (at, key, seen)),
+                    }
                 })
             }),
         }
@@ -305,7 +307,9 @@ impl Database {
 
 fn steps(txn: &Value) -> impl Iterator<Item = Step<'_>> + Clone {
     let steps = txn.as_array().unwrap().iter();
-    steps.map(|step| (step[0] == "r" || step[0] == "scan", step[1].as_u64().unwrap_or(0) as usize, &step[2]))
+    steps.map(|step| {
+        (step[0] == "r" || step[0] == "scan", step[1].as_u64().unwrap_or(0) as usize, &step[2])
+    })
 }
 
 fn writes(op: &Op) -> impl Iterator<Item = Step<'_>> {
@@ -323,7 +327,9 @@ fn is_scan(request: &Value, rows: &Value, is_ok: bool) -> bool {
     let (mut keys, limit) = range(request);
     let is_bound = |bound: &Value| bound.is_u64() || bound.is_null();
     let is_request = |all: &Vec<Value>| matches!(all.len(), 2 | 3) && all.iter().all(is_bound);
-    let is_row = |row: &Value| !row[1].is_null() && !row[1].is_array() && keys.any(|key| *row == json!([key, row[1]]));
+    let is_row = |row: &Value| {
+        !row[1].is_null() && !row[1].is_array() && keys.any(|key| *row == json!([key, row[1]]))
+    };
     request.as_array().is_some_and(is_request)
         && rows.as_array().map_or(!is_ok, |rows| rows.len() <= limit && rows.iter().all(is_row))
 }

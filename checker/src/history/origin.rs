@@ -13,6 +13,8 @@ pub(crate) struct Origin {
     pub(crate) is_mapped: bool,
     /// The unit of times that have none, in nanoseconds.
     pub(crate) assumed_unit: Option<u64>,
+    /// Whether an operation starts and ends at 0, and nothing else says that it returned.
+    pub(crate) has_zero_end: bool,
     pub(crate) warnings: Vec<String>,
     /// The kinds of the errors that were read as *info* by default, and whether each may even be a
     /// success.

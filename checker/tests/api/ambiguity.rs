@@ -200,3 +200,51 @@ fn pass_that_ignores_a_key_or_a_contradictory_delete_is_rejected() {
     check_rejected(&deletes("del,,1"), &[], "line 4: deletes return 1");
     check(&deletes("del,,0"), &[], Valid);
 }
+
+#[test]
+fn native_failure_is_doubted_only_if_the_key_may_be_absent() {
+    let history = |error| {
+        let failed = format!("0 0 read nil fail nil :error \"{error}\"");
+        edn(&["0 0 write 1 ok 1", &failed, "0 0 read nil ok 1"])
+    };
+    for error in ["no such host", "Empty reply from server", "relation t does not exist"] {
+        check(&history(error), &[], Valid);
+    }
+    for error in ["not-found", "key x does not exist", "404"] {
+        check_rejected(&history(error), &[], "found nothing");
+    }
+}
+
+#[test]
+fn status_about_the_cluster_is_not_taken_for_a_timeout() {
+    let history = |put, get| table("op,value,status", &["put,1,ok", put, get]);
+    check_rejected(&history("put,2,quorum_acked", "get,1,ok"), &[], "means success");
+    check_rejected(&history("put,2,not_leader", "get,2,ok"), &[], "had no effect");
+    check(&history("put,2,quorum_timeout", "get,2,ok"), &[], Valid);
+}
+
+#[test]
+fn end_that_is_renamed_or_unset_is_asked_for() {
+    let reads = json(&["'op':'get','seq':2", "'op':'get','output':1"]);
+    let history = |end| format!("{{\"op\":\"put\",\"value\":1,\"start\":0,{end}}}\n{reads}");
+    check_rejected(&history(r#""acked":4"#), &[], "`acked`");
+    check(&history(r#""seq":1"#), &[], Valid);
+    check_rejected(&history(r#""end":0"#), &[], "at time 0");
+    check(&history(r#""end":0,"ok":true"#), &[], Invalid);
+}
+
+#[test]
+fn native_events_without_times_are_not_inferred() {
+    let event =
+        |kind| format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"read\",\"value\":0}}\n");
+    let history = event("invoke") + &event("ok");
+    assert!(check(&(history.replace("read", "write") + &history), &[], Valid).readings.is_empty());
+}
+
+#[test]
+fn rare_flag_among_many_fields_is_examined() {
+    let labels = (0..70).map(|it| format!("'x{it}':'a'")).collect::<Vec<_>>().join(",");
+    let lines = ["'op':'put','value':1,'timed_out':true", "'op':'get'", "'op':'get','output':1"];
+    let [put, first, second] = lines.map(|line| format!("{line},{labels}"));
+    check_rejected(&json(&[&put, &first, &second]), &[], "`timed_out`");
+}

@@ -12,6 +12,10 @@ use super::partial_event::PartialEvent;
 use super::record::{Record, Records};
 use super::text::Place;
 
+/// The fields of a native event, whose meaning is not inferred.
+const NATIVE: [&str; 11] =
+    ["index", "time", "process", "type", "f", "key", "value", "node", "error", "fault", "stage"];
+
 /// Reads lines whose fields have names.
 #[derive(Debug)]
 pub(super) struct Entries<'a> {
@@ -36,6 +40,8 @@ impl<'a> Entries<'a> {
         events: &mut Collector<'_>,
     ) -> Result<(), String> {
         entries.iter().for_each(|(name, _)| events.see_field(name));
+        events.origin().is_inferred |=
+            self.calls.is_some() || entries.iter().any(|it| !NATIVE.contains(&it.0.as_str()));
         if self.calls.is_none() && self.is_operation(&entries) {
             let record = self.records.of(entries);
             return self.push_operation(record, place, events);

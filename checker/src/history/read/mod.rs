@@ -136,7 +136,7 @@ fn collect(
     path: &Path,
 ) -> Result<History, Error> {
     let mut events = Collector::new(options.tuples, &options.fields, path);
-    events.origin().is_inferred = matches!(form, Form::Table(_) | Form::Objects);
+    events.origin().is_inferred = matches!(form, Form::Table(_));
     if let Form::Table(head) = form {
         csv::read(&head, stream, path, &mut events)?;
         return events.history();

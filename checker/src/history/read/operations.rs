@@ -1,5 +1,7 @@
 //! Operations that stand on one line each, with their begin and end.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::super::{Event, EventType};
@@ -7,9 +9,9 @@ use super::collector::{Collector, Line};
 use super::column::is_read;
 use super::fields::Role;
 use super::record::{Clients, Record};
-use super::status;
 use super::text::Place;
 use super::times::Times;
+use super::{moment, status};
 
 /// Converts operations to events.
 #[derive(Debug, Default)]
@@ -18,6 +20,8 @@ pub(super) struct Operations {
     times: Times,
     /// Whether some operation has a field for its end; nothing before the first.
     has_end: Option<bool>,
+    /// Whether each ignored field may be an end by another name: a time where the end is absent.
+    may_be_end: BTreeMap<String, bool>,
 }
 
 impl Operations {
@@ -48,7 +52,9 @@ impl Operations {
         let outcome = outcome.or_else(|| has_timed_out.then_some(EventType::Info));
         let output =
             if has_timed_out && outcome == Some(EventType::Info) { Value::Null } else { output };
-        if end.is_none() && says_how_it_ended(&invocation, outcome, &output, error.is_some()) {
+        let is_settled = || says_how_it_ended(&invocation, outcome, &output, error.is_some());
+        events.origin().has_zero_end |= end == Some(0) && !is_settled();
+        if end.is_none() && is_settled() {
             let reason = "it has a result or an outcome but no end time: add the end time, or omit \
                           the result and the outcome";
             return Err(reason.into());
@@ -57,7 +63,7 @@ impl Operations {
             events.multiply_times(factor);
         }
         events.origin().assumed_unit = self.times.assumed_unit();
-        *self.has_end.get_or_insert_default() |= record.fields.are_an_operation();
+        self.note_ends(&record, outcome.is_some() || error.is_some());
         record.describe(events.layout());
         let completion = end.map(|time| {
             let event_type = outcome.unwrap_or(EventType::Ok);
@@ -71,10 +77,32 @@ impl Operations {
         Ok(())
     }
 
+    /// Notes which fields may hold an end. An outcome explains why there is none.
+    fn note_ends(&mut self, record: &Record, has_outcome: bool) {
+        let has_end = record.fields.are_an_operation();
+        *self.has_end.get_or_insert_default() |= has_end;
+        let fields = record.fields.names().iter().zip(&record.values);
+        for (name, value) in fields.filter(|(_, value)| !value.is_null()) {
+            let is_time = || matches!(moment::nanoseconds(value, 1), Ok(Some(_)));
+            if let Some(may_be_end) = self.may_be_end.get_mut(name) {
+                *may_be_end &= !has_end;
+            } else if has_end || (!has_outcome && is_time()) {
+                self.may_be_end.insert(name.clone(), !has_end);
+            }
+        }
+    }
+
     /// Checks at the end of a file what no single operation shows.
     pub(super) fn finish(&self) -> Result<(), String> {
         if self.has_end == Some(false) {
             return Err("no operation has an end: name its field with `--field end_ms=NAME`".into());
+        }
+        if let Some((field, _)) = self.may_be_end.iter().find(|it| *it.1) {
+            return Err(format!(
+                "only operations without an end have `{}`, which may be their end: use one name \
+                 for all ends, or a map",
+                crate::text::name(field)
+            ));
         }
         self.times.finish()
     }

@@ -12,7 +12,7 @@ use super::super::{Event, EventType, Process, field_name};
 use super::edn::words;
 use super::field_map::FieldMap;
 use super::fields::{Fields, Role};
-use super::status::{self, Hint};
+use super::status;
 
 /// The values of a line, from which each is taken once.
 pub(super) struct Record {
@@ -45,9 +45,7 @@ impl Record {
         }
         let word = words(status);
         let error = match error {
-            _ if Hint::of(&word) == Some(Hint::Unavailable) => {
-                return (Some(EventType::Info), error);
-            }
+            _ if status::is_indefinite(&word) => return (Some(EventType::Info), error),
             Some(error) if status::of_word(&word).is_some() => error,
             Some(error) => format!("{word}: {error}"),
             None => word,

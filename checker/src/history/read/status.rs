@@ -54,30 +54,55 @@ pub(crate) enum Hint {
     Mismatch,
 }
 
+/// The beginnings of the words that leave an outcome unknown.
+const INDEFINITE: &str = "timeout timed time_out deadline econn unavailable unreachable eof broken \
+    crash cancel interrupt pending indeterm ambig uncertain maybe incomplete in_flight inflight \
+    no_response no_reply";
+const ABSENT: &str = "not_found notfound no_key nokey no_such not_exist missing absent enoent \
+    empty 404_";
+
 /// The beginnings of the words that give each hint.
-const HINTS: [(Hint, &str); 3] = [
-    (
-        Hint::Unavailable,
-        "timeout timed time_out deadline connect econn network socket unavailable unreachable eof \
-         broken leader quorum crash cancel interrupt pending indeterm ambig uncertain maybe \
-         incomplete in_flight inflight no_response no_reply",
-    ),
-    (
-        Hint::Absent,
-        "not_found notfound no_key nokey no_such not_exist missing absent enoent empty 404_",
-    ),
+const HINTS: [(Hint, &str); 4] = [
+    (Hint::Unavailable, INDEFINITE),
+    (Hint::Unavailable, "connect network socket leader quorum"),
+    (Hint::Absent, ABSENT),
     (Hint::Mismatch, "mismatch precondition condition compar cas_ expected not_match 409_ 412_"),
 ];
 
 impl Hint {
     pub(crate) fn of(text: &str) -> Option<Self> {
-        let words = format!("_{}_", field_name(text));
-        let has = |stem| words.match_indices(stem).any(|(at, _)| words[..at].ends_with('_'));
+        let words = delimited(text);
         let is_unavailable =
             words.split('_').any(|it| matches!(it.parse(), Ok(408 | 429 | 500..=504)))
                 || matches!(words.as_str(), "_info_" | "_unknown_" | "_open_");
-        let hint = HINTS.iter().find(|(_, stems)| stems.split(' ').any(has)).map(|it| it.0);
+        let hint = HINTS.iter().find(|(_, stems)| has_stem(&words, stems)).map(|it| it.0);
         hint.or_else(|| words.contains("mismatch").then_some(Self::Mismatch))
             .or_else(|| is_unavailable.then_some(Self::Unavailable))
     }
+}
+
+/// Whether a status says that the outcome is unknown. `quorum_acked` and `not_leader` do not.
+pub(super) fn is_indefinite(status: &str) -> bool {
+    match outcome(&status.into()) {
+        Some(_) => Hint::of(status) == Some(Hint::Unavailable),
+        None => has_stem(&delimited(status), INDEFINITE),
+    }
+}
+
+/// Whether an error about an absence names the key or nothing, unlike `no such host`.
+pub(crate) fn is_about_key(error: &str) -> bool {
+    let words = field_name(error);
+    let is_neutral = |word: &str| {
+        matches!(word, "err" | "error" | "does" | "value" | "http")
+            || ABSENT.split([' ', '_']).any(|known| known == word)
+    };
+    words.split('_').any(|word| word == "key") || words.split('_').all(is_neutral)
+}
+
+fn delimited(text: &str) -> String {
+    format!("_{}_", field_name(text))
+}
+
+fn has_stem(words: &str, stems: &str) -> bool {
+    stems.split(' ').any(|stem| words.match_indices(stem).any(|(at, _)| words[..at].ends_with('_')))
 }

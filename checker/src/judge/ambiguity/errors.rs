@@ -123,7 +123,7 @@ fn errors<'a>(case: &Case<'a>) -> Vec<Error<'a>> {
     let doubtful = case.history.errors().filter_map(|text| {
         let (hint, status) = (Hint::of(text), origin.status(text));
         let is_doubtful = match hint {
-            Some(Hint::Unavailable) => false,
+            Some(Hint::Unavailable) => status == Some(true),
             _ if status.is_some() || case.rows.is_some() => true,
             hint => hint.is_some() && !origin.is_mapped && text != FORBIDDEN,
         };
@@ -164,13 +164,16 @@ impl Error<'_> {
             self.status.is_some() || case.rows.is_some_and(|it| it.all[place].has_error());
         let is_unknown = self.hint.is_none() && !self.is_general;
         match change {
-            Change::Succeeded => self.status == Some(true) && self.hint.is_none(),
+            Change::Succeeded => {
+                self.status == Some(true) && matches!(self.hint, None | Some(Hint::Unavailable))
+            }
             Change::Failed => self.status == Some(true),
             _ if case.kind(place) == Kind::Read => {
-                self.hint == Some(Hint::Absent)
+                (self.hint == Some(Hint::Absent) && (is_default || status::is_about_key(self.text)))
                     || (is_unknown && is_default && !self.is_plain_failure)
             }
             _ if case.name(place) != "cas" || (has_failed && self.text == FORBIDDEN) => false,
+            _ if self.is_general && !is_default => false,
             _ => (has_failed || is_default) && (self.hint == Some(Hint::Mismatch) || is_unknown),
         }
     }

@@ -38,7 +38,10 @@ pub(super) fn parts(case: &Case<'_>) -> Vec<Part> {
     };
     let mut leaves: Vec<_> = leaves(case).into_iter().collect();
     leaves.sort_by_key(|(_, entries)| std::cmp::Reverse(entries.len()));
-    leaves.into_iter().take(PARTS_MAX).map(part).collect()
+    // A flag such as `timed_out` is rare by nature.
+    let rare = leaves.split_off(leaves.len().min(PARTS_MAX)).into_iter();
+    let flags = rare.filter(|(_, entries)| [ValueId::TRUE, ValueId::FALSE].contains(&entries[0].1));
+    leaves.into_iter().chain(flags.take(PARTS_MAX)).map(part).collect()
 }
 
 fn leaves(case: &Case<'_>) -> Leaves {
@@ -123,5 +126,9 @@ pub(super) fn key(case: &Case<'_>, history: &History, parts: &[Part]) -> Option<
         _ => !part.is_response,
     };
     let part = parts.iter().filter(is_candidate).find(is_key)?;
-    Some(format!("the verdict depends on whether the ignored `{}` is the `key`", part.name))
+    Some(format!(
+        "the verdict depends on whether the ignored `{0}` is the `key` (--field key={0}) or a \
+         label (--field node={0})",
+        part.name
+    ))
 }

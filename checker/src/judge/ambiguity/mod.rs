@@ -12,7 +12,7 @@ mod units;
 mod values;
 
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -52,7 +52,11 @@ pub(super) fn rule_out(
             Verdict::Valid => case.hidden_violation(&parts),
             _ => case.false_violation(&parts),
         })
-        .or_else(|| units::decisive(&case));
+        .or_else(|| units::decisive(&case))
+        .map(|cause| match case.time_left().is_zero() {
+            true => format!("{cause} (not ruled out within --time-limit)"),
+            false => cause,
+        });
     match cause {
         Some(cause) if history.origin.is_mapped => Err(cause),
         Some(cause) => Err(format!("{cause}; {DRAFT_HINT}")),
@@ -71,6 +75,8 @@ struct Case<'a> {
     functions: Vec<(String, Kind)>,
     /// The values that updates write, if the meaning of fields was inferred.
     written: FxHashSet<ValueId>,
+    /// All other readings share one time limit, which begins here.
+    started: Instant,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -128,7 +134,16 @@ impl<'a> Case<'a> {
             }
         }
         written.remove(&ValueId::NIL);
-        Self { history, rows, model, verdict, settings, functions, written }
+        Self {
+            history,
+            rows,
+            model,
+            verdict,
+            settings,
+            functions,
+            written,
+            started: Instant::now(),
+        }
     }
 
     /// Finds a reading that turns a pass into a violation.
@@ -156,6 +171,7 @@ impl<'a> Case<'a> {
         doubts.extend(responses::unconfirmed(self, parts));
         doubts.extend(errors::of_successes(self));
         doubts.extend(ignored::doubts(self, parts));
+        doubts.extend(units::zero_ends(self));
         let weakened = (!doubts.is_empty()).then(|| self.changed(&doubts));
         if weakened.as_ref().is_some_and(|it| self.check(it, WEAKENED_TIME_MAX) != Verdict::Invalid)
         {
@@ -190,15 +206,22 @@ impl<'a> Case<'a> {
         other
     }
 
-    /// Whether another reading has the opposite verdict.
+    /// Whether another reading has the opposite verdict, or time ran out before that was known.
     fn is_reversed(&self, other: &History) -> bool {
-        ![self.verdict, Verdict::Unknown].contains(&self.check(other, Duration::MAX))
+        match self.check(other, Duration::MAX) {
+            Verdict::Unknown => self.time_left().is_zero(),
+            verdict => verdict != self.verdict,
+        }
+    }
+
+    fn time_left(&self) -> Duration {
+        self.settings.limits.time.saturating_sub(self.started.elapsed())
     }
 
     fn check(&self, other: &History, time_max: Duration) -> Verdict {
         let mut settings = self.settings.clone();
         (settings.base.certify, settings.base.measure_power) = (false, false);
-        settings.base.limits.time = settings.limits.time.min(time_max);
+        settings.base.limits.time = self.time_left().min(time_max);
         let judged = check_history(other, Path::new(""), self.model, &settings);
         judged.map_or(Verdict::Unknown, |judged| judged.judgement.checks[0].verdict)
     }

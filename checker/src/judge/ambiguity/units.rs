@@ -1,6 +1,6 @@
-//! Times whose unit is implausible, where a check compares them with a limit.
+//! Times that may be unset, or whose unit is implausible.
 
-use super::Case;
+use super::{Case, Change, Doubt};
 use crate::models::Model;
 
 /// Seconds since 1970 that can be the date of a test.
@@ -10,6 +10,20 @@ const LATENCIES: std::ops::Range<f64> = 1e4..1e9;
 const LATENCY_MAX: f64 = 1e11;
 
 const UNITS: [(f64, &str); 3] = [(1e6, "milliseconds"), (1e3, "microseconds"), (1e9, "seconds")];
+
+/// Doubts operations that start and end at 0, unless later ones take no time either.
+pub(super) fn zero_ends(case: &Case<'_>) -> Option<Doubt> {
+    let history = Some(case.history).filter(|it| it.origin.has_zero_end)?;
+    let mut later = history.views().filter(|it| it.invoked_time() > 0);
+    if later.any(|it| it.completed_time() == Some(it.invoked_time())) {
+        return None;
+    }
+    let places = (0..history.operations().len())
+        .filter(|it| case.is_ok(*it) && history.view(*it).completed_time() == Some(0));
+    case.doubt(places.collect(), Change::Unknown, |_| {
+        "whether it returned at time 0 (`ok`) or never (`info`)".into()
+    })
+}
 
 /// Finds a more plausible unit that reverses the verdict.
 pub(super) fn decisive(case: &Case<'_>) -> Option<String> {

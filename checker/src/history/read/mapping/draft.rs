@@ -16,7 +16,7 @@ use super::super::text::{Place, no_event};
 use super::super::{Error, FieldMap, is_read, moment, unpack};
 use super::paths::expression;
 use super::records::Records;
-use super::survey::{Field, FieldPath, leaves, parsed, survey};
+use super::survey::{FIELDS_MAX, Field, FieldPath, leaves, parsed, survey};
 use crate::input::InputLimits;
 use crate::text::{escaped, name};
 
@@ -204,7 +204,7 @@ impl<'a> Draft<'a> {
             _ if self.marker == Some((path, value)) => Some("invocation"),
             Some(EventType::Ok) => Some("ok"),
             Some(EventType::Fail) => Some("fail"),
-            _ => (Hint::of(&words(value.clone())) == Some(Hint::Unavailable)).then_some("info"),
+            _ => status::is_indefinite(&words(value.clone())).then_some("info"),
         };
         let values: Vec<_> = self.values(Some(path)).iter().map(|it| (meaning(it), it)).collect();
         for key in ["ok", "fail", "info"] {
@@ -269,6 +269,9 @@ impl<'a> Draft<'a> {
                 let op = if op.is_empty() { String::new() } else { name(op) + ": " };
                 self.text += &format!("    # {op}{}\n", values.describe());
             }
+        }
+        if self.fields.len() == FIELDS_MAX {
+            self.text += &format!("# Only the first {FIELDS_MAX} fields were examined.\n");
         }
     }
 }

@@ -85,26 +85,33 @@ impl<'m> Events<'m> {
         let invocation = self.invocation(record, start)?;
         let fields = self.fields(record)?;
         self.add(invocation, fields, place);
+        self.origin.has_zero_end |= end == Some(0) && !self.is_settled(record);
         match end {
             Some(time) => {
                 let completion = self.completion(record, ClientEvent { time, ..invocation })?;
                 self.add(completion, ValueId::NIL, place);
             }
             None if self.is_settled(record) => {
-                return Err("it has an outcome but no end time: make `info` true for it".into());
+                let reason = "it has a result or an outcome but no end time: make `info` true";
+                return Err(reason.into());
             }
             None => {}
         }
         Ok(())
     }
 
-    /// Whether the rules expressly say that an operation succeeded or failed.
+    /// Whether the rules expressly say that an operation succeeded or failed, or what it read.
     fn is_settled(&mut self, record: Record<'_>) -> bool {
         let is_stated = record.rules.has(Key::Outcome) || record.rules.has(Key::Ok);
         match self.ending(record) {
-            Ok(Ending::Stated(EventType::Ok)) => is_stated,
+            Ok(Ending::Stated(EventType::Ok)) => is_stated || self.has_read(record),
             ending => ending == Ok(Ending::Stated(EventType::Fail)),
         }
+    }
+
+    fn has_read(&mut self, record: Record<'_>) -> bool {
+        self.evaluator.rule(record, Key::Op).is_ok_and(|op| is_read(&unquoted(op).to_lowercase()))
+            && self.evaluator.rule(record, Key::Result).is_ok_and(is_true)
     }
 
     fn push_invocation(&mut self, record: Record<'_>, place: Place) -> Result<(), String> {

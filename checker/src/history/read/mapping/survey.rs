@@ -10,7 +10,7 @@ use super::records::Records;
 use crate::text::describe_value;
 
 /// Limits on the fields, their nesting, and the values and operations that are kept for each.
-const FIELDS_MAX: usize = 200;
+pub(super) const FIELDS_MAX: usize = 200;
 const DEPTH_MAX: usize = 4;
 const VALUES_MAX: usize = 32;
 /// How many values of a field are shown if it has more than are kept.

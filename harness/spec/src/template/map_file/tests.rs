@@ -136,3 +136,9 @@ fn draft_works_once_no_field_is_undecided() {
     check_rejected(&history, &map, "unfinished");
     assert_eq!(verdict(&history, map.split("undecided:").next().unwrap()), Ok(Invalid));
 }
+
+#[test]
+fn doubtful_end_is_rejected() {
+    check_rejected("f,v,a,b\nwrite,1,1,2\nread,7,3,\n", PLAIN, "no end time");
+    check_rejected("f,v,a,b\nwrite,1,0,0\nread,,3,4\nread,1,5,6\n", PLAIN, "at time 0");
+}

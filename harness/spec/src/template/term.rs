@@ -30,6 +30,13 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
             move |value: Item, other: Item| if is_absent(&value) { other } else { value },
         );
     }
+    // MiniJinja orders values by kind, so `status < 300` would hold without a status.
+    environment.add_filter("_present", move |value: Item| match is_absent(&value) {
+        true => Err(super::language::invalid(
+            "an absent field has no order; test `is defined` first".into(),
+        )),
+        false => Ok(value),
+    });
     environment
 });
 
@@ -99,6 +106,9 @@ impl Compiler<'_> {
             }
             code +=
                 &format!("{}fields[{}]", &self.source[copied..tokens[at].start], arguments.len());
+            if is_ordered(at.checked_sub(1).map(|at| tokens[at].text), next.first().copied()) {
+                code += "|_present";
+            }
             arguments.push(field);
             at = tokens.len() - rest.len();
             copied = tokens[at - 1].range().end;
@@ -118,6 +128,12 @@ impl Compiler<'_> {
             && !matches!((before(2), before(1)), (_, "." | "|" | "is") | ("is", "not"))
             && !tokens.get(at + 1).is_some_and(|next| matches!(next.text, "(" | "="))
     }
+}
+
+/// Whether the field between two tokens is an operand of `<` or a similar operator.
+fn is_ordered(before: Option<&str>, after: Option<&str>) -> bool {
+    let orders = |token: Option<&str>| matches!(token, Some("<" | "<=" | ">" | ">="));
+    orders(after) || orders(before) && !matches!(after, Some("|" | "." | "["))
 }
 
 /// Compiles `code`. Messages show `source`.

@@ -84,9 +84,12 @@ fn from_compose(compose: &[PathBuf], file: &Path) -> Exit {
     let variables = std::env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     let directory = file.parent().unwrap_or(file);
-    let converted =
+    let mut converted =
         faultline_compose::convert(compose, file, &variables.collect()).map_err(usage)?;
     let workload = directory.join("faults.yaml");
+    if converted.workload.take_if(|_| workload.exists()).is_some() {
+        err!("{} was kept; the test templates need `kind: commands`", workload.display());
+    }
     write(file, &converted.text)?;
     if let Some(text) = &converted.workload {
         write(&workload, text).inspect_err(|_| drop(std::fs::remove_file(file)))?;

@@ -219,6 +219,10 @@ impl Service {
             let todo = "runs do not read secrets as `format: raw`: quotes and comments are removed";
             self.todos.push(todo.into());
         }
+        if into.own.values().any(|it| secrets::placeholder_at(it).is_some()) {
+            self.todos
+                .push("shell variables override the secrets of `env_file`: unset them".into());
+        }
         self.ignored.extend(file.rest());
         Ok(())
     }

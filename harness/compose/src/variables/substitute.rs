@@ -31,8 +31,15 @@ impl Variables<'_> {
                 self.secrets.note_uses(text);
                 *text = self.substitute(text).with_context(|| format!("`{}`", path.join(".")))?;
                 let is_extension = path.first().is_some_and(|key| key.starts_with("x-"));
-                if !is_extension && !path.iter().skip(2).any(|key| WITH_PLACEHOLDERS.contains(key))
-                {
+                // A placeholder would turn several flags into one argument.
+                let has_flags = matches!(path.last(), Some(&("command" | "entrypoint")))
+                    && self
+                        .secrets
+                        .used_in([&*text].into_iter())
+                        .values()
+                        .any(|it| it.value.contains("--") && it.value.contains(' '));
+                let may_hide = path.iter().skip(2).any(|key| WITH_PLACEHOLDERS.contains(key));
+                if !is_extension && (has_flags || !may_hide) {
                     self.reveal(text)?;
                 }
             }

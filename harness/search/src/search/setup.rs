@@ -21,6 +21,9 @@ pub(super) const CLIENT: &str = "client";
 /// The choice of a nearly idle cluster, in which most messages are heartbeats.
 pub(super) const IDLE: &str = "idle";
 const IDLE_RATE: &str = "10/s";
+/// A crash point can lose only the writes of a moment, so it gets this rate if the system can bear
+/// it.
+const CRASH_POINT_RATE: u32 = 60;
 /// With so few registers, clients contend.
 const KEYS_MIN: u64 = 5;
 pub(super) const NODES: &str = "system.nodes";
@@ -81,7 +84,8 @@ impl Subject {
         (timing, duration): (&Timing, Duration),
         seed: u64,
     ) -> Value {
-        let mut own = self.load_of(setup, timing, seed);
+        let has_crash_point = Needs::of_rules(&Value::Null, &rules).crash_point().is_some();
+        let mut own = self.load_of(setup, timing, seed, has_crash_point);
         own["duration"] = duration_words(Duration::from_secs(duration.as_secs())).into();
         own["faults"] = rules.into();
         if setup.0.contains_key(IDLE) {
@@ -118,7 +122,7 @@ impl Subject {
             merge(&mut swarm, &self.overrides);
             return swarm;
         }
-        let mut own = self.load_of(setup, timing, seed);
+        let mut own = self.load_of(setup, timing, seed, false);
         for key in ["duration", "swarm", "budget", "faults", "seed"] {
             own[key] = swarm[key].take();
         }
@@ -131,13 +135,15 @@ impl Subject {
     }
 
     /// Returns the load and the expectations of a run with faults.
-    fn load_of(&self, setup: &Setup, timing: &Timing, seed: u64) -> Value {
+    fn load_of(&self, setup: &Setup, timing: &Timing, seed: u64, has_crash_point: bool) -> Value {
         let (client, mut random) = (self.client(setup), stream(seed, "search load"));
-        let rate = timing.sustainable_rate().min(client.rate_max());
+        let usual = timing.sustainable_rate().min(client.rate_max());
+        let high = (3 * usual).min((0.75 * timing.rate) as u32).max(usual);
         let rate = match random.next_u64() % 6 {
-            0 if !client.grows() => (3 * rate).min((0.75 * timing.rate) as u32).max(rate),
-            0..=2 => rate,
-            _ => (rate / 2).max(20),
+            _ if has_crash_point => high.min(CRASH_POINT_RATE).max(usual),
+            0 if !client.grows() => high,
+            0..=2 => usual,
+            _ => (usual / 2).max(20),
         };
         // Pinned clients keep talking to a deposed leader. Each blocks on its first write there, so
         // only a crowd keeps reading.

@@ -4,6 +4,7 @@
 //! the workload that it wants to see run next, and findings with the same cause share those runs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 use std::fmt::Display;
 use std::path::PathBuf;
 
@@ -15,8 +16,7 @@ use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
 use super::stalls::Stall;
 use crate::campaign::Known;
-use crate::shrink::Rate;
-use crate::shrink::list;
+use crate::shrink::{Rate, list, reduce};
 
 /// How often a workload may fail to show a violation before the next one is tried.
 const TRIES: u32 = 3;
@@ -244,47 +244,67 @@ impl Findings {
             example: example.clone(),
             next: None,
         };
-        self.follow(&mut group, workloads.clone());
+        self.follow(&mut group, workloads);
         group
     }
 
-    fn follow(&self, group: &mut Group, mut candidates: Vec<Value>) {
-        // Each run with a stall costs a minute, so it is repeated once, and not shrunk.
+    fn follow(&self, group: &mut Group, reproducers: &[Value]) {
         let (fingerprint, is_stall) = (&group.fingerprint.clone(), group.stall().is_some());
-        let (mut stage, mut tries) = (Stage::Reproduce, if is_stall { 1 } else { TRIES });
-        let mut tried = BTreeSet::new();
-        loop {
-            for workload in candidates.iter().filter(|it| tried.insert(it.to_string())) {
-                let Rate { hits, runs } = self.rate(workload, fingerprint);
-                group.confirming.hits += hits;
-                group.confirming.runs += runs;
-                group.was_checked |= self.trial(workload).is_some_and(|it| it.has_verdict);
-            }
-            let rates: Vec<_> = candidates.iter().map(|it| self.rate(it, fingerprint)).collect();
-            let Some(hit) = rates.iter().position(|rate| rate.hits > 0) else {
-                // Every candidate gets its first try before any gets its second. A whole run
-                // costs many times as much as one of its scenarios, so it waits for one more round.
-                let open = (0..rates.len()).filter(|place| rates[*place].runs < tries);
-                let is_whole =
-                    |place: &usize| stage == Stage::Reproduce && place + 1 == rates.len();
-                let next = open.min_by_key(|place| rates[*place].runs + u32::from(is_whole(place)));
-                let has_served = |it: &Value| self.trial(it).is_some_and(|trial| trial.has_served);
-                group.is_shrunk =
-                    group.is_reproduced() && next.is_none() && candidates.iter().all(has_served);
-                group.next = match next {
-                    Some(place) => Some((stage, candidates.swap_remove(place))),
-                    None => group.measurement(),
-                };
-                return;
-            };
-            (group.workload, group.rate) = (candidates.swap_remove(hit), rates[hit]);
-            group.needs = Needs::of(&group.workload);
-            group.example = self.trials[&group.workload.to_string()].hits[fingerprint].1.clone();
-            if is_stall {
-                return;
-            }
-            tries = group.rate.runs.div_ceil(group.rate.hits).min(TRIES);
-            (stage, candidates) = (Stage::Shrink, smaller(&group.workload, group.example.seconds));
+        let hit = |workload: &Value| self.trial(workload)?.hits.get(fingerprint);
+        let Some(first) = reproducers.iter().find(|it| hit(it).is_some()) else {
+            self.count_runs(group, reproducers);
+            // Each run with a stall costs a minute, so it is repeated once, and not shrunk.
+            let tries = if is_stall { 1 } else { TRIES };
+            let next = self.least_tried(reproducers, tries, reproducers.last());
+            group.next = next.map(|it| (Stage::Reproduce, it));
+            return;
+        };
+        let candidates = |workload: &Value| match hit(workload) {
+            Some((_, example)) if !is_stall => smaller(workload, example.seconds),
+            _ => Vec::new(),
+        };
+        let mut all = reproducers.to_vec();
+        let noted = |workload: &Value| {
+            let candidates = candidates(workload);
+            all.extend(candidates.iter().cloned());
+            candidates
+        };
+        let Ok(smallest) =
+            reduce(first.clone(), noted, |_, it| Ok::<_, Infallible>(Some(hit(it).is_some())));
+        self.count_runs(group, &all);
+        group.example = self.trials[&smallest.to_string()].hits[fingerprint].1.clone();
+        (group.rate, group.needs) = (self.rate(&smallest, fingerprint), Needs::of(&smallest));
+        let open = candidates(&smallest);
+        group.workload = smallest;
+        if !is_stall {
+            self.plan_shrinking(group, &open);
+        }
+    }
+
+    /// Chooses the next run of a group that none of these smaller workloads has reproduced yet.
+    fn plan_shrinking(&self, group: &mut Group, candidates: &[Value]) {
+        let tries = group.rate.runs.div_ceil(group.rate.hits).min(TRIES);
+        let next = self.least_tried(candidates, tries, None);
+        let has_served = |it: &Value| self.trial(it).is_some_and(|trial| trial.has_served);
+        group.is_shrunk = next.is_none() && candidates.iter().all(has_served);
+        group.next = next.map(|it| (Stage::Shrink, it)).or_else(|| group.measurement());
+    }
+
+    /// Every workload gets its first try before any gets its second. A `whole` run costs many
+    /// times as much as one of its scenarios, so it waits for one more round.
+    fn least_tried(&self, workloads: &[Value], tries: u32, whole: Option<&Value>) -> Option<Value> {
+        let runs = |workload: &Value| self.trial(workload).map_or(0, |trial| trial.runs);
+        let open = workloads.iter().filter(|it| runs(it) < tries);
+        open.min_by_key(|it| runs(it) + u32::from(Some(*it) == whole)).cloned()
+    }
+
+    /// Adds up the runs of all workloads that were considered for a group.
+    fn count_runs(&self, group: &mut Group, workloads: &[Value]) {
+        let distinct = BTreeSet::from_iter(workloads.iter().map(Value::to_string));
+        for trial in distinct.iter().filter_map(|it| self.trials.get(it)) {
+            group.confirming.hits += trial.hits.get(&group.fingerprint).map_or(0, |it| it.0);
+            group.confirming.runs += trial.runs;
+            group.was_checked |= trial.has_verdict;
         }
     }
 }
@@ -315,7 +335,7 @@ impl Group {
     /// Returns the next run that measures how often it reproduces, if one is needed.
     fn measurement(&self) -> Option<(Stage, Value)> {
         let is_open = !self.rate.is_measured(MEASURING_RUNS);
-        (self.is_reproduced() && is_open).then(|| (Stage::Measure, self.workload.clone()))
+        is_open.then(|| (Stage::Measure, self.workload.clone()))
     }
 
     fn explains(&self, fingerprint: &str, needs: &Needs) -> bool {

@@ -5,7 +5,8 @@
 //! 1. It learns the `timing` of the [`Subject`], and its file operations.
 //! 2. It explores: the `catalog` lists all scenarios, `choice` takes the next ones for a cluster
 //!    by their `novelty`, and `setup` makes a workload of them.
-//! 3. It repeats and shrinks each violation, which `findings` groups.
+//! 3. It repeats and shrinks each violation, which `findings` groups, in the time that
+//!    `confirming` allows.
 //!
 //! `observe` reduces each run to a `record` in the [`Archive`]. The `state` is a fold over these
 //! records, so a search resumes and merges by reading them again.

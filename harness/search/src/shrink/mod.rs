@@ -23,4 +23,5 @@ pub(crate) use faults::{FAULT_KEYS, fewer_faults, list, with_waits};
 pub use journal::Journal;
 pub use recorded::as_rules;
 pub use search::Rate;
+pub(crate) use search::reduce;
 pub use shrinker::{Found, Shrinker};

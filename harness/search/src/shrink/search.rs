@@ -67,22 +67,33 @@ pub(super) fn shrink<E>(
     journal: &Journal,
     mut found: impl FnMut(&Case),
 ) -> Result<Case, E> {
-    let mut best = case;
+    reduce(case, Case::simpler, |best, simpler| {
+        journal.begin(best.change_to(simpler));
+        let still_there = comes_back(simpler, rate, runs_max, trial)?;
+        journal.decide(still_there);
+        if still_there == Some(true) {
+            found(simpler);
+        }
+        Ok(still_there)
+    })
+}
+
+/// Replaces a case by a `simpler` one that `reproduces` the violation, until none does or the
+/// answer is None. `faultline shrink` answers with new runs, and a search from its log.
+pub(crate) fn reduce<C, Simpler: IntoIterator<Item = C>, E>(
+    mut best: C,
+    mut simpler: impl FnMut(&C) -> Simpler,
+    mut reproduces: impl FnMut(&C, &C) -> Result<Option<bool>, E>,
+) -> Result<C, E> {
     loop {
         let (mut place, mut has_improved) = (0, false);
-        let mut ahead = best.simpler();
-        while let Some(simpler) = ahead.next() {
-            journal.begin(best.change_to(&simpler));
-            let still_there = comes_back(&simpler, rate, runs_max, trial)?;
-            journal.decide(still_there);
-            match still_there {
+        let mut ahead = simpler(&best).into_iter().skip(place);
+        while let Some(candidate) = ahead.next() {
+            match reproduces(&best, &candidate)? {
                 Some(true) => {
-                    best = simpler;
-                    has_improved = true;
-                    found(&best);
+                    (best, has_improved) = (candidate, true);
                     // The next step now stands at the place of this one: there is one item less.
-                    ahead = best.simpler();
-                    ahead.by_ref().take(place).for_each(drop);
+                    ahead = simpler(&best).into_iter().skip(place);
                 }
                 Some(false) => place += 1,
                 None => return Ok(best),

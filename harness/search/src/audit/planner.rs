@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::series::{Outcome, Outcomes, Series, Subject};
 use crate::detection::{Conditions, Detection};
-use crate::runner::{Log, Planner, Run, RunPlan, Runner};
+use crate::runner::{Log, Owner, Planner, Run, RunPlan, Runner};
 
 /// An audit directory with the results so far.
 #[derive(Debug)]
@@ -36,9 +36,9 @@ impl Audit {
     /// ones are an error, because they say nothing about these.
     pub fn open(directory: &Path, inputs: &str) -> anyhow::Result<Self> {
         let (mut outcomes, mut is_new) = (Outcomes::new(), true);
-        let mut log = Log::open(&Log::path(directory), "audit", |line| {
+        let mut log = Log::open(&Owner::Campaign.log(directory), "audit", |line| {
             is_new = false;
-            match line {
+            match serde_json::from_str(line)? {
                 Line::Inputs { inputs: earlier } => ensure!(
                     earlier == inputs,
                     "the binaries or workloads have changed since; use another --out"
@@ -48,7 +48,7 @@ impl Audit {
             Ok(())
         })?;
         if is_new {
-            log.append(&Line::Inputs { inputs: inputs.into() })?;
+            log.append(&serde_json::to_string(&Line::Inputs { inputs: inputs.into() })?)?;
         }
         Ok(Self { directory: directory.into(), log, outcomes })
     }
@@ -87,7 +87,8 @@ impl Audit {
     }
 
     fn add(&mut self, plan: &RunPlan, outcome: &Outcome) -> anyhow::Result<()> {
-        self.log.append(&Line::Ended { plan: plan.clone(), outcome: outcome.clone() })?;
+        let line = Line::Ended { plan: plan.clone(), outcome: outcome.clone() };
+        self.log.append(&serde_json::to_string(&line)?)?;
         self.outcomes.insert(plan.clone(), outcome.clone());
         Ok(())
     }
@@ -138,7 +139,8 @@ mod tests {
     #[test]
     fn audit_continues_after_a_torn_line() {
         let folder = tempfile::tempdir().unwrap();
-        let (open, path) = (|| Audit::open(folder.path(), "x").unwrap(), Log::path(folder.path()));
+        let (open, path) =
+            (|| Audit::open(folder.path(), "x").unwrap(), Owner::Campaign.log(folder.path()));
         let plan = |seed| RunPlan { workload: "a.yaml".into(), seed, variant: Default::default() };
         let outcome = Outcome { decided: false, violated: [].into(), seconds: 2.0 };
         for seed in [1, 2] {
@@ -155,8 +157,11 @@ mod tests {
     fn audit_of_a_released_version_continues() {
         let folder = tempfile::tempdir().unwrap();
         let samples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/samples");
-        std::fs::copy(samples.join("8c82c0e/audit/trials.jsonl"), Log::path(folder.path()))
-            .unwrap();
+        std::fs::copy(
+            samples.join("8c82c0e/audit/trials.jsonl"),
+            Owner::Campaign.log(folder.path()),
+        )
+        .unwrap();
         let audit = Audit::open(folder.path(), "7a4fd4db0937b286").unwrap();
         let violated = audit.outcomes.values().filter(|outcome| !outcome.violated.is_empty());
         assert_eq!((audit.outcomes.len(), violated.count()), (6, 2));

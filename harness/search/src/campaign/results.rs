@@ -25,6 +25,8 @@ pub(super) enum Line {
 pub struct Results {
     pub(super) plans: BTreeSet<CampaignPlan>,
     pub(super) trials: BTreeMap<String, Record>,
+    /// Those of them whose directory was kept.
+    pub(super) kept: BTreeSet<String>,
 }
 
 impl Results {
@@ -36,6 +38,10 @@ impl Results {
                 let id = record.plan.id();
                 let is_new = self.trials.get(&id).is_none_or(|known| known < &*record);
                 if is_new {
+                    match record.recording {
+                        Some(_) => self.kept.insert(id.clone()),
+                        None => self.kept.remove(&id),
+                    };
                     self.trials.insert(id, *record);
                 }
                 is_new
@@ -44,6 +50,7 @@ impl Results {
     }
 
     /// Returns all as the lines of a log.
+    #[cfg(test)]
     pub(super) fn lines(&self) -> impl Iterator<Item = Line> + '_ {
         let plans = self.plans.iter().cloned().map(Line::Plan);
         plans.chain(self.trials.values().map(|record| Line::Trial(Box::new(record.clone()))))

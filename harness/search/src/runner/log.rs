@@ -2,19 +2,14 @@
 
 use std::fs::File;
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Context;
 use faultline_base::bounded_file::read_text;
 use faultline_base::lock::Lock;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 /// The largest log that is read, in MiB: some two million runs.
 const MIB_MAX: u64 = 1024;
-
-/// The log of a search. It has another name, so that nothing takes it for a campaign.
-pub(crate) const SEARCH_LOG: &str = "search.jsonl";
 
 /// The log of a directory, locked against other writers.
 #[derive(Debug)]
@@ -24,15 +19,11 @@ pub(crate) struct Log {
 }
 
 impl Log {
-    pub(crate) fn path(directory: &Path) -> PathBuf {
-        directory.join("trials.jsonl")
-    }
-
     /// Opens or creates the log of a `writer`, such as "campaign", and replays its lines.
-    pub(crate) fn open<Line: DeserializeOwned>(
+    pub(crate) fn open(
         path: &Path,
         writer: &str,
-        replay: impl FnMut(Line) -> anyhow::Result<()>,
+        replay: impl FnMut(&str) -> anyhow::Result<()>,
     ) -> anyhow::Result<Self> {
         let directory = path.parent().unwrap_or(path);
         let unwritable = || format!("cannot write to {}", directory.display());
@@ -47,15 +38,14 @@ impl Log {
     }
 
     /// Replays the complete lines of a log, and returns their length in bytes.
-    pub(crate) fn read<Line: DeserializeOwned>(
+    pub(crate) fn read(
         path: &Path,
-        mut replay: impl FnMut(Line) -> anyhow::Result<()>,
+        mut replay: impl FnMut(&str) -> anyhow::Result<()>,
     ) -> anyhow::Result<u64> {
         let text = read_text(path, MIB_MAX).with_context(|| path.display().to_string())?;
         let complete = text.rfind('\n').map_or(0, |end| end + 1);
         for (number, line) in (1_u64..).zip(text[..complete].lines()) {
-            let replayed = serde_json::from_str(line).map_err(Into::into).and_then(&mut replay);
-            replayed.with_context(|| format!("{}:{number}", path.display()))?;
+            replay(line).with_context(|| format!("{}:{number}", path.display()))?;
         }
         Ok(complete as u64)
     }
@@ -64,8 +54,7 @@ impl Log {
         self.file.set_len(0).context("cannot write the log")
     }
 
-    pub(crate) fn append(&mut self, line: &impl Serialize) -> anyhow::Result<()> {
-        let text = serde_json::to_string(line)? + "\n";
-        self.file.write_all(text.as_bytes()).context("cannot write the log")
+    pub(crate) fn append(&mut self, line: &str) -> anyhow::Result<()> {
+        self.file.write_all(format!("{line}\n").as_bytes()).context("cannot write the log")
     }
 }

@@ -2,17 +2,17 @@
 //!
 //! A `Planner` chooses the runs and sees each result. The [`Runner`] executes them until the plan
 //! is exhausted, the deadline passes or the user interrupts it. A planner that can be resumed
-//! appends its results to a `Log`, and one that users watch reports to a `Progress`.
+//! keeps its results in an [`Archive`], and one that users watch reports to a `Progress`.
 //!
 //! A run is usually a child process ([`RunPlan`]), so nothing here knows of systems or faults.
 
+mod archive;
 mod log;
 mod ordered;
 mod pace;
 mod plan;
 mod process;
 mod progress;
-mod store;
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{Receiver, channel};
@@ -21,12 +21,11 @@ use std::time::Instant;
 use faultline_base::console::err;
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use log::{Log, SEARCH_LOG};
+pub use archive::{Archive, Contents, Owner, TRIALS};
+pub(crate) use log::Log;
 pub use plan::{RunPlan, Variant};
 pub use process::{MESSAGES, Run, RunResult};
 pub(crate) use progress::Progress;
-pub use store::TRIALS;
-pub(crate) use store::{Owner, Store};
 
 /// Chooses the runs to execute.
 pub(crate) trait Planner<Plan = RunPlan, Output = Run> {

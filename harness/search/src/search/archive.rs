@@ -1,4 +1,4 @@
-//! The directory of a search: its log, and the runs that a reader may want to see.
+//! What a search keeps in its archive.
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
@@ -8,75 +8,61 @@ use faultline_os::processes::sha256;
 
 use super::record::{FORMAT, Header, Line, Record};
 use super::state::State;
-use crate::runner::{Log, Owner, Run, SEARCH_LOG, Store, TRIALS, Variant};
+use crate::runner::{self, Contents, Owner, Run, TRIALS, Variant};
 
 /// The folder of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
 const DATA: &str = "data";
 
-/// A search directory that this process writes. Others are kept out by a lock.
-#[derive(Debug)]
-pub struct Archive {
-    store: Store,
-    pub(super) state: State,
-    /// The hashes of the lines, so that a shard that is merged twice counts once.
-    lines: BTreeSet<String>,
-}
+/// The directory of a search.
+pub type Archive = runner::Archive<State>;
 
 /// Whether a folder is the directory of a search.
 pub fn is_search(folder: &Path) -> bool {
-    folder.join(SEARCH_LOG).is_file()
+    Owner::Search.log(folder).is_file()
+}
+
+impl Contents for State {
+    const OWNER: Owner = Owner::Search;
+
+    fn add_line(&mut self, line: &str) -> anyhow::Result<bool> {
+        let line = serde_json::from_str(line)?;
+        if let (Line::Search(new), Some(own)) = (&line, self.headers.first()) {
+            ensure!(
+                new.revision == own.revision,
+                "this is a search with another system file, program or --set"
+            );
+        }
+        self.kept.extend(directory(&line)?.map(PathBuf::from));
+        let is_new = self.lines.insert(sha256(&serde_json::to_vec(&line)?)) || !self.is_merged;
+        if is_new {
+            self.add(&line);
+        }
+        Ok(is_new)
+    }
+
+    fn results(&self) -> Option<String> {
+        (!self.is_obsolete()).then(|| "a search".into())
+    }
+
+    fn kept(&self) -> BTreeSet<PathBuf> {
+        self.kept.iter().filter_map(|run| run.iter().nth(1)).map(PathBuf::from).collect()
+    }
+
+    /// A system that never served has no results, and its user is about to try again.
+    fn is_obsolete(&self) -> bool {
+        self.timing.rate <= 0.0
+    }
 }
 
 impl Archive {
-    /// Opens the directory of a search that goes on, or makes a new one. Removes the runs that a
-    /// killed search left unfinished, and ends their processes.
-    pub fn open(folder: &Path, resumes: bool) -> anyhow::Result<Self> {
-        let name = folder.display();
-        let (mut state, mut lines, mut kept) = (State::default(), BTreeSet::new(), BTreeSet::new());
-        let has_files =
-            std::fs::read_dir(folder.join(TRIALS)).is_ok_and(|mut it| it.next().is_some());
-        ensure!(
-            is_search(folder) || crate::campaign::is_campaign(folder) || !has_files,
-            "{name}/{TRIALS} is not empty: name another --out"
-        );
-        let store = Store::open(folder, Owner::Search, |line: Line| {
-            kept.extend(directory(&line)?.and_then(Path::parent).map(PathBuf::from));
-            lines.insert(hash(&line)?);
-            state.add(&line);
-            Ok(())
-        })?;
-        let has_results = state.timing.rate > 0.0;
-        ensure!(
-            resumes || !has_results,
-            "{name} already has a search: continue with --resume {name}, or name another --out"
-        );
-        let mut archive = Self { store, state, lines };
-        // A system that never served has no results, and its user is about to try again.
-        if !has_results {
-            archive.store.log.clear()?;
-            (archive.state, archive.lines) = Default::default();
-            kept.clear();
-        }
-        archive.store.keep_only(|name| kept.contains(&Path::new(TRIALS).join(name)))?;
-        Ok(archive)
-    }
-
     /// Returns what every run changes of the reference node.
     pub fn variant(&self) -> Variant {
         self.state.headers.first().map(|header| header.variant.clone()).unwrap_or_default()
     }
 
-    pub fn folder(&self) -> &Path {
-        &self.store.directory
-    }
-
-    pub(super) fn runs_directory(&self) -> PathBuf {
-        self.store.runs()
-    }
-
     /// Starts a search in an empty directory, or makes sure that it is the same one.
     pub(super) fn claim(&mut self, header: Header) -> anyhow::Result<()> {
-        let name = self.store.directory.display();
+        let name = self.folder().display().to_string();
         match self.state.headers.as_slice() {
             [] => return self.append(&Line::Search(header)),
             [earlier] => {
@@ -104,8 +90,7 @@ impl Archive {
                 .and_then(|it| Some((it.parent()?.file_name()?, it.file_name()?)));
             record.directory = within.map(|(trial, run)| Path::new(TRIALS).join(trial).join(run));
         }
-        let kept = record.directory.as_ref().map(|run| self.store.directory.join(run));
-        // In this order, a kill in between leaves a folder too many, never a record without one.
+        let kept = record.directory.as_ref().map(|run| self.folder().join(run));
         self.append(&Line::Run(Box::new(record)))?;
         let removed = match kept.map(|run| run.join(DATA)) {
             Some(data) if data.exists() => std::fs::remove_dir_all(data),
@@ -119,34 +104,11 @@ impl Archive {
     pub fn merge(&mut self, other: &Path) -> anyhow::Result<()> {
         ensure!(is_search(other), "{} has no search", other.display());
         self.state.is_merged = true;
-        Log::read(&other.join(SEARCH_LOG), |line: Line| {
-            if let (Line::Search(new), Some(own)) = (&line, self.state.headers.first()) {
-                ensure!(
-                    new.revision == own.revision,
-                    "this is a search with another system file, program or --set"
-                );
-            }
-            if self.lines.contains(&hash(&line)?) {
-                return Ok(());
-            }
-            if let Some(run) = directory(&line)?.filter(|run| other.join(run).is_dir()) {
-                copy_run(&other.join(run), &self.store.directory.join(run))?;
-            }
-            self.append(&line)
-        })
-        .map(drop)
+        self.append_all(other)?;
+        let places = self.state.kept.iter().map(|run| (other.join(run), self.folder().join(run)));
+        let mut missing = places.filter(|(from, to)| from.is_dir() && !to.exists());
+        missing.try_for_each(|(from, to)| copy_run(&from, &to))
     }
-
-    pub(super) fn append(&mut self, line: &Line) -> anyhow::Result<()> {
-        self.store.log.append(line)?;
-        self.lines.insert(hash(line)?);
-        self.state.add(line);
-        Ok(())
-    }
-}
-
-fn hash(line: &Line) -> anyhow::Result<String> {
-    Ok(sha256(&serde_json::to_vec(line)?))
 }
 
 /// Validates a line that may come from anybody, and returns its run directory.

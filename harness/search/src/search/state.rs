@@ -21,7 +21,11 @@ const GROUPS_MAX: usize = 30;
 const FAILURES_MAX: usize = 2;
 
 #[derive(Debug, Default)]
-pub(super) struct State {
+pub struct State {
+    /// The hashes of the lines, so that a shard that is merged twice counts once.
+    pub(super) lines: BTreeSet<String>,
+    /// The run directories that were kept.
+    pub(super) kept: BTreeSet<PathBuf>,
     /// One for each shard.
     pub(super) headers: Vec<Header>,
     /// Whether the results are meant to be those of all shards.

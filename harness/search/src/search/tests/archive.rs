@@ -6,7 +6,7 @@ use checker::verdict::ExitCode;
 
 use super::{record, workload};
 use crate::campaign::Known;
-use crate::runner::{SEARCH_LOG, Variant};
+use crate::runner::{Owner, Variant};
 use crate::search::record::{Ending, FORMAT, Header, Line, Purpose};
 use crate::search::{Archive, Summary};
 
@@ -64,7 +64,7 @@ fn merge_passes_only_if_every_shard_has_ended_well() {
 fn only_the_same_search_resumes_even_after_a_torn_line() {
     let place = tempfile::tempdir().unwrap();
     shard(place.path(), "1/2", &["lost write"], Some(None));
-    let log = place.path().join(SEARCH_LOG);
+    let log = Owner::Search.log(place.path());
     let text = std::fs::read(&log).unwrap();
     std::fs::write(&log, &text[..text.len() - 5]).unwrap();
     let refusal = Archive::open(place.path(), false).unwrap_err().to_string();
@@ -85,9 +85,9 @@ fn files_of_others_are_neither_removed_nor_read() {
     assert!((0..2).all(|_| Archive::open(&own, true).is_err()) && own.join("trials/mine").is_dir());
 
     shard(&other, "1/1", &[], None);
-    let text = std::fs::read_to_string(other.join(SEARCH_LOG)).unwrap();
+    let text = std::fs::read_to_string(Owner::Search.log(&other)).unwrap();
     let text = text.replace(r#""directory":null"#, r#""directory":"trials/../../own""#);
-    std::fs::write(other.join(SEARCH_LOG), text).unwrap();
+    std::fs::write(Owner::Search.log(&other), text).unwrap();
     let error = Archive::open(&place.path().join("out"), true).unwrap().merge(&other).unwrap_err();
     assert!(format!("{error:#}").contains("outside"), "{error:#}");
 }

@@ -1,0 +1,133 @@
+//! The directory of a campaign or search: a log of all runs, and the files of some.
+//!
+//! All results are a fold over the log, so resuming and merging both replay its lines.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, bail, ensure};
+use serde::Serialize;
+
+use super::log::Log;
+use super::process::remove_killed_run;
+
+/// The directory of the runs.
+pub const TRIALS: &str = "trials";
+
+/// What writes an archive. Each has its own released format of lines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Owner {
+    Campaign,
+    Search,
+}
+
+impl Owner {
+    pub(crate) fn log(self, folder: &Path) -> PathBuf {
+        folder.join(if self == Self::Campaign { "trials.jsonl" } else { "search.jsonl" })
+    }
+
+    fn name(self) -> &'static str {
+        if self == Self::Campaign { "campaign" } else { "search" }
+    }
+}
+
+/// What the lines of a log add up to.
+pub trait Contents: Default {
+    const OWNER: Owner;
+
+    /// Adds a line that may come from anybody. Returns false if it says nothing new.
+    fn add_line(&mut self, line: &str) -> anyhow::Result<bool>;
+
+    /// Describes the results that only a resumed run may add to, if there are any.
+    fn results(&self) -> Option<String>;
+
+    /// Returns the names of the directories in `trials` that the lines refer to.
+    fn kept(&self) -> BTreeSet<PathBuf>;
+
+    /// Whether the next run starts from nothing.
+    fn is_obsolete(&self) -> bool {
+        false
+    }
+}
+
+/// A directory that this process writes. Others are kept out by a lock.
+#[derive(Debug)]
+pub struct Archive<C> {
+    folder: PathBuf,
+    log: Log,
+    pub(crate) state: C,
+}
+
+impl<C: Contents> Archive<C> {
+    /// Opens or creates a directory. Removes the runs that a killed process left unfinished, and
+    /// ends their processes.
+    ///
+    /// # Errors
+    ///
+    /// If another process is writing there, if the directory has other files or an unreadable log,
+    /// or if it has results and `resumes` is false.
+    pub fn open(folder: &Path, resumes: bool) -> anyhow::Result<Self> {
+        refuse_others(folder, C::OWNER)?;
+        let (name, mut state) = (folder.display(), C::default());
+        let replay = |line: &str| state.add_line(line).map(drop);
+        let mut log = Log::open(&C::OWNER.log(folder), C::OWNER.name(), replay)?;
+        if let Some(results) = state.results().filter(|_| !resumes) {
+            bail!(
+                "{name} already has {results}: continue with --resume {name}, or name another --out"
+            );
+        }
+        if state.is_obsolete() {
+            log.clear()?;
+            state = C::default();
+        }
+        let archive = Self { folder: folder.into(), log, state };
+        archive.remove_unfinished().with_context(|| format!("cannot write to {name}"))?;
+        Ok(archive)
+    }
+
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    pub(crate) fn runs_directory(&self) -> PathBuf {
+        self.folder.join(TRIALS)
+    }
+
+    /// Writes a line, unless it says nothing new. Remove the files of its run only afterwards: a
+    /// kill then leaves a directory too many, never a line without its directory.
+    pub(crate) fn append(&mut self, line: &impl Serialize) -> anyhow::Result<()> {
+        self.append_text(&serde_json::to_string(line)?)
+    }
+
+    /// Adds the lines of another directory.
+    pub(crate) fn append_all(&mut self, other: &Path) -> anyhow::Result<()> {
+        Log::read(&C::OWNER.log(other), |line| self.append_text(line)).map(drop)
+    }
+
+    fn append_text(&mut self, line: &str) -> anyhow::Result<()> {
+        if self.state.add_line(line)? { self.log.append(line) } else { Ok(()) }
+    }
+
+    fn remove_unfinished(&self) -> anyhow::Result<()> {
+        let (runs, kept) = (self.runs_directory(), self.state.kept());
+        std::fs::create_dir_all(&runs)?;
+        for entry in std::fs::read_dir(runs)?.flatten() {
+            if entry.file_type()?.is_dir() && !kept.contains(Path::new(&entry.file_name())) {
+                remove_killed_run(&entry.path())?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn refuse_others(folder: &Path, owner: Owner) -> anyhow::Result<()> {
+    let name = folder.display();
+    let other = if owner == Owner::Search { Owner::Campaign } else { Owner::Search };
+    ensure!(!other.log(folder).exists(), "{name} has a {}: name another --out", other.name());
+    let has_files = folder.join(TRIALS).read_dir().is_ok_and(|mut it| it.next().is_some());
+    ensure!(
+        owner.log(folder).exists() || !has_files,
+        "{name}/{TRIALS} is not empty: name another --out"
+    );
+    Ok(())
+}

@@ -70,7 +70,9 @@ step_static() {
   static=${STATIC_BINARY:-$out/static/faultline}
   if [ "${STATIC_BINARY-}" ]; then return; fi
   needs build
-  cargo rustc --release --locked --package faultline --bin faultline -- -Ctarget-feature=+crt-static
+  # harness/build.rs does not see these flags, and asks for a binary that is not relocated.
+  cargo rustc --release --locked --package faultline --bin faultline -- \
+    -Ctarget-feature=+crt-static -Crelocation-model=static
   install -D target/release/faultline "$static"
 }
 

@@ -193,7 +193,7 @@ pub(super) fn unsupported(history: &History, counts: impl Fn(&Event) -> bool) ->
     let lines = Note::Unsupported.lines(history).filter(|line| counts(line));
     let what: BTreeSet<_> = lines.filter_map(|event| FaultLine::of(event).what()).collect();
     let what: Vec<_> = what.into_iter().map(escaped).collect();
-    (!what.is_empty()).then(|| format!("Faultline does not support {}", what.join(", ")))
+    (!what.is_empty()).then(|| format!("Faultline does not support {}", what.join("; ")))
 }
 
 /// Says so if nothing shows that the requests can succeed at all.

@@ -357,7 +357,7 @@ async fn record(
 
 /// Names what the harness refused nodes, which may be why they did not start.
 fn with_unsupported(error: anyhow::Error, recorder: &Recorder) -> anyhow::Error {
-    match Vec::from_iter(recorder.unsupported()).join(", ") {
+    match Vec::from_iter(recorder.unsupported()).join("; ") {
         what if what.is_empty() => error,
         what => error.context(format!("Faultline does not support {what}")),
     }

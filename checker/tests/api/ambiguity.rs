@@ -407,13 +407,60 @@ fn false_on_reads_alone_may_mean_that_they_found_nothing() {
 #[test]
 fn state_that_two_updates_return_withholds_a_pass() {
     let sums = |last| table("op,output", &["incr,1", "incr,2", "incr,3", last]);
-    check_rejected(&sums("incr,3"), &[], "an update is lost");
+    check_rejected(&sums("incr,3"), &[], "is the state before or after");
     check(&sums("incr,4"), &[], Valid);
     check(&table("op,value,output", &["add,5,5", "add,3,3", "add,5,5", "read,,13"]), &[], Valid);
     let swaps = |last| table("op,value,output", &["put,a,", "put,b,a", "put,c,b", last]);
-    check_rejected(&swaps("put,d,b"), &[], "an update is lost");
+    check_rejected(&swaps("put,d,b"), &[], "is the state before or after");
     check(&swaps("put,d,c"), &[], Valid);
     check(&table("op,output", &["incr,200", "incr,201", "incr,200"]), &[], Valid);
+}
+
+#[test]
+fn response_that_cannot_be_the_state_withholds_a_pass() {
+    let state = "is the state before or after";
+    let swaps = |last| table("op,value,output", &["put,a,", "put,b,a", "put,c,b", last, "get,,d"]);
+    for wrong in ["put,d,a", "put,d,q", "put,d,"] {
+        check_rejected(&swaps(wrong), &[], state);
+    }
+    let put = |value, old| format!("'op':'put','value':'{value}','output':{{'prev':{old}}}");
+    check_rejected(&json(&[&put('a', "null"), &put('b', "'q'")]), &[], "`output.prev`");
+    check(&json(&[&put('a', "null"), &put('b', "'a'")]), &[], Valid);
+    let echo = |value, old| put(value, old).replace("'prev'", &format!("'value':'{value}','prev'"));
+    let echoes = [echo('a', "null"), echo('b', "'a'"), echo('c', "'a'")];
+    check_rejected(&json(&echoes.each_ref().map(String::as_str)), &[], "`output.prev`");
+    check_rejected(
+        &swaps("put,d,a").replace("output", "prev").replace("get,,d", "get,d,"),
+        &[],
+        state,
+    );
+    check(&table("op,value,output", &["add,1,1", "add,1,2", "add,2,4", "read,,4"]), &[], Valid);
+    let appends = |[a, b, c]: [&str; 3]| {
+        let rows = [format!("append,a,{a}"), format!("append,b,{b}"), format!("append,c,{c}")];
+        table("op,value,output", &[&rows[0], &rows[1], &rows[2], "get,,abc"])
+    };
+    check(&appends(["", "a", "ab"]), &[], Valid);
+    check(&appends(["a", "ab", "abc"]), &[], Valid);
+    check_rejected(&appends(["", "a", "b"]), &[], state);
+    check_rejected(&appends(["a", "ab", "ac"]), &[], state);
+    check_rejected(&table("op,output", &["incr,1", "incr,3", "incr,2"]), &[], state);
+}
+
+#[test]
+fn revision_or_length_in_a_response_is_not_taken_for_the_state() {
+    check(&table("op,value,output", &["put,1,2", "put,2,3", "put,3,4", "get,,3"]), &[], Valid);
+    check(&table("op,value,output", &["append,a,1", "append,b,2", "get,,ab"]), &[], Valid);
+    let rows = ["incr,x,11", "incr,y,12", "incr,x,13", "read,x,2"];
+    check(&table("op,key,output", &rows), &[], Valid);
+}
+
+#[test]
+fn false_from_deletes_alone_may_mean_that_they_found_nothing() {
+    let history = |rows| table("op,value,output", rows);
+    let found = "whether a delete found";
+    check_rejected(&history(&["put,5,true", "del,,false", "get,,5"]), &[], found);
+    check(&history(&["del,,false", "put,5,true", "del,,true", "get,,"]), &[], Valid);
+    check(&history(&["put,4,false", "put,5,true", "del,,false", "get,,5"]), &[], Valid);
 }
 
 #[test]

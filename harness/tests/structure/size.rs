@@ -8,7 +8,7 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 
 /// Lines of Rust in each crate's `src/`, with comments and blank lines, without tests.
 const LINES_MAX: &[(&str, usize)] = &[
-    ("checker", 71_500),
+    ("checker", 71_700),
     ("harness", 7_500),
     ("harness/base", 2_100),
     ("harness/bench", 2_100),
@@ -23,7 +23,7 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/search", 9_300),
     ("harness/seccomp", 500),
     ("harness/spec", 13_200),
-    ("harness/systems", 18_100),
+    ("harness/systems", 18_200),
     ("harness/vdso", 2_300),
     ("node", 11_000),
 ];

@@ -2,12 +2,11 @@
 
 use rustc_hash::FxHashMap;
 
-use super::ignored::{self, Leaves, Part, add_leaves};
-use super::{Case, Kind};
-use crate::history::mapping::UNMAPPED;
+use super::ignored::{self, Part};
+use super::{Case, Change, Doubt, Kind};
 use crate::history::status::Hint;
 use crate::history::wrapper::{is_acknowledgement, is_empty, is_output};
-use crate::history::{History, OUTPUT, Outcome, Shape, ValueId};
+use crate::history::{History, Outcome, Shape, ValueId};
 use crate::linearizability::{self, Limits};
 use crate::models::Model;
 use crate::prepare::{self, implies_value};
@@ -22,8 +21,26 @@ pub(super) fn contradictory(case: &Case<'_>) -> Option<String> {
     }
     let is_delete = history.by_function(false, |f| implies_value(case.model, f));
     let is_delete = |place: &usize| is_delete[history.operations()[*place].function as usize];
+    let refused = answered_false(case);
+    if !refused.is_empty() && refused.iter().all(is_delete) {
+        let doubt = Doubt { places: refused, change: Change::Succeeded, cause: String::new() };
+        let other = case.changed(&[doubt]);
+        let other = Case::new(&other, case.rows, (case.model, case.verdict), case.settings);
+        return examine(&Case { started: case.started, ..other }, is_delete);
+    }
+    examine(case, is_delete)
+}
+
+/// Lists the updates that were taken for *info* only because their output is `false`.
+fn answered_false(case: &Case<'_>) -> Vec<usize> {
+    let rows = case.rows.iter().flat_map(|rows| rows.all.iter().enumerate());
+    let rows = rows.filter(|(_, row)| row.output == ValueId::FALSE && !row.has_outcome);
+    rows.map(|it| it.0).filter(|at| case.kind(*at) == Kind::Update && !case.is_ok(*at)).collect()
+}
+
+fn examine(case: &Case<'_>, is_delete: impl Fn(&usize) -> bool) -> Option<String> {
     let deletes: Vec<_> = case.successes(Kind::Update).filter(is_delete).collect();
-    let line = history.view(*deletes.first()?).line();
+    let line = case.history.view(*deletes.first()?).line();
     let part = responses(case, &deletes).into_iter().find(|part| {
         findings(case, &deletes, part).is_some_and(|found| may_be_violated(case, &found))
     })?;
@@ -37,26 +54,12 @@ pub(super) fn contradictory(case: &Case<'_>) -> Option<String> {
 
 /// Lists the parts of the responses, and the ignored flags that no write sets.
 fn responses(case: &Case<'_>, deletes: &[usize]) -> Vec<Part> {
-    let (history, values, mut leaves) = (case.history, case.history.values(), Leaves::new());
-    for at in case.successes(Kind::Update) {
-        let output =
-            case.rows.map_or_else(|| history.recorded()[at].response, |it| it.all[at].output);
-        add_leaves(values, &mut vec![ValueId::NIL], (at, output), &mut leaves);
-    }
-    for (at, name, value) in history.field_entries().filter(|it| case.kind(it.0) == Kind::Update) {
-        match (values.as_text(name), values.shape(value)) {
-            (Some(OUTPUT), _) => {}
-            (Some(UNMAPPED), Shape::Map(_)) => {
-                add_leaves(values, &mut vec![], (at, value), &mut leaves)
-            }
-            _ => add_leaves(values, &mut vec![name], (at, value), &mut leaves),
-        }
-    }
+    let values = case.history.values();
     let is_flag = |(place, value): &(usize, ValueId)| {
         let is_set = matches!(values.shape(*value), Shape::Bool(true) | Shape::Integer(1));
         is_empty(values, *value) || (is_set && deletes.binary_search(place).is_ok())
     };
-    let mut parts = ignored::named(case, leaves);
+    let mut parts = ignored::of_updates(case);
     parts.retain(|it| it.is_response || is_output(&it.name) || it.entries.iter().all(is_flag));
     parts
 }

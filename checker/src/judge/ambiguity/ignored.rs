@@ -6,6 +6,7 @@ use rustc_hash::FxHashMap;
 
 use super::flag::Flag;
 use super::{Case, Change, Doubt, Kind};
+use crate::history::mapping::UNMAPPED;
 use crate::history::{OUTPUT, Shape, ValueId, Values, field_name};
 use crate::models::Model;
 use crate::prepare::{implies_value, uses_field};
@@ -46,15 +47,36 @@ impl Part {
 }
 
 /// The entries of parts by their paths. That of a response begins with nil.
-pub(super) type Leaves = BTreeMap<Vec<ValueId>, Vec<(usize, ValueId)>>;
+type Leaves = BTreeMap<Vec<ValueId>, Vec<(usize, ValueId)>>;
 
 /// Lists the ignored parts of a file whose meaning was inferred.
 pub(super) fn parts(case: &Case<'_>) -> Vec<Part> {
     if case.history.origin.is_inferred { named(case, leaves(case)) } else { Vec::new() }
 }
 
+/// Lists the parts of the responses of updates, also where they repeat the argument, and their
+/// other fields.
+pub(super) fn of_updates(case: &Case<'_>) -> Vec<Part> {
+    let (history, values, mut leaves) = (case.history, case.history.values(), Leaves::new());
+    for at in case.successes(Kind::Update) {
+        let output =
+            case.rows.map_or_else(|| history.recorded()[at].response, |it| it.all[at].output);
+        add_leaves(values, &mut vec![ValueId::NIL], (at, output), &mut leaves);
+    }
+    for (at, name, value) in history.field_entries().filter(|it| case.kind(it.0) == Kind::Update) {
+        match (values.as_text(name), values.shape(value)) {
+            (Some(OUTPUT), _) => {}
+            (Some(UNMAPPED), Shape::Map(_)) => {
+                add_leaves(values, &mut vec![], (at, value), &mut leaves)
+            }
+            _ => add_leaves(values, &mut vec![name], (at, value), &mut leaves),
+        }
+    }
+    named(case, leaves)
+}
+
 /// Converts the most frequent leaves to parts.
-pub(super) fn named(case: &Case<'_>, leaves: Leaves) -> Vec<Part> {
+fn named(case: &Case<'_>, leaves: Leaves) -> Vec<Part> {
     let output = case.rows.and_then(|rows| rows.layout.output.as_deref()).unwrap_or("output");
     let word = |id: &ValueId| name(case.history.values().as_text(*id).unwrap_or(output));
     let part = |(path, entries): (Vec<ValueId>, _)| {
@@ -108,12 +130,7 @@ fn leaves(case: &Case<'_>) -> Leaves {
     leaves
 }
 
-pub(super) fn add_leaves(
-    values: &Values,
-    path: &mut Vec<ValueId>,
-    entry: (usize, ValueId),
-    all: &mut Leaves,
-) {
+fn add_leaves(values: &Values, path: &mut Vec<ValueId>, entry: (usize, ValueId), all: &mut Leaves) {
     match values.shape(entry.1) {
         Shape::Nil => {}
         Shape::Map(parts) => parts.chunks_exact(2).for_each(|part| {

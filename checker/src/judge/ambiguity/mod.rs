@@ -171,7 +171,7 @@ impl<'a> Case<'a> {
             .map(|doubt| doubt.cause)
             .or_else(|| keys::decisive(self, self.history, parts))
             .or_else(|| deletes::contradictory(self))
-            .or_else(|| updates::repeated_state(self, parts))
+            .or_else(|| updates::contradictory(self, parts))
     }
 
     /// Finds out whether a violation needs a doubtful operation. All doubts apply at once, because

@@ -40,7 +40,7 @@ fn template_follows_its_schedule_whatever_it_prints_or_leaves_running() {
         ("finally_a", "mkdir over; rmdir running; echo '<all done>'"),
         ("helper_a", "exit 1"),
     ]);
-    place.run(&workload(""), 0, &[]);
+    place.run(&workload("").replace("commands", "commands, ok_output: ^"), 0, &[]);
     assert!(place.read("runs/latest/report.html").contains("&lt;all done&gt;"));
 }
 
@@ -48,7 +48,7 @@ fn template_follows_its_schedule_whatever_it_prints_or_leaves_running() {
 fn commands_share_the_faults_of_their_node_and_are_not_blamed_for_them() {
     let place = template(&[
         ("parallel_driver_a", "if mkdir once; then sleep 999; fi; echo a >>file"),
-        ("eventually_a", "test -s file"),
+        ("eventually_a", "grep -qx a file"),
         ("finally_a", "exit 1"),
     ]);
     let faults = "{ at: 0s, for: 1s, all_of: [disk: { node: n1, on: write, error: ENOSPC }] }, \
@@ -141,10 +141,39 @@ fn driver_that_hides_its_errors_is_unknown_and_its_control_violates_nothing() {
         return;
     }
     let script = "always ran true >>$ANTITHESIS_SDK_LOCAL_OUTPUT
-                  touch file || always wrote false >>$ANTITHESIS_SDK_LOCAL_OUTPUT";
+                  touch file; test ! -s file || always wrote false >>$ANTITHESIS_SDK_LOCAL_OUTPUT";
     let place = template(&[("parallel_driver_a", script)]);
     place.run(&workload(""), 3, &["also succeeds while the cluster is down"]);
     assert_eq!(place.read("runs/latest/data/n1/data/file"), "");
+}
+
+#[test]
+fn files_that_drivers_write_after_the_heal_must_matter_to_a_command() {
+    if !can_lose_power() {
+        return;
+    }
+    let run = |driver, last, code, expected: &[&str]| {
+        let first = ("first_a", "echo header >table");
+        let place = template(&[first, ("parallel_driver_a", driver), ("eventually_a", last)]);
+        place.run(&workload(""), code, expected);
+    };
+    let (checks, works) = ("grep -q header table", "grep -q header table; echo a >>table");
+    run("date >>log", checks, 3, &["also succeeds while the cluster is down or corrupt"]);
+    run("echo a >>table", checks, 0, &[]);
+    run(works, "true", 0, &[]);
+    run(checks, checks, 3, &["changed after the heal"]);
+}
+
+#[test]
+fn driver_that_prints_errors_after_a_fault_and_exits_with_zero_is_unknown() {
+    let place = template(&[("parallel_driver_a", "cat state; sleep 0.01")]);
+    let node = "program: sh, arguments: [-c, 'if [ -e state ]; then echo READONLY; else echo OK; fi \
+                >new; mv new state; exec sleep 999'], working_directory: '{{ node.data }}'";
+    let system = SYSTEM.replace("program: sleep, arguments: ['999']", node);
+    place.file("system.yaml", &system.replace("['true']", "[test, -e, '{{ node.data }}/state']"));
+    let fault = "{ on: { served: { writes: 3 } }, for: 100ms, all_of: [kill: { node: n1 }] }";
+    let workload = workload(fault).replace("2s", "4s") + "expect: { recovers_within: 3s }";
+    place.run(&workload, 3, &["never printed what it did before the first fault", "READONLY"]);
 }
 
 #[test]
@@ -167,7 +196,7 @@ fn finally_does_not_run_after_background_processes_were_killed() {
 #[test]
 fn driver_that_retries_before_it_hides_an_error_is_unknown() {
     if can_lose_power() {
-        let place = template(&[("parallel_driver_a", "touch file || sleep 4")]);
+        let place = template(&[("parallel_driver_a", "touch file; test ! -s file || sleep 4")]);
         place.run(&workload(""), 3, &["also succeeds while the cluster is down"]);
     }
 }

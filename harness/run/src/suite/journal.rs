@@ -1,7 +1,8 @@
 //! Records executions: in the history, and with more of their output in `logs/commands.log`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::Write;
 use std::sync::Arc;
 
@@ -66,6 +67,7 @@ impl Journal {
     pub(super) fn end(&mut self, client: usize, mut execution: Execution) {
         // Before it is shortened, because half of a secret is not recognised.
         execution.output = secrets::masked(&execution.output).into_owned();
+        execution.wording = wording(&execution.output);
         let (outcome, kept) = match execution.end {
             End::Ok => (EventType::Ok, OF_SUCCESS_MAX),
             End::Failed => (EventType::Fail, OF_OTHERS_MAX),
@@ -117,4 +119,12 @@ impl Journal {
         // No check reads the log.
         let _ = self.log.write_all(text.as_bytes());
     }
+}
+
+/// Hashes the words of an output. Those with a digit are values, which differ each time.
+fn wording(output: &str) -> u32 {
+    let words = output.split_whitespace().filter(|word| !word.contains(char::is_numeric));
+    let words = words.flat_map(|word| word.split(|it: char| !it.is_alphabetic()));
+    let words: BTreeSet<_> = words.filter(|word| !word.is_empty()).collect();
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(words) as u32
 }

@@ -9,6 +9,7 @@ mod outcome;
 mod process;
 
 use std::fs::File;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use checker::properties::commands::{DOUBT, End, Execution, Outline, missing_work
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_spec::workload::{Fault, FaultRule, Workload, duration_words};
-use faultline_systems::system_file::suite::{Command, InstalledSuite, Prefix};
+use faultline_systems::system_file::suite::{Command, Data, InstalledSuite, Listing, Prefix};
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -64,6 +65,9 @@ pub(crate) struct SuiteRunner {
     heal_began: OnceLock<u64>,
     /// When the nodes were ready after the heal, and the connections until then.
     healed: OnceLock<(u64, Connections)>,
+    /// The data of the voters when work began to count, and what changed until the drivers ended.
+    data_when_healed: OnceLock<Listing>,
+    changed_by_drivers: OnceLock<Vec<PathBuf>>,
     /// What the final command removed from the suite's own state.
     removed_by_final: OnceLock<Vec<String>>,
 }
@@ -88,7 +92,8 @@ impl Group {
 /// Returns how much longer a run may take because of its suite.
 pub(crate) fn time_limit(workload: &Workload) -> Duration {
     workload.workload.suite().map_or(Duration::ZERO, |suite| {
-        let once = (suite.listed().count() as u32 + 2) * (suite.long_timeout + NODE_LIMIT);
+        // A final command may run twice more, as a control.
+        let once = 3 * (suite.listed().count() as u32 + 2) * (suite.long_timeout + NODE_LIMIT);
         let controls = 2 * (workload.duration + workload.clients.timeout);
         suite.await_setup.unwrap_or_default() + once + controls + 5 * workload.clients.timeout
     })
@@ -129,6 +134,8 @@ impl SuiteRunner {
             last: group(),
             heal_began: OnceLock::new(),
             healed: OnceLock::new(),
+            data_when_healed: OnceLock::new(),
+            changed_by_drivers: OnceLock::new(),
             removed_by_final: OnceLock::new(),
         }))
     }
@@ -166,7 +173,12 @@ impl SuiteRunner {
     /// Lets the drivers go on until they have shown work, or have had `patience` and a full
     /// execution for that.
     pub(crate) async fn await_work(&self, patience: Duration) {
-        // Only now, because readiness probes open connections too.
+        // Only now, because readiness probes open connections too, and a recovery writes files.
+        // A singleton may have ended already, so all its files count.
+        if let Some(data) = self.data() {
+            let list = || if self.outline.is_singleton { Listing::new() } else { data.list() };
+            self.data_when_healed.get_or_init(list);
+        }
         self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
         while self.awaits_drivers()
@@ -191,6 +203,9 @@ impl SuiteRunner {
         )
         .await;
         self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
+        if let Some((data, earlier)) = self.data().zip(self.data_when_healed.get()) {
+            self.changed_by_drivers.get_or_init(|| data.changed_since(earlier));
+        }
         if !self.outline.is_singleton && self.is_refused() {
             self.doubt(
                 "after the heal, every TCP connection that the commands tried to open failed",
@@ -319,6 +334,12 @@ impl SuiteRunner {
     fn is_refused(&self) -> bool {
         let healed = self.healed.get().filter(|_| !self.outline.has_ok_output);
         healed.is_some_and(|(_, earlier)| Connections::of(&self.suite).all_failed_since(*earlier))
+    }
+
+    /// Returns the data of the voters, if it is needed as evidence.
+    fn data(&self) -> Option<Data> {
+        let is_needed = !self.outline.has_ok_output && !self.is_existing_cluster;
+        is_needed.then(|| self.suite.data(&self.voters))
     }
 
     fn outage(&self) -> Option<u64> {

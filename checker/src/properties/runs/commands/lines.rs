@@ -51,6 +51,8 @@ pub struct Execution {
     pub status: String,
     /// The end of its output.
     pub output: String,
+    /// A hash of the words in its whole output, without those that have a digit.
+    pub wording: u32,
     /// Whether its output matched `ok_output`.
     pub has_ok_output: bool,
     /// Whether it wrote any SDK record.

@@ -235,3 +235,12 @@ fn unfinished_control_of_a_singleton_shows_nothing() {
 fn report_says_that_it_saw_no_assertion() {
     assert!(report(json!({}), json!(["heal", {}])).detail.contains("no SDK assertion was seen"));
 }
+
+#[test]
+fn driver_that_prints_only_other_words_after_the_heal_is_unknown() {
+    let (ok, error) = (json!({ "wording": 1 }), json!({ "wording": 2, "output": "READONLY" }));
+    is_unknown(json!({}), json!([ok, ok, "fault", "heal", error, error]), "READONLY");
+    passes(json!({}), json!([ok, ok, "fault", "heal", error, ok, error]));
+    // Words that never repeated say nothing.
+    passes(json!({}), json!([ok, { "wording": 3 }, "fault", "heal", error]));
+}

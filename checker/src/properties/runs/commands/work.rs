@@ -30,7 +30,8 @@ pub fn missing_work<'a>(
     let missing = outline.is_singleton.then(|| work.idle_singleton()).flatten();
     missing.or_else(|| work.idle_drivers()).or_else(|| work.never_succeeded()).or_else(|| {
         let missing = work.no_assertion().or_else(|| work.lost_assertion());
-        let missing = missing.or_else(|| work.no_goal()).filter(|_| !outline.has_ok_output)?;
+        let missing = missing.or_else(|| work.no_goal()).or_else(|| work.changed_output());
+        let missing = missing.filter(|_| !outline.has_ok_output)?;
         Some(format!("{missing} ({ADVICE})"))
     })
 }
@@ -70,7 +71,8 @@ impl Work<'_> {
             || drivers().any(|it| self.has_worked(it) && !blind.contains(&it.command));
         let command = quoted(&last.command);
         let does = if self.outline.is_singleton { "does not fail" } else { "also succeeds" };
-        (!is_shown).then(|| format!("{command} {does} while the cluster is down ({ADVICE})"))
+        (!is_shown)
+            .then(|| format!("{command} {does} while the cluster is down or corrupt ({ADVICE})"))
     }
 
     /// A singleton is not restarted, so it has to outlast the faults.
@@ -139,6 +141,29 @@ impl Work<'_> {
         Some(format!(
             "{} always held before the first fault, and never after the heal",
             quoted(lost)
+        ))
+    }
+
+    /// Names a command that repeated its words before the faults, and prints only others now. A
+    /// client such as `redis-cli` exits with 0 after an error response.
+    fn changed_output(&self) -> Option<String> {
+        let mut usual = BTreeMap::<_, (usize, BTreeSet<_>)>::new();
+        for execution in &self.before {
+            let (count, wordings) = usual.entry(&execution.command).or_default();
+            *count += 1;
+            wordings.insert(execution.wording);
+        }
+        usual.retain(|_, (count, wordings)| *count >= 2 * wordings.len());
+        let successes = || self.after.iter().filter(|it| it.end == End::Ok);
+        for execution in successes() {
+            if usual.get(&execution.command).is_some_and(|it| it.1.contains(&execution.wording)) {
+                usual.remove(&execution.command);
+            }
+        }
+        let changed = successes().rfind(|it| usual.contains_key(&it.command))?;
+        Some(format!(
+            "after the heal, a command never printed what it did before the first fault: {}",
+            last_words(changed)
         ))
     }
 

@@ -2,6 +2,7 @@
 
 mod catalog;
 mod collector;
+mod data;
 mod records;
 mod sdk;
 mod template;
@@ -18,10 +19,10 @@ use faultline_os::spawner::{Placement, Spawner};
 use faultline_spec::template::{Scope, Template};
 use faultline_spec::workload::{Names, Suite};
 use netns::Namespace;
-use rustix::mount::{MountFlags, UnmountFlags, unmount};
 
 pub use self::catalog::Command;
 use self::catalog::Origin;
+pub use self::data::{Data, DataCopy, Listing};
 pub use self::sdk::Sdk;
 pub(super) use self::template::Files;
 pub use self::template::Prefix;
@@ -132,26 +133,20 @@ impl InstalledSuite {
         self.launcher.sites().get(node)?.namespace.clone()
     }
 
-    /// Covers the data of stopped nodes with empty read-only directories, or uncovers it. Without a
-    /// mount namespace it stays visible.
-    pub fn hide_data(&self, nodes: &[String], hides: bool) -> std::io::Result<()> {
-        let mut directories = Vec::new();
-        for node in nodes.iter().filter(|_| self.sdk.has_own_mounts) {
+    /// Returns the data of some nodes.
+    pub fn data(&self, nodes: &[String]) -> Data {
+        let mut directories: Vec<PathBuf> = Vec::new();
+        for node in nodes {
             match self.launcher.sites().get(node).and_then(|it| it.base.container.as_ref()) {
                 Some(it) => directories.extend(it.volumes.iter().map(|it| it.source.clone())),
                 None => directories.push(field(&self.scopes[node], "data").into()),
             }
         }
-        // A volume within another one is covered with it.
+        // A volume within another one is a part of it.
         directories.sort();
         directories.dedup_by(|inner, outer| inner.starts_with(outer));
-        let change = move |path: &PathBuf| match hides {
-            true => rustix::mount::mount("tmpfs", path, "tmpfs", MountFlags::RDONLY, None),
-            false => unmount(path, UnmountFlags::DETACH),
-        };
-        Ok(self
-            .spawner
-            .call(move || directories.iter().filter(|it| it.is_dir()).try_for_each(change))?)
+        let copies = self.sdk.has_own_mounts.then(|| self.sdk.shared().with_file_name("copies"));
+        Data { directories, copies, spawner: self.spawner.clone() }
     }
 
     /// Returns how a client starts a command, in a node or beside the cluster.

@@ -1,0 +1,109 @@
+//! The data of nodes as evidence of a suite's work: which files changed, and a copy to corrupt.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::SystemTime;
+
+use anyhow::{Context, ensure};
+use faultline_os::spawner::Spawner;
+use rustix::mount::{UnmountFlags, mount_bind, unmount};
+
+/// What replaces the content of a file. It is no text, and no valid header.
+const GARBAGE: [u8; 4096] = [0xa5; 4096];
+
+/// The time of the last change and the length of each regular file.
+pub type Listing = BTreeMap<PathBuf, (Option<SystemTime>, u64)>;
+
+/// The data directories and volumes of some nodes. Only the spawner's thread sees their disks.
+pub struct Data {
+    pub(super) directories: Vec<PathBuf>,
+    /// Where copies go. None without a mount namespace.
+    pub(super) copies: Option<PathBuf>,
+    pub(super) spawner: Spawner,
+}
+
+/// A copy that covers the data until it is dropped.
+pub struct DataCopy<'a>(&'a Data);
+
+impl Data {
+    pub fn list(&self) -> Listing {
+        let mut open = self.directories.clone();
+        self.spawner.call(move || {
+            let mut files = Listing::new();
+            while let Some(directory) = open.pop() {
+                for entry in directory.read_dir().into_iter().flatten().flatten() {
+                    match entry.metadata() {
+                        Ok(it) if it.is_dir() => open.push(entry.path()),
+                        Ok(it) if it.is_file() => {
+                            files.insert(entry.path(), (it.modified().ok(), it.len()));
+                        }
+                        _ => {}
+                    }
+                }
+            }
+            files
+        })
+    }
+
+    /// Lists the files that are new or have changed since a listing.
+    pub fn changed_since(&self, earlier: &Listing) -> Vec<PathBuf> {
+        let files = self.list().into_iter();
+        files.filter(|(path, it)| earlier.get(path) != Some(it)).map(|it| it.0).collect()
+    }
+
+    /// Covers the data of stopped nodes with a copy. None without a mount namespace.
+    pub fn cover(&self) -> anyhow::Result<Option<DataCopy<'_>>> {
+        let Some(copies) = &self.copies else { return Ok(None) };
+        fs::create_dir_all(copies)?;
+        let cover = DataCopy(self);
+        for (number, directory) in self.directories.iter().cloned().enumerate() {
+            let copy = copies.join(number.to_string());
+            self.spawner.call(move || cover_with_copy(&directory, &copy))?;
+        }
+        Ok(Some(cover))
+    }
+}
+
+impl DataCopy<'_> {
+    /// Overwrites those of these files that still exist.
+    pub fn corrupt(&self, files: Vec<PathBuf>) -> std::io::Result<()> {
+        // A link may lead out of the copy.
+        let present = self.0.list();
+        let mut files = files.into_iter().filter(move |file| present.contains_key(file));
+        self.0.spawner.call(move || files.try_for_each(|file| fs::write(file, GARBAGE)))
+    }
+}
+
+impl Drop for DataCopy<'_> {
+    fn drop(&mut self) {
+        let Some(copies) = self.0.copies.clone() else { return };
+        let directories = self.0.directories.clone();
+        self.0.spawner.call(move || {
+            for (number, directory) in directories.iter().enumerate() {
+                if is_same_file(directory, &copies.join(number.to_string())) {
+                    let _ = unmount(directory, UnmountFlags::DETACH);
+                }
+            }
+            let _ = fs::remove_dir_all(copies);
+        });
+    }
+}
+
+fn cover_with_copy(directory: &Path, copy: &Path) -> anyhow::Result<()> {
+    if !directory.is_dir() {
+        return Ok(());
+    }
+    let mut command = Command::new("cp");
+    command.args(["-a", "--"]).arg(directory.join(".")).arg(copy).stdin(Stdio::null());
+    let output = command.output().context("cannot start `cp`")?;
+    ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(mount_bind(copy, directory)?)
+}
+
+fn is_same_file(one: &Path, other: &Path) -> bool {
+    let id = |path: &Path| path.metadata().ok().map(|it| (it.dev(), it.ino()));
+    id(one).is_some() && id(one) == id(other)
+}

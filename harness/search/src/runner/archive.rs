@@ -99,9 +99,11 @@ impl<C: Contents> Archive<C> {
         self.append_text(&serde_json::to_string(line)?)
     }
 
-    /// Adds the lines of another directory.
+    /// Adds the lines of another directory, if all of them are valid.
     pub(crate) fn append_all(&mut self, other: &Path) -> anyhow::Result<()> {
-        Log::read(&C::OWNER.log(other), |line| self.append_text(line)).map(drop)
+        let (log, mut alone) = (C::OWNER.log(other), C::default());
+        Log::read(&log, |line| alone.add_line(line).map(drop))?;
+        Log::read(&log, |line| self.append_text(line)).map(drop)
     }
 
     fn append_text(&mut self, line: &str) -> anyhow::Result<()> {

@@ -105,9 +105,11 @@ impl Archive {
         ensure!(is_search(other), "{} has no search", other.display());
         self.state.is_merged = true;
         self.append_all(other)?;
-        let places = self.state.kept.iter().map(|run| (other.join(run), self.folder().join(run)));
-        let mut missing = places.filter(|(from, to)| from.is_dir() && !to.exists());
-        missing.try_for_each(|(from, to)| copy_run(&from, &to))
+        if other.canonicalize()? == self.folder().canonicalize()? {
+            return Ok(());
+        }
+        let mut runs = self.state.kept.iter().filter(|run| other.join(run).is_dir());
+        runs.try_for_each(|run| copy_run(&other.join(run), &self.folder().join(run)))
     }
 }
 

@@ -267,7 +267,8 @@ impl Findings {
         let noted = |workload: &Value| {
             let candidates = candidates(workload);
             all.extend(candidates.iter().cloned());
-            candidates
+            // The first one that reproduces wins at every step, as it has in stored searches.
+            candidates.into_iter().skip_while(|it| hit(it).is_none())
         };
         let Ok(smallest) =
             reduce(first.clone(), noted, |_, it| Ok::<_, Infallible>(Some(hit(it).is_some())));

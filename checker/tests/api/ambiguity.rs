@@ -447,9 +447,41 @@ fn response_that_cannot_be_the_state_withholds_a_pass() {
 }
 
 #[test]
+fn states_are_recognised_from_any_start_as_words_as_lengths_and_from_deletes() {
+    let both = |head, rows: &[&str], right, wrong| {
+        check(&table(head, &[rows, &[right]].concat()), &[], Valid);
+        check_rejected(&table(head, &[rows, &[wrong]].concat()), &[], "is the state before or");
+    };
+    both("op,output", &["incr,6", "incr,7"], "incr,8", "incr,7");
+    both("op,output", &["decr,9", "decr,8"], "decr,7", "decr,8");
+    let swaps = table("op,value,output", &["put,a,old", "put,b,a", "put,c,b"]);
+    check_rejected(&swaps, &[], "is the state before or");
+    both("op,value,output", &["append,a,1", "append,b,2"], "append,cd,4", "append,cd,3");
+    both(
+        "op,value,output",
+        &["put,a,", "del,,a", "put,b,", "del,,b", "put,c,"],
+        "del,,c",
+        "del,,a",
+    );
+    let texts = ["1", "2", "2"].map(|sum| format!("'op':'incr','output':'{sum}'"));
+    check_rejected(&json(&texts.each_ref().map(String::as_str)), &[], "is the state before or");
+}
+
+#[test]
+fn text_beside_a_null_reply_may_be_the_result() {
+    let get = "'op':'get','output':{'value':'ab','reply':null}";
+    let history = json(&["'op':'append','value':'a'", "'op':'append','value':'b'", get]);
+    check_rejected(&history, &[], "`output.value` may hold it");
+}
+
+#[test]
 fn revision_or_length_in_a_response_is_not_taken_for_the_state() {
     check(&table("op,value,output", &["put,1,2", "put,2,3", "put,3,4", "get,,3"]), &[], Valid);
     check(&table("op,value,output", &["append,a,1", "append,b,2", "get,,ab"]), &[], Valid);
+    let put =
+        |new, old| format!("'op':'put','key':'k','value':'{new}','output':{{'prev_kv':{old}}}");
+    let puts = [put('a', "null"), put('b', "{'key':'k','value':'a'}")];
+    check(&json(&puts.each_ref().map(String::as_str)), &[], Valid);
     let rows = ["incr,x,11", "incr,y,12", "incr,x,13", "read,x,2"];
     check(&table("op,key,output", &rows), &[], Valid);
 }

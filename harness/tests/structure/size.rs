@@ -8,7 +8,7 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 
 /// Lines of Rust in each crate's `src/`, with comments and blank lines, without tests.
 const LINES_MAX: &[(&str, usize)] = &[
-    ("checker", 71_700),
+    ("checker", 71_800),
     ("harness", 7_500),
     ("harness/base", 2_100),
     ("harness/bench", 2_100),

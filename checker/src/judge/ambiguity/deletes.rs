@@ -70,8 +70,11 @@ fn findings(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap
     let values = case.history.values();
     let entries: FxHashMap<_, _> = part.entries.iter().copied().collect();
     let all = deletes.iter().map(|place| entries.get(place).copied().unwrap_or_default());
+    let is_nothing = |it: ValueId| is_empty(values, it) || values.as_text(it) == Some("0");
     let is_plain = |it: &ValueId| {
-        is_acknowledgement(values, *it) || values.as_text(*it).and_then(Hint::of).is_some()
+        is_nothing(*it)
+            || is_acknowledgement(values, *it)
+            || values.as_text(*it).and_then(Hint::of).is_some()
     };
     let first = all.clone().next()?;
     let plain = match all.clone().all(|it| it == first) {
@@ -88,7 +91,7 @@ fn findings(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap
     let plain_has_found = match all.clone().filter(|it| *it != ValueId::NIL).find(is_miss) {
         Some(miss) => miss != plain,
         // `found: true` or `missing: false`.
-        None => is_empty(values, plain) == is_absence(&part.name),
+        None => is_nothing(plain) == is_absence(&part.name),
     };
     Some(deletes.iter().copied().zip(all.map(|it| (it == plain) == plain_has_found)).collect())
 }
@@ -97,7 +100,7 @@ fn findings(case: &Case<'_>, deletes: &[usize], part: &Part) -> Option<FxHashMap
 fn is_specific(case: &Case<'_>, deletes: &[usize], part: &Part, value: ValueId) -> bool {
     let mut of_writes = part.entries.iter().filter(|it| deletes.binary_search(&it.0).is_err());
     match case.history.values().shape(value) {
-        Shape::Bool(_) | Shape::Integer(1) => of_writes.all(|it| it.1 != value),
+        Shape::Bool(_) | Shape::Integer(1) | Shape::Text("1") => of_writes.all(|it| it.1 != value),
         Shape::Integer(0) => part.is_response && of_writes.next().is_none(),
         _ => false,
     }

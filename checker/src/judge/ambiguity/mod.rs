@@ -10,6 +10,7 @@ mod flag;
 mod ignored;
 mod keys;
 mod responses;
+mod states;
 mod units;
 mod updates;
 mod values;
@@ -257,6 +258,10 @@ impl<'a> Case<'a> {
     fn returns_written(&self) -> bool {
         use Model::{BoundedStaleness, CasRegister, Kv, Queue, Register, Stack};
         matches!(self.model, Register | CasRegister | Kv | Queue | Stack | BoundedStaleness)
+    }
+
+    fn has_appends(&self) -> bool {
+        self.functions.iter().any(|(name, _)| name == "append")
     }
 
     fn kind(&self, place: usize) -> Kind {

@@ -79,6 +79,7 @@ fn may_hold_results(case: &Case<'_>, part: &Part) -> bool {
     let values = case.history.values();
     let mut filled = part.entries.iter().filter(|it| !is_empty(values, it.1));
     let is_result = |value| match values.shape(value) {
+        Shape::Text(_) if case.has_appends() => true,
         Shape::Bool(_) | Shape::Text(_) => case.written.contains(&value),
         _ => true,
     };
@@ -144,8 +145,8 @@ pub(super) fn doubts(case: &Case<'_>) -> Vec<Doubt> {
 fn may_be_encoded(case: &Case<'_>) -> bool {
     let values = case.history.values();
     let results: FxHashSet<_> = case.successes(Kind::Read).map(|it| case.value(it)).collect();
-    let has_appends = case.functions.iter().any(|(name, _)| name == "append");
-    let Some(rows) = case.rows.filter(|_| !has_appends && results.is_disjoint(&case.written))
+    let Some(rows) =
+        case.rows.filter(|_| !case.has_appends() && results.is_disjoint(&case.written))
     else {
         return false;
     };

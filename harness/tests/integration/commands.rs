@@ -34,13 +34,13 @@ fn template_follows_its_schedule_whatever_it_prints_or_leaves_running() {
     let place = template(&[
         ("first_a", "mkdir running; head -c 9000000 /dev/zero; sleep 999 &"),
         ("first_b", "exec ${0%b}a"),
-        ("parallel_driver_a", "touch running/$$; sleep 0.05; rm running/$$"),
+        ("parallel_driver_a", "touch running/$$; sleep 0.05; rm running/$$; echo worked"),
         ("serial_driver_a", "rmdir running; sleep 0.05; mkdir running"),
         ("anytime_a", "test ! -e over"),
-        ("finally_a", "mkdir over; rmdir running; echo '<all done>'"),
+        ("finally_a", "mkdir over; rmdir running; echo '<all done> worked'"),
         ("helper_a", "exit 1"),
     ]);
-    place.run(&workload("").replace("commands", "commands, ok_output: ^"), 0, &[]);
+    place.run(&workload("").replace("commands", "commands, ok_output: worked"), 0, &[]);
     assert!(place.read("runs/latest/report.html").contains("&lt;all done&gt;"));
 }
 
@@ -155,24 +155,53 @@ fn files_that_drivers_write_after_the_heal_must_matter_to_a_command() {
     let run = |driver, last, code, expected: &[&str]| {
         let first = ("first_a", "echo header >table");
         let place = template(&[first, ("parallel_driver_a", driver), ("eventually_a", last)]);
-        place.run(&workload(""), code, expected);
+        // Only a run that shows no work waits for this limit.
+        let limit = if code == 0 { "" } else { "expect: { recovers_within: 1s }" };
+        place.run(&(workload("").replace("2s", "1s") + limit), code, expected);
     };
     let (checks, works) = ("grep -q header table", "grep -q header table; echo a >>table");
     run("date >>log", checks, 3, &["also succeeds while the cluster is down or corrupt"]);
     run("echo a >>table", checks, 0, &[]);
     run(works, "true", 0, &[]);
+    let asserts = "! grep -q header table || always kept true >>$ANTITHESIS_SDK_LOCAL_OUTPUT";
+    run("! grep -q header table || echo a >>table", asserts, 0, &[]);
+    run("echo a >>table; echo 'psql: ERROR:  no'", checks, 3, &["always printed an error"]);
     run(checks, checks, 3, &["changed after the heal"]);
 }
 
 #[test]
+fn writes_of_others_are_not_the_work_of_a_driver() {
+    let run = |first, driver, expected| {
+        let last = ("eventually_a", "grep -q header table");
+        template(&[("first_a", first), driver, last]).run(&workload(""), 3, &[expected]);
+    };
+    run("echo header >table", ("singleton_driver_a", "sleep 3"), "changed after the heal");
+    let beats = "echo header >table; while sleep 0.01; do echo beat >>table; done &";
+    run(beats, ("parallel_driver_a", "sleep 0.1; date >>log"), "also succeeds");
+}
+
+#[test]
+fn driver_that_writes_only_its_log_after_a_fault_is_unknown() {
+    let driver = "date >>log; if [ $(wc -l <starts) = 1 ]; then echo a >>table; fi";
+    let place = template(&[("parallel_driver_a", driver)]);
+    let node = "program: sh, arguments: [-c, 'echo >>starts; exec sleep 999'], \
+                working_directory: '{{ node.data }}'";
+    let system = SYSTEM.replace("program: sleep, arguments: ['999']", node);
+    place.file("system.yaml", &system.replace("['true']", "[test, -s, '{{ node.data }}/starts']"));
+    let fault = "{ on: { served: { writes: 6 } }, for: 100ms, all_of: [kill: { node: n1 }] }";
+    let workload = workload(fault).replace("2s", "4s") + "expect: { recovers_within: 2s }";
+    place.run(&workload, 3, &["`table` changed before the first fault, but not after"]);
+}
+
+#[test]
 fn driver_that_prints_errors_after_a_fault_and_exits_with_zero_is_unknown() {
-    let place = template(&[("parallel_driver_a", "cat state; sleep 0.01")]);
+    let place = template(&[("parallel_driver_a", "echo a >>log; grep -qx a log; cat state")]);
     let node = "program: sh, arguments: [-c, 'if [ -e state ]; then echo READONLY; else echo OK; fi \
                 >new; mv new state; exec sleep 999'], working_directory: '{{ node.data }}'";
     let system = SYSTEM.replace("program: sleep, arguments: ['999']", node);
     place.file("system.yaml", &system.replace("['true']", "[test, -e, '{{ node.data }}/state']"));
     let fault = "{ on: { served: { writes: 3 } }, for: 100ms, all_of: [kill: { node: n1 }] }";
-    let workload = workload(fault).replace("2s", "4s") + "expect: { recovers_within: 3s }";
+    let workload = workload(fault).replace("2s", "4s") + "expect: { recovers_within: 2s }";
     place.run(&workload, 3, &["never printed what it did before the first fault", "READONLY"]);
 }
 

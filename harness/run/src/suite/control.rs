@@ -1,6 +1,7 @@
 //! The control experiment: the commands run once more, when the nodes have stopped and the data of
 //! an embedded database is corrupt. Whatever they still report then is no sign of work.
 
+use std::collections::BTreeSet;
 use std::panic::resume_unwind;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,15 +10,18 @@ use anyhow::{Context, bail, ensure};
 use checker::properties::commands::{CONTROL, End, Execution};
 use faultline_base::recorder::Line;
 use faultline_os::processes::Family;
-use faultline_systems::system_file::suite::{Command, DataCopy, Prefix};
+use faultline_systems::system_file::suite::{Command, Data, Prefix};
 use serde_json::json;
 use tokio::task::spawn_blocking;
 
 use super::SuiteRunner;
 use super::process::Processes;
+use super::writes::Writes;
 
 /// How much longer than a singleton its control may take.
 const SLACK: Duration = Duration::from_secs(3);
+/// How often a driver may write nothing in its control.
+const TRIES: usize = 3;
 
 impl SuiteRunner {
     /// Runs the controls, unless they cannot change the verdict.
@@ -34,62 +38,103 @@ impl SuiteRunner {
     }
 
     fn try_controls(&self) -> anyhow::Result<()> {
-        let data = self.data().context("an existing cluster is not stopped")?;
-        let earlier = self.data_when_healed.get().filter(|files| !files.is_empty());
-        let is_unchanged = earlier.is_some_and(|earlier| data.changed_since(earlier).is_empty());
+        let Writes { data, changed, .. } =
+            self.writes.as_ref().context("an existing cluster is not stopped")?;
         // Stopping a server is enough, and its clients may keep their own files beside its data.
-        let has_server = self.healed.get().is_some_and(|(_, it)| it.attempted > 0);
-        let copy = if has_server { None } else { data.cover()? };
-        if !copy.as_ref().map_or(Ok(false), |copy| self.corrupt(copy))? {
-            self.control_drivers()?;
+        let changed = changed.get().filter(|files| !self.has_server() && !files.is_empty());
+        let copy = data.cover()?;
+        copy.as_ref().zip(changed).map_or(Ok(()), |(copy, files)| copy.corrupt(files))?;
+        let controls = self.control_drivers()?;
+        drop(copy);
+        let is_driver = |it: &&Execution| {
+            self.suite
+                .commands
+                .iter()
+                .any(|own| own.name == it.command && own.prefix.f() == "driver")
+        };
+        let are_blind = controls.iter().filter(is_driver).all(|it| it.end == End::Ok);
+        if !(changed.is_some() && are_blind && self.writes_are_checked(data)?) {
+            for control in controls {
+                self.recorder.record(Line::nemesis(CONTROL, json!(control)));
+            }
         }
-        ensure!(!is_unchanged, "no file in `node.data` changed after the heal");
         Ok(())
     }
 
-    /// Corrupts the files that the drivers wrote after the heal. Returns whether the final commands
-    /// notice that: they succeed before it, and fail after it.
-    fn corrupt(&self, copy: &DataCopy<'_>) -> anyhow::Result<bool> {
-        let limit = self.suite.spec.long_timeout;
-        let end_of_finals = || {
-            let mut ends = self.final_commands().into_iter().map(|it| self.execute(it, limit));
-            let failure = ends.find(|it| !it.as_ref().is_ok_and(|(it, _)| it.end == End::Ok));
-            failure.map_or(Ok(End::Ok), |it| it.map(|(it, _)| it.end))
+    /// Whether the drivers write files in an intact copy whose corruption the final commands
+    /// notice. They then work, although they would hide an error.
+    fn writes_are_checked(&self, data: &Data) -> anyhow::Result<bool> {
+        let Some(copy) = data.cover()? else { return Ok(false) };
+        let (before, mut written) = (data.list(), Vec::new());
+        let drivers = self.suite.commands.iter().filter(|it| it.prefix.f() == "driver");
+        // One after another, because they may give up on a lock.
+        for driver in std::iter::repeat_n(drivers, TRIES).flatten() {
+            if let Some(limit) = self.control_limit(driver).filter(|_| written.is_empty()) {
+                self.execute(driver, limit)?;
+                written = data.changed_since(&before);
+            }
+        }
+        let Some(intact) = self.final_assertions()?.filter(|_| !written.is_empty()) else {
+            return Ok(false);
         };
-        let works_without_nodes = end_of_finals()? == End::Ok;
-        copy.corrupt(self.changed_by_drivers.get().cloned().unwrap_or_default())?;
-        Ok(works_without_nodes && matches!(end_of_finals()?, End::Failed | End::Excused))
+        copy.corrupt(&written)?;
+        Ok(self.final_assertions()?.is_none_or(|held| !held.is_superset(&intact)))
     }
 
-    fn control_drivers(&self) -> anyhow::Result<()> {
+    /// Executes the final commands, and returns the assertions that held. None if one failed.
+    fn final_assertions(&self) -> anyhow::Result<Option<BTreeSet<String>>> {
+        let mut held = BTreeSet::new();
+        for command in self.final_commands() {
+            let limit = 2 * self.longest_after_heal(command).unwrap_or_default() + SLACK;
+            let (execution, _) = self.execute(command, limit)?;
+            match execution.end {
+                End::Ok => held.extend(execution.held),
+                End::Failed | End::Excused => return Ok(None),
+                _ => bail!(
+                    "`{}` has no result without the nodes: {}",
+                    command.name,
+                    execution.status
+                ),
+            }
+        }
+        Ok(Some(held))
+    }
+
+    /// A driver may retry for long before it gives up with exit code 0. None if it did not run.
+    fn control_limit(&self, command: &Command) -> Option<Duration> {
+        let longest = self.longest_after_heal(command)?;
+        Some(self.timeout(command.prefix).unwrap_or(longest + SLACK))
+    }
+
+    fn control_drivers(&self) -> anyhow::Result<Vec<Execution>> {
         let commands = self.suite.commands.iter().filter(|it| it.prefix.meets_faults());
-        let ends = std::thread::scope(|scope| {
-            let controls = Vec::from_iter(commands.filter_map(|command| {
-                let longest = self.longest_after_heal(command)?;
-                // A driver may retry for long before it gives up with exit code 0.
-                let limit = self.timeout(command.prefix).unwrap_or(longest + SLACK);
+        let controls = std::thread::scope(|scope| {
+            let threads = Vec::from_iter(commands.filter_map(|command| {
+                let limit = self.control_limit(command)?;
                 Some(scope.spawn(move || Ok((self.control(command, limit)?, command))))
             }));
             let ends =
-                controls.into_iter().map(|it| it.join().unwrap_or_else(|it| resume_unwind(it)));
+                threads.into_iter().map(|it| it.join().unwrap_or_else(|it| resume_unwind(it)));
             ends.collect::<anyhow::Result<Vec<_>>>()
-        });
-        self.repeat_alone(&ends?)
+        })?;
+        let alone = self.repeat_alone(&controls)?;
+        Ok(controls.into_iter().map(|it| it.0).chain(alone).collect())
     }
 
     /// Repeats the failed controls of serial drivers, until one also fails alone. Another control
     /// may have made them fail.
-    fn repeat_alone(&self, ends: &[(End, &Command)]) -> anyhow::Result<()> {
-        let began = Instant::now();
-        for (end, command) in ends.iter().filter(|_| ends.len() > 1) {
-            if command.prefix == Prefix::Serial && matches!(end, End::Failed | End::Excused) {
+    fn repeat_alone(&self, controls: &[(Execution, &Command)]) -> anyhow::Result<Vec<Execution>> {
+        let (began, mut repeated) = (Instant::now(), Vec::<Execution>::new());
+        for (control, command) in controls.iter().filter(|_| controls.len() > 1) {
+            if command.prefix == Prefix::Serial
+                && matches!(control.end, End::Failed | End::Excused)
+                && repeated.last().is_none_or(|it| it.end == End::Ok)
+            {
                 ensure!(began.elapsed() < self.timeout, "the controls took too long");
-                if self.control(command, self.timeout)? != End::Ok {
-                    break;
-                }
+                repeated.push(self.control(command, self.timeout)?);
             }
         }
-        Ok(())
+        Ok(repeated)
     }
 
     fn longest_after_heal(&self, command: &Command) -> Option<Duration> {
@@ -99,16 +144,15 @@ impl SuiteRunner {
         after.map(|it| Duration::from_nanos(it.ended - it.began)).max()
     }
 
-    /// Executes and records a control.
-    fn control(&self, command: &Command, limit: Duration) -> anyhow::Result<End> {
+    /// Executes a control. Fails if its outcome has another cause than the absent cluster.
+    fn control(&self, command: &Command, limit: Duration) -> anyhow::Result<Execution> {
         let (control, output) = self.execute(command, limit)?;
-        self.recorder.record(Line::nemesis(CONTROL, json!(control)));
         ensure!(control.end != End::Disturbed, "{}", control.status);
         let mut removed = self.removed_by_final.get().into_iter().flatten();
         if let Some(name) = removed.find(|name| control.end != End::Ok && mentions(&output, name)) {
             bail!("the final command removed `{name}`, which `{}` needs", command.name);
         }
-        Ok(control.end)
+        Ok(control)
     }
 
     /// Executes a command without the nodes. Returns its output too.
@@ -131,6 +175,7 @@ impl SuiteRunner {
             Some(status) => self.rules.classify(status, &processes.output(), Default::default()),
             None => (End::TimedOut, "timed out".into()),
         };
+        self.journal().log_control(&control, &processes.output());
         Ok((control, processes.output()))
     }
 }

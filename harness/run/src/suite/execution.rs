@@ -10,8 +10,9 @@ use faultline_base::recorder::Line;
 use faultline_systems::system_file::suite::{Command, Prefix};
 use tokio::sync::oneshot;
 
-use super::outcome::{Circumstances, is_load_error};
+use super::outcome::{Circumstances, has_error_message, is_load_error};
 use super::process::Processes;
+use super::writes::Writes;
 use super::{Group, SuiteRunner};
 use crate::cluster::Host;
 
@@ -83,10 +84,15 @@ impl Job {
         let status = processes.wait(|| self.group.kill.is_cancelled() || is_late());
         let mut execution = runner.suite.sdk.execution(file).unwrap_or_default();
         execution.output = processes.output();
+        execution.prints_error = has_error_message(&execution.output);
         execution.has_ok_output = runner.rules.shows_work(&execution.output);
         execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
         execution.without_cluster = self.outage.is_some() && self.outage == runner.outage();
         (execution.end, execution.status) = self.classify(status, &execution);
+        let is_early = prefix.f() == "driver" && runner.recorder.first_fault().is_none();
+        if is_early && execution.end == End::Ok {
+            runner.writes.iter().for_each(Writes::note_early_success);
+        }
         self.complete(execution, done);
         let is_crowded = self.group.threads.len() > runner.clients + LINGERING_MAX;
         // What `first` starts may serve the whole run.

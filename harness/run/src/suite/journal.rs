@@ -103,6 +103,13 @@ impl Journal {
         time.as_nanos() as u64
     }
 
+    /// Appends a control to the log.
+    pub(super) fn log_control(&mut self, control: &Execution, output: &str) {
+        let Execution { command, status, .. } = control;
+        let text = format!("=== control: {command}, {status}\n{output}\n");
+        let _ = self.log.write_all(secrets::masked(&text).as_bytes());
+    }
+
     fn log(&mut self, execution: &Execution) {
         let Execution { id, command, status, output, .. } = execution;
         let limit = if execution.end == End::Failed { 2 * LOG_MAX } else { LOG_MAX };
@@ -121,10 +128,12 @@ impl Journal {
     }
 }
 
-/// Hashes the words of an output. Those with a digit are values, which differ each time.
+/// Hashes the words of an output. Those with a digit are values, which differ each time, but a
+/// count of 0 says that nothing happened.
 fn wording(output: &str) -> u32 {
     let words = output.split_whitespace().filter(|word| !word.contains(char::is_numeric));
     let words = words.flat_map(|word| word.split(|it: char| !it.is_alphabetic()));
-    let words: BTreeSet<_> = words.filter(|word| !word.is_empty()).collect();
+    let zero = output.split_whitespace().find(|word| *word == "0");
+    let words: BTreeSet<_> = words.filter(|word| !word.is_empty()).chain(zero).collect();
     BuildHasherDefault::<DefaultHasher>::default().hash_one(words) as u32
 }

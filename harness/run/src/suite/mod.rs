@@ -7,9 +7,9 @@ mod execution;
 mod journal;
 mod outcome;
 mod process;
+mod writes;
 
 use std::fs::File;
-use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use checker::properties::commands::{DOUBT, End, Execution, Outline, missing_work
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_spec::workload::{Fault, FaultRule, Workload, duration_words};
-use faultline_systems::system_file::suite::{Command, Data, InstalledSuite, Listing, Prefix};
+use faultline_systems::system_file::suite::{Command, InstalledSuite, Prefix};
 use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
@@ -29,6 +29,7 @@ use self::connections::Connections;
 use self::execution::Job;
 use self::journal::Journal;
 use self::outcome::Rules;
+use self::writes::Writes;
 use crate::cluster::{Cluster, Host, Hosts, StartingNodes};
 
 /// How long background processes may go on after the last command of their group.
@@ -57,7 +58,6 @@ pub(crate) struct SuiteRunner {
     timeout: Duration,
     /// Whether a fault limits the open files of nodes.
     limits_files: bool,
-    is_existing_cluster: bool,
     interrupt: CancellationToken,
     first: Group,
     drivers: Group,
@@ -65,9 +65,8 @@ pub(crate) struct SuiteRunner {
     heal_began: OnceLock<u64>,
     /// When the nodes were ready after the heal, and the connections until then.
     healed: OnceLock<(u64, Connections)>,
-    /// The data of the voters when work began to count, and what changed until the drivers ended.
-    data_when_healed: OnceLock<Listing>,
-    changed_by_drivers: OnceLock<Vec<PathBuf>>,
+    /// None if `ok_output` defines work, or the cluster has no data that Faultline sees.
+    writes: Option<Writes>,
     /// What the final command removed from the suite's own state.
     removed_by_final: OnceLock<Vec<String>>,
 }
@@ -113,8 +112,11 @@ impl SuiteRunner {
         let group = || Group { threads: TaskTracker::new(), kill: stop.child_token() };
         let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
         let clients = workload.clients.count as usize;
+        let (outline, voters) = (suite.outline(), workload.system.layout().voters());
+        let needs_writes = !outline.has_ok_output && !workload.system.is_existing_cluster();
         Ok(Arc::new(Self {
-            outline: suite.outline(),
+            outline,
+            writes: needs_writes.then(|| Writes::of(suite.data(&voters))),
             rules: Rules::of(&suite.spec),
             suite,
             recorder: recorder.clone(),
@@ -122,20 +124,17 @@ impl SuiteRunner {
             hosts: cluster.hosts.clone(),
             starting: cluster.starting().clone(),
             avoided: watch::Sender::default(),
-            voters: workload.system.layout().voters(),
+            voters,
             clients,
             interval: Duration::from_secs_f64(1.0 / workload.clients.rate),
             timeout: workload.clients.timeout,
             limits_files: faults.any(|fault| matches!(fault, Fault::Limit(_))),
-            is_existing_cluster: workload.system.is_existing_cluster(),
             interrupt: stop.clone(),
             first: group(),
             drivers: group(),
             last: group(),
             heal_began: OnceLock::new(),
             healed: OnceLock::new(),
-            data_when_healed: OnceLock::new(),
-            changed_by_drivers: OnceLock::new(),
             removed_by_final: OnceLock::new(),
         }))
     }
@@ -157,7 +156,12 @@ impl SuiteRunner {
 
     /// Runs the first commands. Returns whether the run can go on.
     pub(crate) async fn run_first(self: &Arc<Self>) -> bool {
-        self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await
+        let succeeded = self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await;
+        // A singleton may end before the heal.
+        if self.outline.is_singleton {
+            self.writes.iter().for_each(Writes::note_start_of_work);
+        }
+        succeeded
     }
 
     /// Notes that executions count as work from now on.
@@ -174,15 +178,11 @@ impl SuiteRunner {
     /// execution for that.
     pub(crate) async fn await_work(&self, patience: Duration) {
         // Only now, because readiness probes open connections too, and a recovery writes files.
-        // A singleton may have ended already, so all its files count.
-        if let Some(data) = self.data() {
-            let list = || if self.outline.is_singleton { Listing::new() } else { data.list() };
-            self.data_when_healed.get_or_init(list);
-        }
+        self.writes.iter().for_each(Writes::note_start_of_work);
         self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
         while self.awaits_drivers()
-            && (self.lacks_work() || self.is_refused())
+            && (self.lacks_work() || self.is_refused() || self.missing_writes().is_some())
             && !(deadline.has_passed() && self.has_tried_all())
             && began.elapsed() < patience.max(2 * self.timeout)
             && !self.drivers.kill.is_cancelled()
@@ -203,13 +203,13 @@ impl SuiteRunner {
         )
         .await;
         self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
-        if let Some((data, earlier)) = self.data().zip(self.data_when_healed.get()) {
-            self.changed_by_drivers.get_or_init(|| data.changed_since(earlier));
-        }
+        self.writes.iter().for_each(Writes::note_end_of_work);
         if !self.outline.is_singleton && self.is_refused() {
             self.doubt(
                 "after the heal, every TCP connection that the commands tried to open failed",
             );
+        } else if let Some(missing) = self.missing_writes() {
+            self.doubt(&format!("{missing} (`ok_output` can define what counts as work)"));
         }
         match in_time {
             Ok(result) => result,
@@ -336,10 +336,12 @@ impl SuiteRunner {
         healed.is_some_and(|(_, earlier)| Connections::of(&self.suite).all_failed_since(*earlier))
     }
 
-    /// Returns the data of the voters, if it is needed as evidence.
-    fn data(&self) -> Option<Data> {
-        let is_needed = !self.outline.has_ok_output && !self.is_existing_cluster;
-        is_needed.then(|| self.suite.data(&self.voters))
+    fn missing_writes(&self) -> Option<String> {
+        self.writes.as_ref()?.missing(self.has_server())
+    }
+
+    fn has_server(&self) -> bool {
+        self.healed.get().is_some_and(|(_, connections)| connections.attempted > 0)
     }
 
     fn outage(&self) -> Option<u64> {

@@ -34,6 +34,17 @@ pub(super) fn is_load_error(output: &str) -> bool {
     ANY.is_match(output)
 }
 
+/// Whether a line begins as the errors of `psql`, `redis-cli` and most other clients do.
+pub(super) fn has_error_message(output: &str) -> bool {
+    static ERROR: LazyLock<Regex> = LazyLock::new(|| {
+        let redis = "ERR|NOAUTH|NOPERM|NOREPLICAS|MISCONF|MOVED|OOM|READONLY|WRONGTYPE";
+        let pattern =
+            format!(r"(?m)^(\S+: ?)*((ERROR|FATAL|Traceback|\w*Error|{redis})\b|error: )");
+        Regex::new(&pattern).expect("it is well-formed")
+    });
+    ERROR.is_match(output)
+}
+
 /// What the workload says about outcomes.
 pub(super) struct Rules {
     info_exits: Vec<u8>,

@@ -51,8 +51,10 @@ pub struct Execution {
     pub status: String,
     /// The end of its output.
     pub output: String,
-    /// A hash of the words in its whole output, without those that have a digit.
+    /// A hash of the words in its output, without those that have a digit.
     pub wording: u32,
+    /// Whether its output has what looks like an error message.
+    pub prints_error: bool,
     /// Whether its output matched `ok_output`.
     pub has_ok_output: bool,
     /// Whether it wrote any SDK record.

@@ -244,3 +244,10 @@ fn driver_that_prints_only_other_words_after_the_heal_is_unknown() {
     // Words that never repeated say nothing.
     passes(json!({}), json!([ok, { "wording": 3 }, "fault", "heal", error]));
 }
+
+#[test]
+fn driver_that_always_prints_an_error_is_unknown() {
+    let error = json!({ "prints_error": true });
+    is_unknown(json!({}), json!([error, "heal", error]), "always printed an error");
+    passes(json!({}), json!(["heal", error, {}]));
+}

@@ -31,6 +31,7 @@ pub fn missing_work<'a>(
     missing.or_else(|| work.idle_drivers()).or_else(|| work.never_succeeded()).or_else(|| {
         let missing = work.no_assertion().or_else(|| work.lost_assertion());
         let missing = missing.or_else(|| work.no_goal()).or_else(|| work.changed_output());
+        let missing = missing.or_else(|| work.only_errors());
         let missing = missing.filter(|_| !outline.has_ok_output)?;
         Some(format!("{missing} ({ADVICE})"))
     })
@@ -165,6 +166,15 @@ impl Work<'_> {
             "after the heal, a command never printed what it did before the first fault: {}",
             last_words(changed)
         ))
+    }
+
+    /// Names a command that prints an error whenever it succeeds, and satisfies no assertion.
+    fn only_errors(&self) -> Option<String> {
+        let successes = || self.after.iter().filter(|it| it.end == End::Ok && !it.is_final());
+        let clean = successes().filter(|it| !it.prints_error || it.satisfied().next().is_some());
+        let clean: BTreeSet<_> = clean.map(|it| &it.command).collect();
+        let last = successes().rfind(|it| !clean.contains(&it.command))?;
+        Some(format!("after the heal, a command always printed an error: {}", last_words(last)))
     }
 
     fn no_goal(&self) -> Option<String> {

@@ -1,6 +1,6 @@
 //! The data of nodes as evidence of a suite's work: which files changed, and a copy to corrupt.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -20,6 +20,8 @@ pub type Listing = BTreeMap<PathBuf, (Option<SystemTime>, u64)>;
 /// The data directories and volumes of some nodes. Only the spawner's thread sees their disks.
 pub struct Data {
     pub(super) directories: Vec<PathBuf>,
+    /// The suite's own state, which has to match the data.
+    pub(super) shared: PathBuf,
     /// Where copies go. None without a mount namespace.
     pub(super) copies: Option<PathBuf>,
     pub(super) spawner: Spawner,
@@ -27,6 +29,25 @@ pub struct Data {
 
 /// A copy that covers the data until it is dropped.
 pub struct DataCopy<'a>(&'a Data);
+
+/// Files that may stand for others: `db-wal` for `db`, and `2.log` for `1.log`.
+pub struct Sidecars(BTreeSet<String>);
+
+impl Sidecars {
+    pub fn of(files: &[PathBuf]) -> Self {
+        Self(files.iter().map(|file| without_numbers(file)).collect())
+    }
+
+    pub fn cover(&self, file: &Path) -> bool {
+        let name = without_numbers(file);
+        self.0.range(name.clone()..).next().is_some_and(|it| it.starts_with(&name))
+    }
+}
+
+fn without_numbers(file: &Path) -> String {
+    let name = file.file_name().unwrap_or_default().to_string_lossy();
+    format!("{}/{}", file.parent().unwrap_or(file).display(), name.replace(char::is_numeric, ""))
+}
 
 impl Data {
     pub fn list(&self) -> Listing {
@@ -59,28 +80,32 @@ impl Data {
         let Some(copies) = &self.copies else { return Ok(None) };
         fs::create_dir_all(copies)?;
         let cover = DataCopy(self);
-        for (number, directory) in self.directories.iter().cloned().enumerate() {
+        for (number, directory) in self.covered().into_iter().enumerate() {
             let copy = copies.join(number.to_string());
             self.spawner.call(move || cover_with_copy(&directory, &copy))?;
         }
         Ok(Some(cover))
     }
+
+    fn covered(&self) -> Vec<PathBuf> {
+        self.directories.iter().chain([&self.shared]).cloned().collect()
+    }
 }
 
 impl DataCopy<'_> {
-    /// Overwrites those of these files that still exist.
-    pub fn corrupt(&self, files: Vec<PathBuf>) -> std::io::Result<()> {
-        // A link may lead out of the copy.
-        let present = self.0.list();
-        let mut files = files.into_iter().filter(move |file| present.contains_key(file));
-        self.0.spawner.call(move || files.try_for_each(|file| fs::write(file, GARBAGE)))
+    /// Overwrites the files that these stand for.
+    pub fn corrupt(&self, files: &[PathBuf]) -> std::io::Result<()> {
+        // Only regular files are listed, so no link leads out of the copy.
+        let (written, mut present) = (Sidecars::of(files), self.0.list());
+        present.retain(|file, _| written.cover(file));
+        self.0.spawner.call(move || present.keys().try_for_each(|file| fs::write(file, GARBAGE)))
     }
 }
 
 impl Drop for DataCopy<'_> {
     fn drop(&mut self) {
         let Some(copies) = self.0.copies.clone() else { return };
-        let directories = self.0.directories.clone();
+        let directories = self.0.covered();
         self.0.spawner.call(move || {
             for (number, directory) in directories.iter().enumerate() {
                 if is_same_file(directory, &copies.join(number.to_string())) {

@@ -22,7 +22,7 @@ use netns::Namespace;
 
 pub use self::catalog::Command;
 use self::catalog::Origin;
-pub use self::data::{Data, DataCopy, Listing};
+pub use self::data::{Data, DataCopy, Listing, Sidecars};
 pub use self::sdk::Sdk;
 pub(super) use self::template::Files;
 pub use self::template::Prefix;
@@ -145,8 +145,9 @@ impl InstalledSuite {
         // A volume within another one is a part of it.
         directories.sort();
         directories.dedup_by(|inner, outer| inner.starts_with(outer));
-        let copies = self.sdk.has_own_mounts.then(|| self.sdk.shared().with_file_name("copies"));
-        Data { directories, copies, spawner: self.spawner.clone() }
+        let shared = self.sdk.shared();
+        let copies = self.sdk.has_own_mounts.then(|| shared.with_file_name("copies"));
+        Data { directories, shared, copies, spawner: self.spawner.clone() }
     }
 
     /// Returns how a client starts a command, in a node or beside the cluster.

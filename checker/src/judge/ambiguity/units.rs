@@ -11,6 +11,8 @@ const LATENCY_MAX: f64 = 1e11;
 /// About ten years, in nanoseconds.
 const DURATION_MAX: u64 = 1 << 58;
 
+const SAMPLES: usize = 1_000;
+
 const UNITS: [(f64, &str); 3] = [(1e6, "milliseconds"), (1e3, "microseconds"), (1e9, "seconds")];
 
 /// Doubts operations that start and end at 0, unless later ones take no time either.
@@ -83,8 +85,10 @@ fn limit(case: &Case<'_>) -> Option<u64> {
     options.ttl.or(options.staleness_max).or_else(|| is_timed.then_some(1_000_000_000))
 }
 
+/// Uses a sample, because looking up a time is slow.
 fn median_latency(case: &Case<'_>) -> Option<u64> {
-    let views = case.history.views();
+    let views = case.history.views().filter(|it| it.completed().is_some());
+    let views = views.clone().step_by(1 + views.count() / SAMPLES);
     let mut all: Vec<_> =
         views.filter_map(|it| Some(it.completed_time()? - it.invoked_time())).collect();
     let middle = all.len().checked_sub(1)? / 2;

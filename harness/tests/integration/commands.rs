@@ -163,6 +163,7 @@ fn files_that_drivers_write_after_the_heal_must_matter_to_a_command() {
     run("date >>log", checks, 3, &["also succeeds while the cluster is down or corrupt"]);
     run("echo a >>table", checks, 0, &[]);
     run(works, "true", 0, &[]);
+    run("date >>log", "rm log", 3, &["also succeeds"]);
     let asserts = "! grep -q header table || always kept true >>$ANTITHESIS_SDK_LOCAL_OUTPUT";
     run("! grep -q header table || echo a >>table", asserts, 0, &[]);
     run("echo a >>table; echo 'psql: ERROR:  no'", checks, 3, &["always printed an error"]);
@@ -195,6 +196,9 @@ fn driver_that_writes_only_its_log_after_a_fault_is_unknown() {
 
 #[test]
 fn driver_that_prints_errors_after_a_fault_and_exits_with_zero_is_unknown() {
+    if !can_lose_power() {
+        return;
+    }
     let place = template(&[("parallel_driver_a", "echo a >>log; grep -qx a log; cat state")]);
     let node = "program: sh, arguments: [-c, 'if [ -e state ]; then echo READONLY; else echo OK; fi \
                 >new; mv new state; exec sleep 999'], working_directory: '{{ node.data }}'";

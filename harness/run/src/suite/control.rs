@@ -74,7 +74,11 @@ impl SuiteRunner {
                 written = data.changed_since(&before);
             }
         }
-        let Some(intact) = self.final_assertions()?.filter(|_| !written.is_empty()) else {
+        if written.is_empty() {
+            return Ok(false);
+        }
+        // Twice, because a final command may fail after its own cleanup.
+        let Some(intact) = self.final_assertions()?.and(self.final_assertions()?) else {
             return Ok(false);
         };
         copy.corrupt(&written)?;

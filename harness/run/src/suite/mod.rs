@@ -91,7 +91,7 @@ impl Group {
 /// Returns how much longer a run may take because of its suite.
 pub(crate) fn time_limit(workload: &Workload) -> Duration {
     workload.workload.suite().map_or(Duration::ZERO, |suite| {
-        // A final command may run twice more, as a control.
+        // A final command runs again as a control.
         let once = 3 * (suite.listed().count() as u32 + 2) * (suite.long_timeout + NODE_LIMIT);
         let controls = 2 * (workload.duration + workload.clients.timeout);
         suite.await_setup.unwrap_or_default() + once + controls + 5 * workload.clients.timeout

@@ -127,8 +127,9 @@ fn refuse_others(folder: &Path, owner: Owner) -> anyhow::Result<()> {
     let other = if owner == Owner::Search { Owner::Campaign } else { Owner::Search };
     ensure!(!other.log(folder).exists(), "{name} has a {}: name another --out", other.name());
     let has_files = folder.join(TRIALS).read_dir().is_ok_and(|mut it| it.next().is_some());
+    // Released campaigns accept such a directory.
     ensure!(
-        owner.log(folder).exists() || !has_files,
+        owner == Owner::Campaign || owner.log(folder).exists() || !has_files,
         "{name}/{TRIALS} is not empty: name another --out"
     );
     Ok(())

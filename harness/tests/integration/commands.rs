@@ -209,6 +209,36 @@ fn driver_that_prints_errors_after_a_fault_and_exits_with_zero_is_unknown() {
     place.run(&workload, 3, &["never printed what it did before the first fault", "READONLY"]);
 }
 
+/// Runs a driver against a Redis without files. `restart` are more arguments for its second start.
+fn run_on_redis(restart: &str, driver: &str, code: i32, expected: &[&str]) {
+    let place = Place::new();
+    let start = format!(
+        "redis-server --protected-mode no --save '' --unixsocket socket \
+         $(mkdir started 2>/dev/null || echo {restart})"
+    );
+    let system = format!(
+        "node: {{ program: sh, arguments: [-c, \"exec {start}\"], \
+         working_directory: '{{{{ node.data }}}}' }}\nready: {{ tcp: {{ port: 6379 }} }}\n\
+         leader: none\ncommands: {{ drivers: [[sh, -c, '{driver}']], on: n1 }}"
+    );
+    place.file("system.yaml", &system);
+    let fault = "{ on: { served: { writes: 8 } }, for: 100ms, all_of: [kill: { node: n1 }] }";
+    let limit = if code == 0 { "" } else { "expect: { recovers_within: 2s }" };
+    place.run(&(workload(fault).replace("2s", "4s") + limit), code, expected);
+}
+
+#[test]
+fn responses_show_the_errors_that_a_driver_discards() {
+    if !installed("redis-server") || !can_lose_power() {
+        return;
+    }
+    let (adds, full) = ("redis-cli incr a >/dev/null", "--maxmemory 1");
+    run_on_redis("", adds, 0, &[]);
+    run_on_redis(full, &format!("{adds} && echo done"), 3, &["always got an error: `OOM command"]);
+    run_on_redis("", "redis-cli incr >/dev/null", 3, &["always got an error: `ERR wrong number"]);
+    run_on_redis("", "redis-cli -s socket incr >/dev/null", 3, &["they print nothing"]);
+}
+
 #[test]
 fn shortened_output_has_no_part_of_a_secret() {
     let place = template(&[("first_a", "printf %s%1990s $KEY .; exit 1"), ("anytime_a", "true")]);

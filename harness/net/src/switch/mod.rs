@@ -18,6 +18,7 @@ mod frame;
 mod outbox;
 mod port;
 mod relayed;
+mod tap;
 #[cfg(test)]
 mod tests;
 mod trial;
@@ -40,6 +41,7 @@ pub use self::connections::Break;
 use self::fabric::Fabric;
 use self::port::Port;
 use self::relayed::RelayedPort;
+pub use self::tap::{Exchange, Tap};
 pub use self::trial::try_switch;
 use super::engine::{Delay, Impairment, Rule, Tally};
 use super::protocols::{ProtocolReader, ProtocolRelay, StandIn};

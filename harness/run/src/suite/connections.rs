@@ -13,11 +13,8 @@ pub(super) struct Connections {
 
 impl Connections {
     pub(super) fn of(suite: &InstalledSuite) -> Self {
-        let read = || std::fs::read_to_string("/proc/thread-self/net/snmp");
-        let nodes: BTreeSet<_> = suite.commands.iter().flat_map(|it| &it.nodes).collect();
-        let of_nodes = nodes.iter().filter_map(|node| Some(suite.network(node)?.within(read)));
-        let all = of_nodes.chain(nodes.is_empty().then(read)).flatten();
-        all.fold(Self::default(), |sum, text| Self {
+        let all = in_networks(suite, || std::fs::read_to_string("/proc/thread-self/net/snmp"));
+        all.into_iter().fold(Self::default(), |sum, text| Self {
             attempted: sum.attempted + counter(&text, "ActiveOpens").unwrap_or(0),
             failed: sum.failed + counter(&text, "AttemptFails").unwrap_or(0),
         })
@@ -28,6 +25,18 @@ impl Connections {
         let attempted = self.attempted.saturating_sub(earlier.attempted);
         attempted > 0 && self.failed.saturating_sub(earlier.failed) >= attempted
     }
+}
+
+/// Calls a function in each network namespace in which commands run, and returns its successes.
+pub(super) fn in_networks<T: Send>(
+    suite: &InstalledSuite,
+    mut call: impl FnMut() -> std::io::Result<T> + Send,
+) -> Vec<T> {
+    let nodes: BTreeSet<_> = suite.commands.iter().flat_map(|it| &it.nodes).collect();
+    if nodes.is_empty() {
+        return Vec::from_iter(call());
+    }
+    nodes.iter().filter_map(|node| suite.network(node)?.within(&mut call).ok()).collect()
 }
 
 /// Reads a counter from a line of names and a line of values.

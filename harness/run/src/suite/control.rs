@@ -52,7 +52,17 @@ impl SuiteRunner {
                 .iter()
                 .any(|own| own.name == it.command && own.prefix.f() == "driver")
         };
-        let are_blind = controls.iter().filter(is_driver).all(|it| it.end == End::Ok);
+        let succeeded = controls.iter().filter(|it| it.end == End::Ok);
+        let succeeded: BTreeSet<_> = succeeded.map(|it| &it.command).collect();
+        let are_blind = controls.iter().filter(is_driver).all(|it| succeeded.contains(&it.command));
+        // An exit code may only say that a server was reached, and not that it did anything.
+        if !are_blind && self.is_silent() && !(self.has_server() && self.responses().are_readable())
+        {
+            let _intact = data.cover()?;
+            let is_embedded = changed.is_some()
+                && self.control_drivers()?.iter().filter(is_driver).any(|it| it.end == End::Ok);
+            ensure!(is_embedded, "they print nothing, and the responses to them cannot be read");
+        }
         if !(changed.is_some() && are_blind && self.writes_are_checked(data)?) {
             for control in controls {
                 self.recorder.record(Line::nemesis(CONTROL, json!(control)));

@@ -8,6 +8,7 @@ use tokio::sync::{Mutex, RwLock};
 use tokio::task::JoinSet;
 use tokio::time::{Interval, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::SuiteRunner;
 
@@ -29,6 +30,8 @@ struct Deck {
 impl SuiteRunner {
     /// Starts drivers until `stop`, and waits for those that still run.
     pub(crate) async fn drive(self: Arc<Self>, seed: u64, stop: CancellationToken) {
+        self.listen(false);
+        let _sampling = AbortOnDropHandle::new(tokio::spawn(self.clone().keep_sampling()));
         let (mut clients, count) = (JoinSet::new(), self.clients);
         let of_anytime = if self.outline.has_drivers { count..count + 1 } else { 0..count };
         for (prefixes, numbers) in

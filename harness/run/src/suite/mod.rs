@@ -3,18 +3,21 @@
 mod connections;
 mod control;
 mod drivers;
+mod evidence;
 mod execution;
 mod journal;
 mod outcome;
 mod process;
+mod responses;
 mod writes;
 
 use std::fs::File;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::properties::commands::{DOUBT, End, Execution, Outline, missing_work};
+use checker::properties::commands::{DOUBT, End, Execution, Outline};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_spec::workload::{Fault, FaultRule, Workload, duration_words};
@@ -29,6 +32,7 @@ use self::connections::Connections;
 use self::execution::Job;
 use self::journal::Journal;
 use self::outcome::Rules;
+use self::responses::Responses;
 use self::writes::Writes;
 use crate::cluster::{Cluster, Host, Hosts, StartingNodes};
 
@@ -67,6 +71,9 @@ pub(crate) struct SuiteRunner {
     healed: OnceLock<(u64, Connections)>,
     /// None if `ok_output` defines work, or the cluster has no data that Faultline sees.
     writes: Option<Writes>,
+    responses: Mutex<Responses>,
+    /// Whether a driver has printed anything or satisfied an assertion since the heal.
+    has_reported: AtomicBool,
     /// What the final command removed from the suite's own state.
     removed_by_final: OnceLock<Vec<String>>,
 }
@@ -135,6 +142,8 @@ impl SuiteRunner {
             last: group(),
             heal_began: OnceLock::new(),
             healed: OnceLock::new(),
+            responses: Mutex::default(),
+            has_reported: AtomicBool::new(false),
             removed_by_final: OnceLock::new(),
         }))
     }
@@ -174,23 +183,6 @@ impl SuiteRunner {
         self.avoided.send_replace(nodes);
     }
 
-    /// Lets the drivers go on until they have shown work, or have had `patience` and a full
-    /// execution for that.
-    pub(crate) async fn await_work(&self, patience: Duration) {
-        // Only now, because readiness probes open connections too, and a recovery writes files.
-        self.writes.iter().for_each(Writes::note_start_of_work);
-        self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
-        let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
-        while self.awaits_drivers()
-            && (self.lacks_work() || self.is_refused() || self.missing_writes().is_some())
-            && !(deadline.has_passed() && self.has_tried_all())
-            && began.elapsed() < patience.max(2 * self.timeout)
-            && !self.drivers.kill.is_cancelled()
-        {
-            sleep(PAUSE).await;
-        }
-    }
-
     /// Waits for the drivers that still run, whose task ends with `ended`. They get time even
     /// before an `eventually_` command, because many check their work at their end.
     pub(crate) async fn stop_drivers<T>(&self, ended: impl Future<Output = T>) -> T {
@@ -203,14 +195,7 @@ impl SuiteRunner {
         )
         .await;
         self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
-        self.writes.iter().for_each(Writes::note_end_of_work);
-        if !self.outline.is_singleton && self.is_refused() {
-            self.doubt(
-                "after the heal, every TCP connection that the commands tried to open failed",
-            );
-        } else if let Some(missing) = self.missing_writes() {
-            self.doubt(&format!("{missing} (`ok_output` can define what counts as work)"));
-        }
+        self.doubt_unless_effective();
         match in_time {
             Ok(result) => result,
             Err(_) => ended.await,
@@ -311,37 +296,6 @@ impl SuiteRunner {
     fn timeout(&self, prefix: Prefix) -> Option<Duration> {
         let limit = if prefix.meets_faults() { self.timeout } else { self.suite.spec.long_timeout };
         (prefix != Prefix::Singleton).then_some(limit)
-    }
-
-    fn lacks_work(&self) -> bool {
-        let first_fault = self.recorder.first_fault();
-        self.healed.get().is_none_or(|(healed, _)| {
-            missing_work(&self.outline, &self.journal().executions, first_fault, *healed).is_some()
-        })
-    }
-
-    /// Whether every repeated command has had a whole execution since the heal, or has no node.
-    fn has_tried_all(&self) -> bool {
-        let healed = self.healed.get().map_or(0, |(healed, _)| *healed);
-        self.suite.commands.iter().filter(|it| it.prefix.meets_faults()).all(|command| {
-            let is_down = |node: &String| self.hosts.running(node).is_none();
-            let is_try = |it: &Execution| it.began >= healed && it.command == command.name;
-            !command.nodes.is_empty() && command.nodes.iter().all(is_down)
-                || self.journal().executions.iter().rev().any(is_try)
-        })
-    }
-
-    fn is_refused(&self) -> bool {
-        let healed = self.healed.get().filter(|_| !self.outline.has_ok_output);
-        healed.is_some_and(|(_, earlier)| Connections::of(&self.suite).all_failed_since(*earlier))
-    }
-
-    fn missing_writes(&self) -> Option<String> {
-        self.writes.as_ref()?.missing(self.has_server())
-    }
-
-    fn has_server(&self) -> bool {
-        self.healed.get().is_some_and(|(_, connections)| connections.attempted > 0)
     }
 
     fn outage(&self) -> Option<u64> {

@@ -52,7 +52,7 @@ impl Writes {
         let usual =
             first.iter().filter(|(file, then)| last.get(*file).is_some_and(|it| it != *then));
         let mut idle =
-            usual.filter(|(file, _)| earlier.contains_key(*file) && !changed.cover(file));
+            usual.filter(|(file, _)| earlier.contains_key(*file) && !changed.stand_for(file));
         let name = idle.next()?.0.file_name()?.display();
         Some(format!("`{name}` changed before the first fault, but not after the heal"))
     }

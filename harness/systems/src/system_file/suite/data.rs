@@ -38,7 +38,7 @@ impl Sidecars {
         Self(files.iter().map(|file| without_numbers(file)).collect())
     }
 
-    pub fn cover(&self, file: &Path) -> bool {
+    pub fn stand_for(&self, file: &Path) -> bool {
         let name = without_numbers(file);
         self.0.range(name.clone()..).next().is_some_and(|it| it.starts_with(&name))
     }
@@ -97,7 +97,7 @@ impl DataCopy<'_> {
     pub fn corrupt(&self, files: &[PathBuf]) -> std::io::Result<()> {
         // Only regular files are listed, so no link leads out of the copy.
         let (written, mut present) = (Sidecars::of(files), self.0.list());
-        present.retain(|file, _| written.cover(file));
+        present.retain(|file, _| written.stand_for(file));
         self.0.spawner.call(move || present.keys().try_for_each(|file| fs::write(file, GARBAGE)))
     }
 }

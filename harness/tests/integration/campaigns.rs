@@ -102,6 +102,8 @@ fn workload_that_does_not_start_is_given_up() {
     let place = Place::new();
     place.file("w.yaml", WORKLOAD);
     place.script("node.sh", "#!/bin/sh\nexit 7\n");
+    // Runs without a log do not prevent a campaign.
+    std::fs::create_dir_all(place.path().join("campaign/trials/earlier")).unwrap();
     let arguments =
         ["campaign", "w.yaml", "--node-bin", "./node.sh", "--jobs", "1", "--time", "1h"];
     check(&place, &arguments, 4, &["no more runs of w", "3 failed to run", "exit status: 7"]);

@@ -102,14 +102,26 @@ fn workload_that_does_not_start_is_given_up() {
     let place = Place::new();
     place.file("w.yaml", WORKLOAD);
     place.script("node.sh", "#!/bin/sh\nexit 7\n");
-    // Runs without a log do not prevent a campaign.
-    std::fs::create_dir_all(place.path().join("campaign/trials/earlier")).unwrap();
     let arguments =
         ["campaign", "w.yaml", "--node-bin", "./node.sh", "--jobs", "1", "--time", "1h"];
     check(&place, &arguments, 4, &["no more runs of w", "3 failed to run", "exit status: 7"]);
     let summary = std::fs::read(place.path().join("campaign/campaign.json")).unwrap();
     let summary: Value = serde_json::from_slice(&summary).unwrap();
     assert_eq!(summary["errors"][0]["trials"], 3, "{summary}");
+}
+
+#[test]
+fn campaign_without_its_log_removes_old_runs_and_nothing_else() {
+    let place = Place::new();
+    place.file("w.yaml", WORKLOAD);
+    let earlier = place.path().join("campaign/trials/earlier");
+    std::fs::create_dir_all(&earlier).unwrap();
+    let arguments = ["campaign", "w.yaml", "--seeds", "1..1", "--simulate"];
+    std::fs::write(earlier.join("notes.txt"), "").unwrap();
+    check(&place, &arguments, 2, &["trials is not empty"]);
+    std::fs::rename(earlier.join("notes.txt"), earlier.join("messages.txt")).unwrap();
+    check(&place, &arguments, 0, &[]);
+    assert!(!earlier.exists());
 }
 
 #[test]

@@ -9,7 +9,7 @@ use anyhow::{Context, bail, ensure};
 use serde::Serialize;
 
 use super::log::Log;
-use super::process::remove_killed_run;
+use super::process::{MESSAGES, remove_killed_run};
 
 /// The directory of the runs.
 pub const TRIALS: &str = "trials";
@@ -126,10 +126,14 @@ fn refuse_others(folder: &Path, owner: Owner) -> anyhow::Result<()> {
     let name = folder.display();
     let other = if owner == Owner::Search { Owner::Campaign } else { Owner::Search };
     ensure!(!other.log(folder).exists(), "{name} has a {}: name another --out", other.name());
-    let has_files = folder.join(TRIALS).read_dir().is_ok_and(|mut it| it.next().is_some());
-    // Released campaigns accept such a directory.
+    // A campaign starts over without its log, and removes all directories there.
+    let is_run = |path: &Path| {
+        let is_empty = || path.read_dir().is_ok_and(|mut it| it.next().is_none());
+        owner == Owner::Campaign && (!path.is_dir() || path.join(MESSAGES).exists() || is_empty())
+    };
+    let mut entries = folder.join(TRIALS).read_dir().into_iter().flatten().flatten();
     ensure!(
-        owner == Owner::Campaign || owner.log(folder).exists() || !has_files,
+        owner.log(folder).exists() || entries.all(|it| is_run(&it.path())),
         "{name}/{TRIALS} is not empty: name another --out"
     );
     Ok(())

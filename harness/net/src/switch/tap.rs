@@ -27,7 +27,7 @@ pub struct Tap {
     sockets: Vec<OwnedFd>,
     /// The ports to which connections were opened.
     servers: BTreeSet<u16>,
-    /// By the ports of client and server: the sequence number of the next response, and its request.
+    /// By the ports of client and server: the sequence number of the response, and its request.
     pending: BTreeMap<[u16; 2], (u32, Vec<u8>)>,
 }
 
@@ -49,7 +49,7 @@ impl Tap {
 
     /// Returns exchanges since the last call, without waiting.
     pub fn sample(&mut self) -> Vec<Exchange> {
-        let (sockets, mut exchanges) = (std::mem::take(&mut self.sockets), Vec::new());
+        let (sockets, mut exchanges) = (std::mem::take(&mut self.sockets), BTreeMap::new());
         let mut packet = [0; 2 * HEAD_BYTES];
         for socket in &sockets {
             for _ in 0..PACKETS_MAX {
@@ -58,12 +58,12 @@ impl Tap {
             }
         }
         self.sockets = sockets;
-        exchanges
+        exchanges.into_values().collect()
     }
 
-    /// A response is the data that begins where its request acknowledged, so lost and repeated
-    /// packets make no false pairs.
-    fn read(&mut self, packet: &[u8]) -> Option<Exchange> {
+    /// A response is the data that begins where its request acknowledged. Its ports and sequence
+    /// number identify an exchange, which two namespaces may see.
+    fn read(&mut self, packet: &[u8]) -> Option<(([u16; 2], u32), Exchange)> {
         let tcp = match *packet {
             [first @ 0x45..=0x4f, _, _, _, _, _, _, 0, _, TCP, ..] => {
                 packet.get(4 * usize::from(first & 0x0f)..)?
@@ -81,7 +81,7 @@ impl Tap {
         let head = data[..data.len().min(HEAD_BYTES)].to_vec();
         if !self.servers.contains(&to) {
             let (next, request) = self.pending.remove(&[to, from])?;
-            return (next == number(4)?).then_some((request, head));
+            return (next == number(4)?).then_some((([to, from], next), (request, head)));
         }
         if self.pending.len() == PENDING_MAX {
             self.pending.clear();

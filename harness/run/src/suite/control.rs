@@ -6,7 +6,7 @@ use std::panic::resume_unwind;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use checker::properties::commands::{CONTROL, End, Execution};
 use faultline_base::recorder::Line;
 use faultline_os::processes::Family;
@@ -46,22 +46,10 @@ impl SuiteRunner {
         copy.as_ref().zip(changed).map_or(Ok(()), |(copy, files)| copy.corrupt(files))?;
         let controls = self.control_drivers()?;
         drop(copy);
-        let is_driver = |it: &&Execution| {
-            self.suite
-                .commands
-                .iter()
-                .any(|own| own.name == it.command && own.prefix.f() == "driver")
-        };
-        let succeeded = controls.iter().filter(|it| it.end == End::Ok);
-        let succeeded: BTreeSet<_> = succeeded.map(|it| &it.command).collect();
-        let are_blind = controls.iter().filter(is_driver).all(|it| succeeded.contains(&it.command));
-        // An exit code may only say that a server was reached, and not that it did anything.
-        if !are_blind && self.is_silent() && !(self.has_server() && self.responses().are_readable())
-        {
-            let _intact = data.cover()?;
-            let is_embedded = changed.is_some()
-                && self.control_drivers()?.iter().filter(is_driver).any(|it| it.end == End::Ok);
-            ensure!(is_embedded, "they print nothing, and the responses to them cannot be read");
+        let failing = Vec::from_iter(self.drivers().filter(|name| always_failed(&controls, name)));
+        let are_blind = failing.is_empty();
+        if !are_blind && self.are_silent(failing.iter().copied()) {
+            self.corroborate(&failing, changed.map(|_| data))?;
         }
         if !(changed.is_some() && are_blind && self.writes_are_checked(data)?) {
             for control in controls {
@@ -69,6 +57,23 @@ impl SuiteRunner {
             }
         }
         Ok(())
+    }
+
+    /// Fails unless more than an exit code shows that silent drivers work. It may only say that
+    /// they reached a server. `corrupted` is the data that their controls got.
+    fn corroborate(&self, drivers: &[&String], corrupted: Option<&Data>) -> anyhow::Result<()> {
+        if self.responses().are_readable() {
+            return self.responses().rejection(true).map_or(Ok(()), |why| Err(anyhow!(why)));
+        }
+        if let Some(data) = corrupted {
+            // An embedded database needs no node.
+            let _intact = data.cover()?;
+            let controls = self.control_drivers()?;
+            if !drivers.iter().all(|name| always_failed(&controls, name)) {
+                return Ok(());
+            }
+        }
+        bail!("they print nothing, and the responses to them cannot be read")
     }
 
     /// Whether the drivers write files in an intact copy whose corruption the final commands
@@ -88,9 +93,8 @@ impl SuiteRunner {
             return Ok(false);
         }
         // Twice, because a final command may fail after its own cleanup.
-        let Some(intact) = self.final_assertions()?.and(self.final_assertions()?) else {
-            return Ok(false);
-        };
+        let Some(_) = self.final_assertions()? else { return Ok(false) };
+        let Some(intact) = self.final_assertions()? else { return Ok(false) };
         copy.corrupt(&written)?;
         Ok(self.final_assertions()?.is_none_or(|held| !held.is_superset(&intact)))
     }
@@ -192,6 +196,12 @@ impl SuiteRunner {
         self.journal().log_control(&control, &processes.output());
         Ok((control, processes.output()))
     }
+}
+
+/// Whether a command has controls, and none succeeded.
+fn always_failed(controls: &[Execution], command: &str) -> bool {
+    let mut own = controls.iter().filter(|it| it.command == command).peekable();
+    own.peek().is_some() && own.all(|it| it.end != End::Ok)
 }
 
 /// Whether a text has a name, other than within a longer word.

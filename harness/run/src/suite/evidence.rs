@@ -1,10 +1,9 @@
 //! Collects the evidence of work after the heal, and lets the drivers go on until it suffices.
 
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use checker::properties::commands::{End, Execution, missing_work};
+use checker::properties::commands::{Execution, missing_work};
 use tokio::time::{Instant, sleep};
 
 use super::connections::Connections;
@@ -21,23 +20,29 @@ impl SuiteRunner {
         self.listen(true);
         self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
-        while self.awaits_drivers()
-            && (self.lacks_work() || self.is_refused() || self.missing_effect().is_some())
-            && !(deadline.has_passed() && self.has_tried_all())
-            && began.elapsed() < patience.max(2 * self.timeout)
-            && !self.drivers.kill.is_cancelled()
-        {
+        while self.awaits_drivers() {
+            if !self.lacks_work() && !self.is_refused() && self.missing_effect().is_none() {
+                // A rare request that failed later would have no time to succeed.
+                return self.responses().close();
+            }
+            if deadline.has_passed() && self.has_tried_all()
+                || began.elapsed() >= patience.max(2 * self.timeout)
+                || self.drivers.kill.is_cancelled()
+            {
+                return;
+            }
             sleep(PAUSE).await;
-        }
-        // A rare request that failed later would have no time to succeed.
-        if !self.outline.is_singleton {
-            self.responses().close();
         }
     }
 
     /// Records a doubt if the drivers, which have ended, had no effect on the nodes.
     pub(super) fn doubt_unless_effective(&self) {
         self.writes.iter().for_each(Writes::note_end_of_work);
+        // Without a new connection, the responses were those to a peer or a probe.
+        let earlier = self.healed.get().filter(|_| !self.outline.is_singleton);
+        let earlier = earlier.map_or(0, |(_, connections)| connections.attempted);
+        let has_connected = Connections::of(&self.suite).attempted > earlier;
+        self.responses().is_opaque |= !has_connected;
         if !self.outline.is_singleton && self.is_refused() {
             self.doubt(
                 "after the heal, every TCP connection that the commands tried to open failed",
@@ -45,20 +50,6 @@ impl SuiteRunner {
         } else if let Some(missing) = self.missing_effect() {
             self.doubt(&format!("{missing} (`ok_output` can define what counts as work)"));
         }
-    }
-
-    /// Notes what an execution has shown, before its output is dropped.
-    pub(super) fn note_end(&self, execution: &Execution) {
-        let is_driver = execution.f == "driver";
-        if is_driver && execution.end == End::Ok && self.recorder.first_fault().is_none() {
-            self.writes.iter().for_each(Writes::note_early_success);
-        }
-        let is_repeated = is_driver || execution.f == "anytime" && !self.outline.has_drivers;
-        let is_late = |(healed, _): &(u64, _)| execution.began >= *healed;
-        let counts = self.outline.is_singleton || self.healed.get().is_some_and(is_late);
-        let prints = execution.end == End::Ok && !execution.output.trim().is_empty();
-        let asserts = !execution.held.is_empty() || !execution.reached.is_empty();
-        self.has_reported.fetch_or(is_repeated && counts && (prints || asserts), Ordering::SeqCst);
     }
 
     pub(super) async fn keep_sampling(self: Arc<Self>) {
@@ -95,13 +86,25 @@ impl SuiteRunner {
     fn missing_effect(&self) -> Option<String> {
         let writes = self.writes.as_ref()?;
         self.sample_responses();
-        let rejection = self.responses().rejection(self.is_silent());
+        let are_silent = self.are_silent(self.drivers());
+        let rejection = self.responses().rejection(are_silent);
         rejection.or_else(|| writes.missing(self.has_server()))
     }
 
-    /// Whether the drivers have shown nothing but exit codes since the heal.
-    pub(super) fn is_silent(&self) -> bool {
-        !self.has_reported.load(Ordering::SeqCst)
+    /// Returns the names of the commands whose successes count as work.
+    pub(super) fn drivers(&self) -> impl Iterator<Item = &String> {
+        let f = if self.outline.has_drivers { "driver" } else { "anytime" };
+        self.suite.commands.iter().filter(move |it| it.prefix.f() == f).map(|it| &it.name)
+    }
+
+    /// Whether, since the heal, these commands have printed nothing and no driver has satisfied an
+    /// assertion.
+    pub(super) fn are_silent<'a>(&self, mut commands: impl Iterator<Item = &'a String>) -> bool {
+        let (healed, journal) = (self.healed.get().map_or(0, |it| it.0), self.journal());
+        let late = journal.executions.iter().rev().take_while(|it| it.ended >= healed);
+        let mut late = late.filter(|it| self.drivers().any(|name| *name == it.command));
+        late.all(|it| it.held.is_empty() && it.reached.is_empty())
+            && commands.all(|name| journal.printed.get(name).is_none_or(|time| *time < healed))
     }
 
     pub(super) fn listen(&self, is_healed: bool) {

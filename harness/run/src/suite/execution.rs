@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 
 use super::outcome::{Circumstances, has_error_message, is_load_error};
 use super::process::Processes;
+use super::writes::Writes;
 use super::{Group, SuiteRunner};
 use crate::cluster::Host;
 
@@ -88,7 +89,10 @@ impl Job {
         execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
         execution.without_cluster = self.outage.is_some() && self.outage == runner.outage();
         (execution.end, execution.status) = self.classify(status, &execution);
-        runner.note_end(&execution);
+        let is_early = prefix.f() == "driver" && runner.recorder.first_fault().is_none();
+        if is_early && execution.end == End::Ok {
+            runner.writes.iter().for_each(Writes::note_early_success);
+        }
         self.complete(execution, done);
         let is_crowded = self.group.threads.len() > runner.clients + LINGERING_MAX;
         // What `first` starts may serve the whole run.

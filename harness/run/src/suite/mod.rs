@@ -12,7 +12,6 @@ mod responses;
 mod writes;
 
 use std::fs::File;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -72,8 +71,6 @@ pub(crate) struct SuiteRunner {
     /// None if `ok_output` defines work, or the cluster has no data that Faultline sees.
     writes: Option<Writes>,
     responses: Mutex<Responses>,
-    /// Whether a driver has printed anything or satisfied an assertion since the heal.
-    has_reported: AtomicBool,
     /// What the final command removed from the suite's own state.
     removed_by_final: OnceLock<Vec<String>>,
 }
@@ -143,7 +140,6 @@ impl SuiteRunner {
             heal_began: OnceLock::new(),
             healed: OnceLock::new(),
             responses: Mutex::default(),
-            has_reported: AtomicBool::new(false),
             removed_by_final: OnceLock::new(),
         }))
     }

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
+use faultline_base::sanitize::secrets;
 use faultline_net::{Exchange, Tap};
 use faultline_systems::system_file::suite::InstalledSuite;
 use regex::bytes::Regex;
@@ -13,8 +14,28 @@ use super::connections::in_networks;
 const REQUESTS_MAX: usize = 10_000;
 /// A request with so many different responses has no usual one.
 const USUAL_MAX: usize = 64;
-/// The words of a response that are compared. Later ones are more often data.
+/// How much of a response is compared. The rest is more often data.
 const WORDS: usize = 6;
+const COMPARED_BYTES: usize = 64;
+
+struct Patterns {
+    /// A message of PostgreSQL or MySQL.
+    sql: Regex,
+    /// An error of those, of HTTP or of Redis, or a word for one.
+    error: Regex,
+    /// What only looks like one. Clients of Redis try `CLIENT SETINFO` on each connection.
+    harmless: Regex,
+}
+
+static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
+    let compile = |it: &str| Regex::new(&format!("(?s-u){it}")).expect("it is well-formed");
+    let protocols = r"S(ERROR|FATAL)\x00|^..\x00[\x01-\x09]\xff|^HTTP/\S+ [45]|(^|\n)-[A-Z]";
+    Patterns {
+        sql: compile(r"^[A-Zn1-3]\x00\x00|^..\x00[\x01-\x09]"),
+        error: compile(&format!(r"{protocols}|(?i:(\b|_)(err|errmsg|error|fail|failed)\b)")),
+        harmless: compile(r#"-ERR unknown sub|(?i:(err|error|failed)": ?(null|false|0\b|""))"#),
+    }
+});
 
 #[derive(Default)]
 pub(super) struct Responses {
@@ -22,7 +43,8 @@ pub(super) struct Responses {
     /// By the first word of a request, and by its first two.
     requests: BTreeMap<String, Request>,
     is_healed: bool,
-    has_tls: bool,
+    /// Whether errors may have been missed after the heal.
+    pub(super) is_opaque: bool,
 }
 
 /// The responses to one kind of request.
@@ -60,9 +82,9 @@ impl Responses {
         self.tap.close();
     }
 
-    /// Whether there were responses after the heal, and none was encrypted.
+    /// Whether there were responses after the heal, and their errors would have been seen.
     pub(super) fn are_readable(&self) -> bool {
-        !self.has_tls && self.requests.values().any(|it| it.last.is_some())
+        !self.is_opaque && self.requests.values().any(|it| it.last.is_some())
     }
 
     /// Describes a request that the servers reject since the heal. Suites provoke errors, and data
@@ -77,7 +99,7 @@ impl Responses {
             let what = if !request.had_success && (are_silent || has_broken) {
                 "an error"
             } else if are_silent && is_usual && !request.had_known {
-                "another response than before the first fault"
+                "a different response than before the first fault"
             } else {
                 return None;
             };
@@ -86,15 +108,14 @@ impl Responses {
     }
 
     fn add(&mut self, (request, response): &Exchange) {
-        if matches!(response[..], [0x14..=0x17, 3, 0..=4, ..]) {
-            self.has_tls = true;
-            return;
-        }
-        let status = match is_text(response) {
-            true => response.split(|byte| *byte == b'\n').next().unwrap_or_default(),
-            false => response,
-        };
-        let (wording, is_success) = (words(status, WORDS), !is_error(status));
+        let line = response.split(|byte| *byte == b'\n').next().unwrap_or_default();
+        // The first line of a pipeline of Redis says nothing about the rest.
+        let status = if is_text(line) && !line.starts_with(b"+") { line } else { response };
+        self.is_opaque |= self.is_healed && !is_text(line) && !PATTERNS.sql.is_match(response);
+        let is_success = !PATTERNS.error.is_match(&PATTERNS.harmless.replace_all(status, b""));
+        // Before it is split, and without the end, where a secret may have been cut.
+        let status = secrets::masked_bytes(status);
+        let wording = words(&status[..status.len().min(COMPARED_BYTES)], WORDS);
         for name in BTreeSet::from([words(request, 1), words(request, 2)]) {
             if self.requests.len() == REQUESTS_MAX && !self.requests.contains_key(&name) {
                 continue;
@@ -126,19 +147,6 @@ fn is_text(message: &[u8]) -> bool {
     message.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace())
 }
 
-/// Whether a response is an error of HTTP, Redis, MySQL or PostgreSQL, or says that it is one.
-fn is_error(status: &[u8]) -> bool {
-    static PATTERNS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
-        let protocols = r"^HTTP/\S+ [45]|^-[A-Z]|^..\x00[\x01-\x09]\xff|S(ERROR|FATAL)\x00";
-        let error = format!(r"{protocols}|(?i:(\b|_)(err|errmsg|error|fail|failed)\b)");
-        // Clients of Redis try `CLIENT SETINFO` on each connection.
-        let harmless = r#"^-ERR unknown subcommand|(?i:(err|error|failed)": ?(null|false|0|""))"#;
-        [&error, harmless].map(|it| Regex::new(&format!("(?s-u){it}")).expect("it is well-formed"))
-    });
-    let [error, harmless] = &*PATTERNS;
-    error.is_match(status) && !harmless.is_match(status)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -157,6 +165,8 @@ mod tests {
             (&["anna\n", "bert\n"], &["carl\n"], false, false),
             (&["$1\r\na\r\n", "$1\r\na\r\n"], &["$5\r\nerror\r\n"], false, false),
             (&[], &[r#"{"result":5,"error":null}"#], false, false),
+            (&[], &[r#"{"error":"denied","failed":0}"#], true, false),
+            (&["+OK\r\n+QUEUED\r\n"; 2], &["+OK\r\n-OOM command\r\n"], true, true),
             (&[], &["-ERR unknown subcommand 'SETINFO'\r\n"], false, false),
         ] {
             let mut responses = Responses::default();

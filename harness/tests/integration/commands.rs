@@ -234,9 +234,9 @@ fn responses_show_the_errors_that_a_driver_discards() {
     }
     let (adds, full) = ("redis-cli incr a >/dev/null", "--maxmemory 1");
     run_on_redis("", adds, 0, &[]);
-    run_on_redis(full, &format!("{adds} && echo done"), 3, &["always got an error: `OOM command"]);
-    run_on_redis("", "redis-cli incr >/dev/null", 3, &["always got an error: `ERR wrong number"]);
-    run_on_redis("", "redis-cli -s socket incr >/dev/null", 3, &["they print nothing"]);
+    run_on_redis(full, adds, 3, &["got errors, such as `OOM command"]);
+    run_on_redis("", "redis-cli incr >/dev/null && echo done", 3, &["`ERR wrong number"]);
+    run_on_redis("", "redis-cli -s socket incr >/dev/null", 3, &["cannot read the responses"]);
 }
 
 #[test]

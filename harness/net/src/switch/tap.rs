@@ -1,5 +1,6 @@
 //! Samples the requests and responses on the TCP connections of network namespaces.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::os::fd::OwnedFd;
@@ -8,8 +9,8 @@ use rustix::net::{AddressFamily, RecvFlags, SocketFlags, SocketType, eth, recv, 
 
 use super::cabling::is_private;
 
-/// How much of each request and response is read.
-const HEAD_BYTES: usize = 128;
+/// How much of a packet, and about how much of a response, is read.
+const HEAD_BYTES: usize = 1_024;
 /// The most packets that a sample takes from one namespace.
 const PACKETS_MAX: usize = 1_000;
 const PENDING_MAX: usize = 10_000;
@@ -17,7 +18,7 @@ const TCP: u8 = 6;
 const SYN: u8 = 0x02;
 const ACK: u8 = 0x10;
 
-/// The beginnings of a request and of its response.
+/// The beginnings of a request and of its response, which is empty if none has been seen.
 pub type Exchange = (Vec<u8>, Vec<u8>);
 
 /// A passive reader of traffic. The kernel drops the copies that it does not take in time, which
@@ -27,8 +28,9 @@ pub struct Tap {
     sockets: Vec<OwnedFd>,
     /// The ports to which connections were opened.
     servers: BTreeSet<u16>,
-    /// By the ports of client and server: the sequence number of the response, and its request.
-    pending: BTreeMap<[u16; 2], (u32, Vec<u8>)>,
+    /// By the ports of client and server, and the sequence number at which the response begins. So
+    /// a packet that is seen twice counts once. True if the exchange has grown in this sample.
+    pending: BTreeMap<(u16, u16, u32), (Exchange, bool)>,
 }
 
 impl Tap {
@@ -47,23 +49,28 @@ impl Tap {
         self.pending.clear();
     }
 
-    /// Returns exchanges since the last call, without waiting.
+    /// Returns the new requests, and the exchanges whose response has not grown since the last
+    /// call. Does not wait.
     pub fn sample(&mut self) -> Vec<Exchange> {
-        let (sockets, mut exchanges) = (std::mem::take(&mut self.sockets), BTreeMap::new());
-        let mut packet = [0; 2 * HEAD_BYTES];
+        let (sockets, mut exchanges) = (std::mem::take(&mut self.sockets), Vec::new());
+        let mut packet = [0; HEAD_BYTES];
         for socket in &sockets {
             for _ in 0..PACKETS_MAX {
                 let Ok((length, _)) = recv(socket, &mut packet, RecvFlags::DONTWAIT) else { break };
-                exchanges.extend(self.read(&packet[..length]));
+                exchanges.extend(self.read(&packet[..length]).map(|it| (it, Vec::new())));
             }
         }
         self.sockets = sockets;
-        exchanges.into_values().collect()
+        let is_full = self.pending.len() > PENDING_MAX;
+        let done = self.pending.extract_if(.., |_, ((_, response), has_grown)| {
+            !std::mem::take(has_grown) && (is_full || !response.is_empty())
+        });
+        exchanges.extend(done.map(|(_, (exchange, _))| exchange));
+        exchanges
     }
 
-    /// A response is the data that begins where its request acknowledged. Its ports and sequence
-    /// number identify an exchange, which two namespaces may see.
-    fn read(&mut self, packet: &[u8]) -> Option<(([u16; 2], u32), Exchange)> {
+    /// Reads a packet, and returns the request that it begins.
+    fn read(&mut self, packet: &[u8]) -> Option<Vec<u8>> {
         let tcp = match *packet {
             [first @ 0x45..=0x4f, _, _, _, _, _, _, 0, _, TCP, ..] => {
                 packet.get(4 * usize::from(first & 0x0f)..)?
@@ -74,21 +81,23 @@ impl Tap {
         let header: &[u8; 20] = tcp.first_chunk()?;
         let [from, to] = [0, 2].map(|at| u16::from_be_bytes([header[at], header[at + 1]]));
         let number = |at: usize| header[at..].first_chunk().copied().map(u32::from_be_bytes);
+        let (sequence, acknowledged) = (number(4)?, number(8)?);
         if header[13] & (SYN | ACK) == SYN {
             self.servers.insert(to);
         }
         let data = tcp.get(4 * usize::from(header[12] >> 4)..).filter(|it| !it.is_empty())?;
-        let head = data[..data.len().min(HEAD_BYTES)].to_vec();
-        if !self.servers.contains(&to) {
-            let (next, request) = self.pending.remove(&[to, from])?;
-            return (next == number(4)?).then_some((([to, from], next), (request, head)));
+        if self.servers.contains(&to) {
+            let Entry::Vacant(entry) = self.pending.entry((from, to, acknowledged)) else {
+                return None;
+            };
+            entry.insert(((data.into(), Vec::new()), true));
+            return Some(data.into());
         }
-        if self.pending.len() == PENDING_MAX {
-            self.pending.clear();
-        }
-        let next = number(8)?;
-        if self.pending.get(&[from, to]).is_none_or(|(known, _)| *known != next) {
-            self.pending.insert([from, to], (next, head));
+        let mut earlier = self.pending.range_mut((to, from, 0)..=(to, from, sequence));
+        let ((_, _, start), ((_, response), has_grown)) = earlier.next_back()?;
+        if (sequence - start) as usize == response.len() && response.len() < HEAD_BYTES / 2 {
+            response.extend(data);
+            *has_grown = true;
         }
         None
     }

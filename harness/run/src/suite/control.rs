@@ -6,7 +6,7 @@ use std::panic::resume_unwind;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, anyhow, bail, ensure};
+use anyhow::{Context, bail, ensure};
 use checker::properties::commands::{CONTROL, End, Execution};
 use faultline_base::recorder::Line;
 use faultline_os::processes::Family;
@@ -48,8 +48,8 @@ impl SuiteRunner {
         drop(copy);
         let failing = Vec::from_iter(self.drivers().filter(|name| always_failed(&controls, name)));
         let are_blind = failing.is_empty();
-        if !are_blind && self.are_silent(failing.iter().copied()) {
-            self.corroborate(&failing, changed.map(|_| data))?;
+        if !are_blind && !self.has_assertions() && !self.responses().are_readable() {
+            self.ensure_embedded(&failing, changed.map(|_| data))?;
         }
         if !(changed.is_some() && are_blind && self.writes_are_checked(data)?) {
             for control in controls {
@@ -59,21 +59,20 @@ impl SuiteRunner {
         Ok(())
     }
 
-    /// Fails unless more than an exit code shows that silent drivers work. It may only say that
-    /// they reached a server. `corrupted` is the data that their controls got.
-    fn corroborate(&self, drivers: &[&String], corrupted: Option<&Data>) -> anyhow::Result<()> {
-        if self.responses().are_readable() {
-            return self.responses().rejection(true).map_or(Ok(()), |why| Err(anyhow!(why)));
+    /// Fails if drivers have a server, because their exit code may only say that they reached it.
+    /// `corrupted` is the data that their controls got.
+    fn ensure_embedded(&self, drivers: &[&String], corrupted: Option<&Data>) -> anyhow::Result<()> {
+        let has_worked = |it: &Execution| it.end == End::Ok && drivers.contains(&&it.command);
+        if !self.journal().executions.iter().any(has_worked) {
+            return Ok(()); // Their errors say more.
         }
         if let Some(data) = corrupted {
-            // An embedded database needs no node.
             let _intact = data.cover()?;
-            let controls = self.control_drivers()?;
-            if !drivers.iter().all(|name| always_failed(&controls, name)) {
+            if self.control_drivers()?.iter().any(has_worked) {
                 return Ok(());
             }
         }
-        bail!("they print nothing, and the responses to them cannot be read")
+        bail!("Faultline cannot read the responses of their server")
     }
 
     /// Whether the drivers write files in an intact copy whose corruption the final commands

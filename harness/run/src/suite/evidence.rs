@@ -11,6 +11,9 @@ use super::responses::Responses;
 use super::writes::Writes;
 use super::{PAUSE, SuiteRunner};
 
+/// A request that drivers did not repeat in their time may be named after random data.
+const REPEATED: usize = 2;
+
 impl SuiteRunner {
     /// Lets the drivers go on until they have shown work, or have had `patience` and a full
     /// execution for that.
@@ -21,9 +24,12 @@ impl SuiteRunner {
         self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
         while self.awaits_drivers() {
-            if !self.lacks_work() && !self.is_refused() && self.missing_effect().is_none() {
-                // A rare request that failed later would have no time to succeed.
-                return self.responses().close();
+            if !self.lacks_work() && !self.is_refused() {
+                self.sample_responses();
+                if self.missing_effect(1).is_none() {
+                    // A rare request that failed later would have no time to succeed.
+                    return self.responses().close();
+                }
             }
             if deadline.has_passed() && self.has_tried_all()
                 || began.elapsed() >= patience.max(2 * self.timeout)
@@ -38,6 +44,8 @@ impl SuiteRunner {
     /// Records a doubt if the drivers, which have ended, had no effect on the nodes.
     pub(super) fn doubt_unless_effective(&self) {
         self.writes.iter().for_each(Writes::note_end_of_work);
+        // Twice, because a response counts when it has stopped growing.
+        (0..2).for_each(|_| self.sample_responses());
         // Without a new connection, the responses were those to a peer or a probe.
         let earlier = self.healed.get().filter(|_| !self.outline.is_singleton);
         let earlier = earlier.map_or(0, |(_, connections)| connections.attempted);
@@ -47,7 +55,7 @@ impl SuiteRunner {
             self.doubt(
                 "after the heal, every TCP connection that the commands tried to open failed",
             );
-        } else if let Some(missing) = self.missing_effect() {
+        } else if let Some(missing) = self.missing_effect(REPEATED) {
             self.doubt(&format!("{missing} (`ok_output` can define what counts as work)"));
         }
     }
@@ -57,6 +65,10 @@ impl SuiteRunner {
             sleep(PAUSE).await;
             self.sample_responses();
         }
+    }
+
+    fn sample_responses(&self) {
+        self.responses().sample(|| self.recorder.first_fault().is_some());
     }
 
     pub(super) fn lacks_work(&self) -> bool {
@@ -82,12 +94,12 @@ impl SuiteRunner {
         healed.is_some_and(|(_, earlier)| Connections::of(&self.suite).all_failed_since(*earlier))
     }
 
-    /// Says what the responses of the nodes or their files lack to show work.
-    fn missing_effect(&self) -> Option<String> {
+    /// Says what the responses of the nodes or their files lack to show work. Requests count
+    /// if they were sent so many `times`.
+    fn missing_effect(&self, times: usize) -> Option<String> {
         let writes = self.writes.as_ref()?;
-        self.sample_responses();
-        let are_silent = self.are_silent(self.drivers());
-        let rejection = self.responses().rejection(are_silent);
+        let has_assertions = self.has_assertions();
+        let rejection = self.responses().rejection(times, has_assertions);
         rejection.or_else(|| writes.missing(self.has_server()))
     }
 
@@ -97,24 +109,18 @@ impl SuiteRunner {
         self.suite.commands.iter().filter(move |it| it.prefix.f() == f).map(|it| &it.name)
     }
 
-    /// Whether, since the heal, these commands have printed nothing and no driver has satisfied an
-    /// assertion.
-    pub(super) fn are_silent<'a>(&self, mut commands: impl Iterator<Item = &'a String>) -> bool {
+    /// Whether a driver has satisfied an assertion since the heal.
+    pub(super) fn has_assertions(&self) -> bool {
         let (healed, journal) = (self.healed.get().map_or(0, |it| it.0), self.journal());
         let late = journal.executions.iter().rev().take_while(|it| it.ended >= healed);
         let mut late = late.filter(|it| self.drivers().any(|name| *name == it.command));
-        late.all(|it| it.held.is_empty() && it.reached.is_empty())
-            && commands.all(|name| journal.printed.get(name).is_none_or(|time| *time < healed))
+        late.any(|it| !it.held.is_empty() || !it.reached.is_empty())
     }
 
     pub(super) fn listen(&self, is_healed: bool) {
         if self.writes.is_some() {
             self.responses().listen(&self.suite, is_healed);
         }
-    }
-
-    fn sample_responses(&self) {
-        self.responses().sample(|| self.recorder.first_fault().is_some());
     }
 
     pub(super) fn responses(&self) -> MutexGuard<'_, Responses> {

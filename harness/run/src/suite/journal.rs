@@ -22,8 +22,6 @@ const LOG_MAX: usize = 32 << 20;
 pub(super) struct Journal {
     /// Those that have ended, without their output.
     pub(super) executions: Vec<Execution>,
-    /// When the last success of each command that printed anything ended.
-    pub(super) printed: BTreeMap<String, u64>,
     /// Whether background processes were killed.
     pub(super) had_leftovers: bool,
     recorder: Arc<Recorder>,
@@ -37,10 +35,9 @@ pub(super) struct Journal {
 
 impl Journal {
     pub(super) fn new(recorder: Arc<Recorder>, log: File, clients: u64) -> Self {
-        let (executions, printed, processes) = Default::default();
+        let (executions, processes) = Default::default();
         Self {
             executions,
-            printed,
             had_leftovers: false,
             recorder,
             log,
@@ -78,9 +75,6 @@ impl Journal {
         };
         execution.ended = self.record(client, &execution, outcome);
         self.log(&execution);
-        if execution.end == End::Ok && !execution.output.trim().is_empty() {
-            self.printed.insert(execution.command.clone(), execution.ended);
-        }
         let output = &mut execution.output;
         let start = (output.len().saturating_sub(kept)..).find(|at| output.is_char_boundary(*at));
         if let Some(start @ 1..) = start {

@@ -20,14 +20,14 @@ fn sample_of_a_conversation() -> Vec<Exchange> {
         send(&mut client, &mut server, &[request, "more"]);
         send(&mut server, &mut client, &[response, "more"]);
     }
-    tap.sample()
+    [tap.sample(), tap.sample()].concat()
 }
 
 #[test]
 fn tap_pairs_the_beginnings_of_requests_and_responses() {
     isolated("tap::tap_pairs_the_beginnings_of_requests_and_responses", || {
-        let expected = [("put".into(), "ok".into()), ("get".into(), "value".into())];
-        assert_eq!(sample_of_a_conversation(), expected);
+        let expected = [("put", ""), ("get", ""), ("put", "okmore"), ("get", "valuemore")];
+        assert_eq!(sample_of_a_conversation(), expected.map(|(a, b)| (a.into(), b.into())));
     });
 }
 

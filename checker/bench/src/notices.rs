@@ -120,8 +120,8 @@ fn draw(points: &[(f64, f64)]) -> String {
     }
     let _ = writeln!(
         svg,
-        r#"<text x="{:.0}" y="{:.0}" text-anchor="middle">mistakes that the correct node's recordings would have noticed</text>
-<text x="{MARGIN}" y="{:.0}">trials with a planted bug whose clients noticed it (correlation {:.2})</text>"#,
+        r#"<text x="{:.0}" y="{:.0}" text-anchor="middle">mutation score of the correct node's histories</text>
+<text x="{MARGIN}" y="{:.0}">runs in which clients found a planted bug (correlation {:.2})</text>"#,
         WIDTH / 2.0,
         HEIGHT - 12.0,
         MARGIN - 20.0,

@@ -23,13 +23,16 @@ impl SuiteRunner {
         self.listen(true);
         self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
+        let mut had_enough = false;
         while self.awaits_drivers() {
-            if !self.lacks_work() && !self.is_refused() {
-                self.sample_responses();
-                if self.missing_effect(1).is_none() {
-                    // A rare request that failed later would have no time to succeed.
-                    return self.responses().close();
-                }
+            self.sample_responses();
+            let lacks_responses = self.responses().are_incomplete();
+            let has_enough = !(lacks_responses || self.lacks_work() || self.is_refused())
+                && self.missing_effect(1).is_none();
+            // Twice, because a response counts when it has stopped growing.
+            if std::mem::replace(&mut had_enough, has_enough) && has_enough {
+                // A rare request that failed later would have no time to succeed.
+                return self.responses().close();
             }
             if deadline.has_passed() && self.has_tried_all()
                 || began.elapsed() >= patience.max(2 * self.timeout)
@@ -44,12 +47,8 @@ impl SuiteRunner {
     /// Records a doubt if the drivers, which have ended, had no effect on the nodes.
     pub(super) fn doubt_unless_effective(&self) {
         self.writes.iter().for_each(Writes::note_end_of_work);
-        // Twice, because a response counts when it has stopped growing.
         (0..2).for_each(|_| self.sample_responses());
-        // Without a new connection, the responses were those to a peer or a probe.
-        let earlier = self.healed.get().filter(|_| !self.outline.is_singleton);
-        let earlier = earlier.map_or(0, |(_, connections)| connections.attempted);
-        let has_connected = Connections::of(&self.suite).attempted > earlier;
+        let has_connected = self.has_connected();
         self.responses().is_opaque |= !has_connected;
         if !self.outline.is_singleton && self.is_refused() {
             self.doubt(
@@ -87,6 +86,16 @@ impl SuiteRunner {
             !command.nodes.is_empty() && command.nodes.iter().all(is_down)
                 || self.journal().executions.iter().rev().any(is_try)
         })
+    }
+
+    /// Whether most drivers since the heal can have opened a connection. Otherwise the responses
+    /// were those to another process.
+    fn has_connected(&self) -> bool {
+        let Some((healed, earlier)) = self.healed.get() else { return false };
+        let earlier = if self.outline.is_singleton { 0 } else { earlier.attempted };
+        let opened = Connections::of(&self.suite).attempted.saturating_sub(earlier);
+        let is_late = |it: &&Execution| it.began >= *healed && it.f == "driver";
+        2 * opened > self.journal().executions.iter().filter(is_late).count() as u64
     }
 
     fn is_refused(&self) -> bool {

@@ -8,6 +8,7 @@ mod execution;
 mod journal;
 mod outcome;
 mod process;
+mod protocols;
 mod responses;
 mod writes;
 

@@ -1,73 +1,39 @@
 //! Reads the responses of servers to a suite. They show the errors that a driver discards.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
+use std::collections::BTreeMap;
 
-use faultline_base::sanitize::secrets::masked_bytes;
 use faultline_net::{Exchange, Tap};
 use faultline_systems::system_file::suite::InstalledSuite;
-use regex::bytes::Regex;
 
 use super::connections::in_networks;
+use super::protocols::{Status, kinds};
 
-const REQUESTS_MAX: usize = 10_000;
+const KINDS_MAX: usize = 10_000;
 /// A request with so many different responses has no usual one.
-const USUAL_MAX: usize = 64;
+const STATUSES_MAX: usize = 64;
 /// One of so many responses must be a success. A sample can miss the part with the error.
 const RESPONSES_PER_SUCCESS: usize = 10;
-/// The words of a status that are compared. Later ones are more often data.
-const WORDS: usize = 6;
-/// Clients send these on each start, and ignore their errors.
-const OPTIONAL: [&str; 4] = ["client", "create", "quit", "xgroup"];
-
-struct Patterns {
-    /// A message of PostgreSQL or MySQL, whose group is its error or its count of rows.
-    sql: Regex,
-    /// An error of those, of HTTP or of Redis, or a word for one.
-    error: Regex,
-    /// A field that says that there is none.
-    no_error: Regex,
-}
-
-static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
-    let compile = |it: &str| Regex::new(&format!("(?s-u){it}")).expect("it is well-formed");
-    let postgres =
-        r"^(?:[1-3n]\x00{3}\x04)*(?:C\x00{3}.([^\x00]*)|E\x00.*?\x00M([^\x00]*)|\w\x00{2})";
-    let mysql = r"^..\x00[\x01-\x09](?:\xff.{8}(.*))?";
-    let words = "(?i:err|errmsg|errors?|fail|failed)";
-    let codes = r"S(ERROR|FATAL)\x00|^..\x00[\x01-\x09]\xff|(?m:^HTTP/\S+ [345]|^-[A-Z]{3})";
-    Patterns {
-        sql: compile(&format!("{postgres}|{mysql}")),
-        error: compile(&format!(r"{codes}|(\b|_){words}\b")),
-        no_error: compile(&format!(r#"{words}"?: ?(null|false|0\b|""|\[\])"#)),
-    }
-});
 
 #[derive(Default)]
 pub(super) struct Responses {
     tap: Tap,
-    /// By the first word of a request, and by its first two.
-    requests: BTreeMap<String, Request>,
+    kinds: BTreeMap<String, Kind>,
     is_healed: bool,
     /// Whether errors may have been missed after the heal.
     pub(super) is_opaque: bool,
 }
 
-/// The responses to one kind of request.
+/// One kind of request, before the first fault and after the heal.
 #[derive(Default)]
-struct Request {
-    /// Those before the first fault.
+struct Kind {
     early: Counts,
-    /// Those after the heal.
     late: Counts,
 }
 
 #[derive(Default)]
 struct Counts {
     requests: usize,
-    statuses: BTreeSet<String>,
-    all: usize,
-    successes: usize,
+    statuses: BTreeMap<Status, usize>,
 }
 
 impl Responses {
@@ -93,89 +59,83 @@ impl Responses {
 
     /// Whether there were responses after the heal, and their errors would have been seen.
     pub(super) fn are_readable(&self) -> bool {
-        !self.is_opaque && self.requests.values().any(|it| it.late.all > 0)
+        !self.is_opaque && self.kinds.values().any(|it| !it.late.statuses.is_empty())
+    }
+
+    /// Whether a request that was common before the first fault has had no response since the heal.
+    pub(super) fn are_incomplete(&self) -> bool {
+        let mut kinds = self.kinds.iter().filter(|(name, _)| !name.contains(' '));
+        kinds.any(|(_, it)| it.early.successes() > 2 && it.late.statuses.is_empty())
     }
 
     /// Describes a request that was sent at least so many `times`, and is rejected since the heal.
     /// A suite that `has_assertions` says itself what is work, so only a new error counts for it.
     pub(super) fn rejection(&self, times: usize, has_assertions: bool) -> Option<String> {
-        let mut sent = self.requests.iter().filter(|(_, Request { early, late })| {
+        let mut sent = self.kinds.iter().filter(|(_, Kind { early, late })| {
             late.requests > 0 && early.requests + late.requests >= times
         });
-        sent.find_map(|(name, Request { early, late })| {
-            let is_new = late.statuses.is_disjoint(&early.statuses);
-            let is_usual = (1..USUAL_MAX).contains(&early.statuses.len())
-                && early.all >= 2 * early.statuses.len();
-            let fails = late.successes * RESPONSES_PER_SUCCESS < late.all;
-            let what = match late.statuses.first() {
-                Some(status) if fails && (!has_assertions || is_new && early.successes > 1) => {
-                    format!("got errors, such as `{status}`")
-                }
-                _ if has_assertions || self.is_opaque => return None,
-                Some(status) if is_new && is_usual => {
-                    format!("got `{status}`, and never what they did before the first fault")
-                }
-                // A second word may be a key that is not used again.
-                None if !name.is_empty() && !name.contains(' ') => "had no response".into(),
-                _ => return None,
+        sent.find_map(|(name, kind)| {
+            let is_strict = !has_assertions && !self.is_opaque;
+            let what = match kind.new_error().or(kind.late.usual_error().filter(|_| is_strict)) {
+                Some(error) => format!("got errors, such as `{}`", error.words),
+                None => kind.change(name).filter(|_| is_strict)?,
             };
             Some(format!("after the heal, the requests `{name} …` {what}"))
         })
     }
 
     fn add(&mut self, (request, response): &Exchange) {
-        let request = masked_bytes(request);
-        let names = BTreeSet::from([1, 2].map(|count| words(&request, count)));
-        if names.iter().any(|name| OPTIONAL.contains(&&*name.to_lowercase())) {
-            return;
-        }
-        let status = status(&masked_bytes(response));
+        let status = Status::of(response);
         self.is_opaque |= self.is_healed && status.is_none();
-        let is_error = PATTERNS.error.is_match(&PATTERNS.no_error.replace_all(response, b""));
-        for name in names {
-            if self.requests.len() == REQUESTS_MAX && !self.requests.contains_key(&name) {
+        for name in kinds(request) {
+            if self.kinds.len() == KINDS_MAX && !self.kinds.contains_key(&name) {
                 continue;
             }
-            let Request { early, late } = self.requests.entry(name).or_default();
-            let counts = if self.is_healed { late } else { early };
+            let Kind { early, late } = self.kinds.entry(name).or_default();
+            let Counts { requests, statuses } = if self.is_healed { late } else { early };
             if response.is_empty() {
-                counts.requests += 1;
-            } else if let Some(status) = &status {
-                counts.all += 1;
-                counts.successes += usize::from(!is_error);
-                if counts.statuses.len() < USUAL_MAX {
-                    counts.statuses.insert(status.clone());
-                }
+                *requests += 1;
+            } else if let Some(status) = status.clone().filter(|_| statuses.len() < STATUSES_MAX) {
+                *statuses.entry(status).or_default() += 1;
             }
         }
     }
 }
 
-/// Returns what a response says apart from its data. None if its protocol is not known.
-fn status(response: &[u8]) -> Option<String> {
-    if let Some(groups) = PATTERNS.sql.captures(response) {
-        let text = groups.iter().skip(1).flatten().next().map_or(&[][..], |it| it.as_bytes());
-        let zero = if text.ends_with(b" 0") { " 0" } else { "" };
-        return Some(words(text, WORDS) + zero);
+impl Kind {
+    /// Returns an error that has replaced a repeated success.
+    fn new_error(&self) -> Option<&Status> {
+        let (early, late) = (&self.early.statuses, &self.late.statuses);
+        early.iter().find(|(it, count)| !it.is_error && **count > 1 && !late.contains_key(it))?;
+        late.keys().find(|it| it.is_error && !early.contains_key(it))
     }
-    let mut lines = response.split(|byte| *byte == b'\n');
-    let first = lines.clone().next().filter(|line| is_text(line))?;
-    // The error of a pipeline of Redis may come later.
-    Some(words(lines.find(|line| line.starts_with(b"-")).unwrap_or(first), WORDS))
+
+    /// Says how the responses differ from the usual ones.
+    fn change(&self, name: &str) -> Option<String> {
+        let (early, late) = (&self.early.statuses, &self.late.statuses);
+        let is_usual =
+            (1..STATUSES_MAX).contains(&early.len()) && self.early.successes() >= 2 * early.len();
+        let Some(status) = late.keys().next() else {
+            // A second word may be a key that is not used again. A goodbye needs no response.
+            let is_goodbye = name.is_empty() || name.eq_ignore_ascii_case("quit");
+            return (is_usual || !name.contains(' ') && !is_goodbye)
+                .then(|| "had no response".into());
+        };
+        (is_usual && late.keys().all(|it| !early.contains_key(it))).then(|| {
+            format!("got `{}`, and never what they did before the first fault", status.words)
+        })
+    }
 }
 
-/// Returns the first words of a message. Those with a digit are values, and short ones occur by
-/// chance in binary data.
-fn words(message: &[u8], count: usize) -> String {
-    let message = &message[..message.len().min(128)];
-    let shortest = if is_text(message) { 2 } else { 4 };
-    let words = message.split(|byte| !byte.is_ascii_alphanumeric());
-    let words = words.filter(|it| it.len() >= shortest && it.iter().all(u8::is_ascii_alphabetic));
-    Vec::from_iter(words.take(count).map(String::from_utf8_lossy)).join(" ")
-}
+impl Counts {
+    fn successes(&self) -> usize {
+        self.statuses.iter().filter(|(it, _)| !it.is_error).map(|(_, count)| count).sum()
+    }
 
-fn is_text(message: &[u8]) -> bool {
-    message.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace())
+    fn usual_error(&self) -> Option<&Status> {
+        let fails = self.successes() * RESPONSES_PER_SUCCESS < self.statuses.values().sum();
+        self.statuses.keys().find(|it| fails && it.is_error)
+    }
 }
 
 #[cfg(test)]
@@ -210,13 +170,16 @@ mod tests {
             assert!(responses.rejection(1, false).unwrap().contains(expected), "{expected}");
             assert_eq!(responses.rejection(1, true), None);
         }
-        assert!(responses(&[updated; 2], &[denied]).rejection(1, true).is_some());
+        assert!(responses(&[updated; 2], &[unchanged, denied]).rejection(1, true).is_some());
+        assert!(responses(&[updated; 3], &[]).are_incomplete());
     }
 
     #[test]
     fn data_and_passing_errors_are_no_rejection() {
         for (early, late) in [
-            (&[":1\r\n"; 2][..], &["-LOADING\r\n", "", ":3\r\n"][..]),
+            (&[":1\r\n"; 2][..], &["-LOADING\r\n", ":3\r\n"][..]),
+            (&["HTTP/1.1 404 Not Found\r\n"; 2], &["HTTP/1.1 200 OK\r\n"]),
+            (&[], &["-BUSYGROUP Consumer Group name already exists\r\n"]),
             (&["anna\n", "bert\n"], &["carl\n"]),
             (&["T\0\0\0\x09anna"; 2], &["T\0\0\0\x09bert"]),
             (&[], &[r#"{"result":5,"error":null}"#]),
@@ -226,6 +189,7 @@ mod tests {
             assert!(responses.are_readable());
         }
         assert_eq!(responses(&[], &["-ERR\r\n"]).rejection(2, false), None);
+        assert!(!responses(&[], &["HTTP/1.1 100 Continue\r\n"]).are_readable());
         assert!(!responses(&[], &["+OK\r\n", "\x17\x03\x03\0\x20"]).are_readable());
     }
 }

@@ -76,7 +76,8 @@ impl Responses {
         });
         sent.find_map(|(name, kind)| {
             let is_strict = !has_assertions && !self.is_opaque;
-            let what = match kind.new_error().or(kind.late.usual_error().filter(|_| is_strict)) {
+            let usual_error = kind.late.usual_error().filter(|_| is_strict);
+            let what = match kind.new_error().or(usual_error) {
                 Some(error) => format!("got errors, such as `{}`", error.words),
                 None => kind.change(name).filter(|_| is_strict)?,
             };

@@ -6,13 +6,14 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 60
     env:
       BINARY: faultline-x86_64-linux
       STATIC_BINARY: target/x86_64-unknown-linux-gnu/dist/faultline
     steps:
       - uses: actions/checkout@v7
         with: { persist-credentials: false }
+      - run: bash .ci/run installed
       - run: cargo static
       - name: Smoke test
         # As root, for an empty root shows that the binary needs no other file.

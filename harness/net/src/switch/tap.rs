@@ -9,8 +9,6 @@ use rustix::net::{AddressFamily, RecvFlags, SocketFlags, SocketType, eth, recv, 
 
 use super::cabling::is_private;
 
-/// How much of a packet, and about how much of a response, is read.
-const HEAD_BYTES: usize = 1_024;
 /// The most packets that a sample takes from one namespace.
 const PACKETS_MAX: usize = 1_000;
 const PENDING_MAX: usize = 10_000;
@@ -34,6 +32,10 @@ pub struct Tap {
 }
 
 impl Tap {
+    /// A request and a response are read until they have these lengths.
+    pub const REQUEST_BYTES: usize = 1_024;
+    pub const RESPONSE_BYTES: usize = 32 * 1_024;
+
     /// Adds the network namespace of the calling thread, unless it is that of the machine.
     pub fn listen(&mut self) -> io::Result<()> {
         if is_private()? {
@@ -53,10 +55,12 @@ impl Tap {
     /// call. Does not wait.
     pub fn sample(&mut self) -> Vec<Exchange> {
         let (sockets, mut exchanges) = (std::mem::take(&mut self.sockets), Vec::new());
-        let mut packet = [0; HEAD_BYTES];
+        let mut packet = vec![0; 2 * Self::RESPONSE_BYTES];
         for socket in &sockets {
             for _ in 0..PACKETS_MAX {
-                let Ok((length, _)) = recv(socket, &mut packet, RecvFlags::DONTWAIT) else { break };
+                let Ok((length, _)) = recv(socket, &mut packet[..], RecvFlags::DONTWAIT) else {
+                    break;
+                };
                 exchanges.extend(self.read(&packet[..length]).map(|it| (it, Vec::new())));
             }
         }
@@ -90,12 +94,13 @@ impl Tap {
             let Entry::Vacant(entry) = self.pending.entry((from, to, acknowledged)) else {
                 return None;
             };
-            entry.insert(((data.into(), Vec::new()), true));
-            return Some(data.into());
+            let request = &data[..data.len().min(Self::REQUEST_BYTES)];
+            entry.insert(((request.into(), Vec::new()), true));
+            return Some(request.into());
         }
         let mut earlier = self.pending.range_mut((to, from, 0)..=(to, from, sequence));
         let ((_, _, start), ((_, response), has_grown)) = earlier.next_back()?;
-        if (sequence - start) as usize == response.len() && response.len() < HEAD_BYTES / 2 {
+        if (sequence - start) as usize == response.len() && response.len() < Self::RESPONSE_BYTES {
             response.extend(data);
             *has_grown = true;
         }

@@ -4,17 +4,22 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use faultline_base::sanitize::secrets::masked_bytes;
+use faultline_net::{Exchange, Tap};
 use regex::bytes::Regex;
 
 /// The words of a status. Later ones are more often data.
 const WORDS: usize = 6;
+/// The bytes in which a word for an error is not taken for data.
+const START: usize = 1_024;
 /// Clients try to create things or to use new features on each start, and ignore these errors.
 const HARMLESS: [&str; 3] = ["already exists", "BUSYGROUP", "unknown subcommand"];
 
 struct Patterns {
     /// A message of PostgreSQL or MySQL, whose group is its error or its count of rows.
     sql: Regex,
-    /// An error of those, of HTTP or of Redis, or a word for one.
+    /// An error of those, of HTTP or of Redis.
+    code: Regex,
+    /// A word for an error.
     error: Regex,
     /// A field that says that there is none.
     no_error: Regex,
@@ -28,7 +33,8 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
     let codes = r"S(ERROR|FATAL)\x00|^..\x00[\x01-\x09]\xff|(?m:^HTTP/\S+ [345]|^-[A-Z]{3})";
     Patterns {
         sql: compile(&format!(r"{postgres}|{mysql}|^\w\x00\x00")),
-        error: compile(&format!(r"{codes}|(\b|_){words}\b")),
+        code: compile(codes),
+        error: compile(&format!(r"(\b|_){words}\b")),
         no_error: compile(&format!(r#"{words}"?: ?(null|false|0\b|""|\[\])"#)),
     }
 });
@@ -41,8 +47,13 @@ pub(super) struct Status {
 }
 
 impl Status {
-    /// None if the protocol is not known, or the response is only an interim one.
-    pub(super) fn of(response: &[u8]) -> Option<Self> {
+    /// None if the protocol is not known, or an error may follow what was read.
+    pub(super) fn of((request, response): &Exchange) -> Option<Self> {
+        let is_pipeline = || request.windows(3).any(|it| it == b"\r\n*");
+        let is_cut = request.len() >= Tap::REQUEST_BYTES || response.len() >= Tap::RESPONSE_BYTES;
+        if is_cut && request.starts_with(b"*") && is_pipeline() {
+            return None;
+        }
         let response = masked_bytes(response);
         let words = if let Some(groups) = PATTERNS.sql.captures(&response) {
             let text = groups.iter().skip(1).flatten().next().map_or(&[][..], |it| it.as_bytes());
@@ -54,16 +65,25 @@ impl Status {
             // The error of a pipeline of Redis may come later.
             words(lines.find(|line| line.starts_with(b"-")).unwrap_or(first), WORDS)
         };
-        let is_error = PATTERNS.error.is_match(&PATTERNS.no_error.replace_all(&response, b""))
+        let start = PATTERNS.no_error.replace_all(&response[..response.len().min(START)], b"");
+        let is_error = (PATTERNS.code.is_match(&response) || PATTERNS.error.is_match(&start))
             && !HARMLESS.iter().any(|it| words.contains(it));
         Some(Self { is_error, words })
+    }
+
+    pub(super) fn has_no_rows(&self) -> bool {
+        self.words.ends_with(" 0")
     }
 }
 
 /// Returns the kinds of a request: its first word, and its first two.
 pub(super) fn kinds(request: &[u8]) -> BTreeSet<String> {
-    // The execution of a prepared statement of PostgreSQL has only data.
-    let request = masked_bytes(if request.starts_with(b"B\0\0") { b"Bind" } else { request });
+    // The length in a message of PostgreSQL may look like a letter, and a Bind has only data.
+    let request = masked_bytes(match request {
+        [b'B', 0, 0, ..] => b"Bind",
+        [b'P' | b'Q', 0, 0, _, _, text @ ..] => text,
+        _ => request,
+    });
     [1, 2].map(|count| words(&request, count)).into()
 }
 

@@ -85,8 +85,8 @@ impl Responses {
         })
     }
 
-    fn add(&mut self, (request, response): &Exchange) {
-        let status = Status::of(response);
+    fn add(&mut self, exchange @ (request, response): &Exchange) {
+        let status = Status::of(exchange);
         self.is_opaque |= self.is_healed && status.is_none();
         for name in kinds(request) {
             if self.kinds.len() == KINDS_MAX && !self.kinds.contains_key(&name) {
@@ -104,11 +104,11 @@ impl Responses {
 }
 
 impl Kind {
-    /// Returns an error that has replaced a repeated success.
+    /// Returns an error, or an update of no rows, that has replaced a repeated success.
     fn new_error(&self) -> Option<&Status> {
         let (early, late) = (&self.early.statuses, &self.late.statuses);
         early.iter().find(|(it, count)| !it.is_error && **count > 1 && !late.contains_key(it))?;
-        late.keys().find(|it| it.is_error && !early.contains_key(it))
+        late.keys().find(|it| (it.is_error || it.has_no_rows()) && !early.contains_key(it))
     }
 
     /// Says how the responses differ from the usual ones.
@@ -158,12 +158,13 @@ mod tests {
     fn request_is_rejected_by_errors_a_new_status_or_no_response() {
         let (updated, unchanged) = ("C\0\0\0\x0dUPDATE 1\0", "C\0\0\0\x0dUPDATE 0\0");
         let denied = "E\0\0\0QSERROR\0C25006\0Mcannot execute\0";
+        let pipeline = "$-1\r\n".repeat(500) + "-OOM command\r\n";
         for (early, late, expected) in [
             (&[":1\r\n"][..], &["$1\r\na\r\n-READONLY You\r\n"][..], "such as `READONLY You`"),
+            (&[], &[&pipeline], "such as `OOM command`"),
             (&[], &[denied], "such as `cannot execute`"),
             (&[], &["HTTP/1.1 503 Busy\r\n"], "such as `HTTP Busy`"),
             (&[], &["HTTP/1.1 200 OK\r\n\r\n{\"errors\":[1],\"failed\":0}"], "got errors"),
-            (&[updated; 2], &[unchanged], "got `UPDATE 0`"),
             (&["yes 1\n", "yes 2\n"], &["no\n"], "got `no`"),
             (&[], &[""], "had no response"),
         ] {
@@ -171,7 +172,12 @@ mod tests {
             assert!(responses.rejection(1, false).unwrap().contains(expected), "{expected}");
             assert_eq!(responses.rejection(1, true), None);
         }
-        assert!(responses(&[updated; 2], &[unchanged, denied]).rejection(1, true).is_some());
+        for new in [unchanged, denied] {
+            let rows = "T\0\0\0\x09";
+            assert!(
+                responses(&[updated, updated, rows], &[rows, new]).rejection(1, true).is_some()
+            );
+        }
         assert!(responses(&[updated; 3], &[]).are_incomplete());
     }
 

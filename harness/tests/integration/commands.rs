@@ -239,6 +239,49 @@ fn responses_show_the_errors_that_a_driver_discards() {
     run_on_redis("", "redis-cli -s socket incr >/dev/null", 3, &["cannot read the responses"]);
 }
 
+/// Runs a driver against a server without files that gives one `response` to all requests. Its
+/// `assertions` have that in `$got`, which is empty without a connection.
+fn run_on_stub(response: &str, assertions: &str, code: i32, expected: &[&str]) {
+    let driver = format!(
+        r#"got=$(bash -c 'exec 3<>/dev/tcp/127.0.0.1/7000 && echo put >&3 && head -1 <&3' || true)
+           sometimes() {{ always "$@" | sed s/always/sometimes/; }}
+           {{ {assertions}; }} >>$ANTITHESIS_SDK_LOCAL_OUTPUT"#
+    );
+    let place = template(&[("parallel_driver_a", &driver)]);
+    let server = format!(
+        "import socket\nserver = socket.create_server(('', 7000))\nwhile True:\n    \
+         with server.accept()[0] as peer: peer.recv(99) and peer.send(b'{response}\\n')"
+    );
+    place.file("server.py", &server);
+    let system =
+        SYSTEM.replace("sleep, arguments: ['999']", "python3, arguments: ['{{ here }}/server.py']");
+    place.file("system.yaml", &system.replace("exec: ['true']", "tcp: { port: 7000 }"));
+    let limit = if code == 0 { "" } else { "expect: { recovers_within: 2s }" };
+    place.run(&(workload("").replace("2s", "1s") + limit), code, expected);
+}
+
+#[test]
+fn rejection_from_the_start_is_unknown_whatever_its_words() {
+    if installed("python3") && installed("bash") && can_lose_power() {
+        run_on_stub("ok", "test $got", 0, &[]);
+        run_on_stub("nope", "test $got", 3, &["such as `nope` that may be rejections"]);
+    }
+}
+
+#[test]
+fn only_a_sometimes_that_needs_the_cluster_replaces_readable_responses() {
+    if !installed("python3") || !installed("bash") || !can_lose_power() {
+        return;
+    }
+    let vacuous = "test -z $got || { always kept true; sometimes connected true; }";
+    run_on_stub("ERROR", vacuous, 3, &["got errors, such as `ERROR`"]);
+    run_on_stub(r"\x01", vacuous, 3, &["cannot read the responses"]);
+    let goals = "sometimes connected $(test $got && echo true || echo false)
+                 sometimes wrote $(test \"${got#?}\" = 1 && echo true || echo false)";
+    run_on_stub(r"\x010", goals, 3, &["cannot read the responses"]);
+    run_on_stub(r"\x011", goals, 0, &[]);
+}
+
 #[test]
 fn shortened_output_has_no_part_of_a_secret() {
     let place = template(&[("first_a", "printf %s%1990s $KEY .; exit 1"), ("anytime_a", "true")]);

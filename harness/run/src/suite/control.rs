@@ -46,33 +46,49 @@ impl SuiteRunner {
         copy.as_ref().zip(changed).map_or(Ok(()), |(copy, files)| copy.corrupt(files))?;
         let controls = self.control_drivers()?;
         drop(copy);
-        let failing = Vec::from_iter(self.drivers().filter(|name| always_failed(&controls, name)));
-        let are_blind = failing.is_empty();
-        if !are_blind && !self.has_assertions() && !self.responses().are_readable() {
-            self.ensure_embedded(&failing, changed.map(|_| data))?;
+        let are_blind = !self.drivers().any(|name| always_failed(&controls, name));
+        if changed.is_some() && are_blind && self.writes_are_checked(data)? {
+            return Ok(());
         }
-        if !(changed.is_some() && are_blind && self.writes_are_checked(data)?) {
-            for control in controls {
-                self.recorder.record(Line::nemesis(CONTROL, json!(control)));
-            }
+        let unreadable = self.responses().unreadable();
+        if let Some(why) = unreadable.filter(|_| !self.has_reached_goals(&controls)) {
+            ensure!(!self.needs_server(&controls, changed.map(|_| data))?, why);
+        }
+        for control in controls {
+            self.recorder.record(Line::nemesis(CONTROL, json!(control)));
         }
         Ok(())
     }
 
-    /// Fails if drivers have a server, because their exit code may only say that they reached it.
-    /// `corrupted` is the data that their controls got.
-    fn ensure_embedded(&self, drivers: &[&String], corrupted: Option<&Data>) -> anyhow::Result<()> {
-        let has_worked = |it: &Execution| it.end == End::Ok && drivers.contains(&&it.command);
-        if !self.journal().executions.iter().any(has_worked) {
-            return Ok(()); // Their errors say more.
+    /// Whether the drivers did more than their controls, and only with the nodes. That may show no
+    /// more than that they reached a server. `corrupted` is the data that the controls got.
+    fn needs_server(
+        &self,
+        controls: &[Execution],
+        corrupted: Option<&Data>,
+    ) -> anyhow::Result<bool> {
+        let signs = &self.signs(&self.journal().executions) - &self.signs(controls);
+        if signs.is_empty() {
+            return Ok(false); // The check says more.
         }
-        if let Some(data) = corrupted {
-            let _intact = data.cover()?;
-            if self.control_drivers()?.iter().any(has_worked) {
-                return Ok(());
+        let Some(data) = corrupted else { return Ok(true) };
+        let _intact = data.cover()?;
+        Ok(self.signs(&self.control_drivers()?).is_disjoint(&signs))
+    }
+
+    /// Returns the drivers and the assertions that the check would take for signs of work.
+    fn signs(&self, executions: &[Execution]) -> BTreeSet<String> {
+        let mut signs = BTreeSet::new();
+        for it in executions.iter().filter(|it| ["driver", "anytime", CONTROL].contains(&&*it.f)) {
+            signs.extend(&it.reached);
+            if self.drivers().any(|name| *name == it.command) {
+                let has_assertions = !it.held.is_empty() || !it.reached.is_empty();
+                let was_killed = matches!(it.end, End::Killed | End::TimedOut);
+                let has_worked = it.end == End::Ok || was_killed && has_assertions;
+                signs.extend(it.held.iter().chain(has_worked.then_some(&it.command)));
             }
         }
-        bail!("Faultline cannot read the responses of their server")
+        signs.into_iter().cloned().collect()
     }
 
     /// Whether the drivers write files in an intact copy whose corruption the final commands

@@ -1,5 +1,6 @@
 //! Collects the evidence of work after the heal, and lets the drivers go on until it suffices.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -7,12 +8,9 @@ use checker::properties::commands::{Execution, missing_work};
 use tokio::time::{Instant, sleep};
 
 use super::connections::Connections;
-use super::responses::Responses;
+use super::responses::{REPEATED, Responses};
 use super::writes::Writes;
 use super::{PAUSE, SuiteRunner};
-
-/// A request that drivers did not repeat in their time may be named after random data.
-const REPEATED: usize = 2;
 
 impl SuiteRunner {
     /// Lets the drivers go on until they have shown work, or have had `patience` and a full
@@ -26,18 +24,15 @@ impl SuiteRunner {
         let mut had_enough = false;
         while self.awaits_drivers() {
             self.sample_responses();
-            let lacks_responses = self.responses().are_incomplete();
-            let has_enough = !(lacks_responses || self.lacks_work() || self.is_refused())
-                && self.missing_effect(1).is_none();
+            let has_enough = self.has_evidence();
             // Twice, because a response counts when it has stopped growing.
             if std::mem::replace(&mut had_enough, has_enough) && has_enough {
                 // A rare request that failed later would have no time to succeed.
                 return self.responses().close();
             }
-            if deadline.has_passed() && self.has_tried_all()
-                || began.elapsed() >= patience.max(2 * self.timeout)
-                || self.drivers.kill.is_cancelled()
-            {
+            let had_their_time = deadline.has_passed() && self.has_tried_all();
+            let is_overdue = began.elapsed() >= patience.max(2 * self.timeout);
+            if had_their_time || is_overdue || self.drivers.kill.is_cancelled() {
                 return;
             }
             sleep(PAUSE).await;
@@ -68,6 +63,12 @@ impl SuiteRunner {
 
     fn sample_responses(&self) {
         self.responses().sample(|| self.recorder.first_fault().is_some());
+    }
+
+    fn has_evidence(&self) -> bool {
+        let lacks_responses = self.responses().are_incomplete();
+        let is_idle = lacks_responses || self.lacks_work() || self.is_refused();
+        !is_idle && self.missing_effect(1).is_none()
     }
 
     pub(super) fn lacks_work(&self) -> bool {
@@ -107,8 +108,7 @@ impl SuiteRunner {
     /// if they were sent so many `times`.
     fn missing_effect(&self, times: usize) -> Option<String> {
         let writes = self.writes.as_ref()?;
-        let has_assertions = self.has_assertions();
-        let rejection = self.responses().rejection(times, has_assertions);
+        let rejection = self.responses().rejection(times);
         rejection.or_else(|| writes.missing(self.has_server()))
     }
 
@@ -118,12 +118,21 @@ impl SuiteRunner {
         self.suite.commands.iter().filter(move |it| it.prefix.f() == f).map(|it| &it.name)
     }
 
-    /// Whether a driver has satisfied an assertion since the heal.
-    pub(super) fn has_assertions(&self) -> bool {
+    /// Whether the drivers have reached the assertions that define their work: a required one, or
+    /// each Sometimes that is false without a cluster. An Always holds over zero writes too.
+    pub(super) fn has_reached_goals(&self, controls: &[Execution]) -> bool {
         let (healed, journal) = (self.healed.get().map_or(0, |it| it.0), self.journal());
-        let late = journal.executions.iter().rev().take_while(|it| it.ended >= healed);
-        let mut late = late.filter(|it| self.drivers().any(|name| *name == it.command));
-        late.any(|it| !it.held.is_empty() || !it.reached.is_empty())
+        let is_driver = |it: &&Execution| self.drivers().any(|name| *name == it.command);
+        let vacuous = BTreeSet::from_iter(controls.iter().flat_map(|it| &it.reached));
+        let late = journal.executions.iter().filter(is_driver);
+        let late = late.filter(|it| it.began >= healed || self.outline.is_singleton);
+        let reached = &BTreeSet::from_iter(late.flat_map(|it| &it.reached)) - &vacuous;
+        let missed = controls.iter().filter(is_driver).flat_map(|it| &it.missed);
+        let goals = &BTreeSet::from_iter(missed) - &vacuous;
+        // An SDK reports only the first success of a process, which may be before the faults.
+        let has_goals = !goals.is_empty() && !self.outline.is_singleton;
+        has_goals && goals.is_subset(&reached)
+            || self.outline.required.iter().any(|it| reached.contains(it))
     }
 
     pub(super) fn listen(&self, is_healed: bool) {

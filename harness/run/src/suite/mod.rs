@@ -1,5 +1,6 @@
 //! Runs the user's own tests in place of clients (`docs/own-tests.md`).
 
+mod acknowledgement;
 mod connections;
 mod control;
 mod drivers;

@@ -241,7 +241,7 @@ fn responses_show_the_errors_that_a_driver_discards() {
 
 /// Runs a driver against a server without files that gives one `response` to all requests. Its
 /// `assertions` have that in `$got`, which is empty without a connection.
-fn run_on_stub(response: &str, assertions: &str, code: i32, expected: &[&str]) {
+fn run_on_stub(response: &str, (assertions, require): (&str, &str), code: i32, expected: &[&str]) {
     let driver = format!(
         r#"got=$(bash -c 'exec 3<>/dev/tcp/127.0.0.1/7000 && echo put >&3 && head -1 <&3' || true)
            sometimes() {{ always "$@" | sed s/always/sometimes/; }}
@@ -257,29 +257,29 @@ fn run_on_stub(response: &str, assertions: &str, code: i32, expected: &[&str]) {
         SYSTEM.replace("sleep, arguments: ['999']", "python3, arguments: ['{{ here }}/server.py']");
     place.file("system.yaml", &system.replace("exec: ['true']", "tcp: { port: 7000 }"));
     let limit = if code == 0 { "" } else { "expect: { recovers_within: 2s }" };
-    place.run(&(workload("").replace("2s", "1s") + limit), code, expected);
+    let workload = workload("").replace("commands", &format!("commands, require: [{require}]"));
+    place.run(&(workload.replace("2s", "1s") + limit), code, expected);
 }
 
 #[test]
 fn rejection_from_the_start_is_unknown_whatever_its_words() {
     if installed("python3") && installed("bash") && can_lose_power() {
-        run_on_stub("ok", "test $got", 0, &[]);
-        run_on_stub("nope", "test $got", 3, &["such as `nope` that may be rejections"]);
+        run_on_stub("ok", ("test $got", ""), 0, &[]);
+        run_on_stub("nope", ("test $got", ""), 3, &["got `nope`, which may be a rejection"]);
     }
 }
 
 #[test]
-fn only_a_sometimes_that_needs_the_cluster_replaces_readable_responses() {
+fn only_a_required_sometimes_replaces_readable_responses() {
     if !installed("python3") || !installed("bash") || !can_lose_power() {
         return;
     }
-    let vacuous = "test -z $got || { always kept true; sometimes connected true; }";
-    run_on_stub("ERROR", vacuous, 3, &["got errors, such as `ERROR`"]);
-    run_on_stub(r"\x01", vacuous, 3, &["cannot read the responses"]);
-    let goals = "sometimes connected $(test $got && echo true || echo false)
-                 sometimes wrote $(test \"${got#?}\" = 1 && echo true || echo false)";
-    run_on_stub(r"\x010", goals, 3, &["cannot read the responses"]);
-    run_on_stub(r"\x011", goals, 0, &[]);
+    let vacuous = "test -z $got || always kept true";
+    run_on_stub("ERROR", (vacuous, "kept"), 3, &["got errors, such as `ERROR`"]);
+    run_on_stub(r"\x01", (vacuous, "kept"), 3, &["cannot read the responses"]);
+    let goal = "sometimes ran true; test -z $got || sometimes wrote true";
+    run_on_stub(r"\x01", (goal, "ran"), 3, &["`require` what shows a write: `wrote`"]);
+    run_on_stub(r"\x01", (goal, "ran, wrote"), 0, &[]);
 }
 
 #[test]

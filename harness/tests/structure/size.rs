@@ -19,7 +19,7 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/netns", 300),
     ("harness/os", 5_500),
     ("harness/results", 7_100),
-    ("harness/run", 15_900),
+    ("harness/run", 16_300),
     ("harness/search", 9_300),
     ("harness/seccomp", 500),
     ("harness/spec", 13_200),
@@ -28,7 +28,7 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("node", 11_000),
 ];
 /// Words in all Markdown files but the generated one, as `wc -w` counts them.
-const WORDS_MAX: usize = 58_500;
+const WORDS_MAX: usize = 58_700;
 
 #[test]
 fn no_crate_has_more_lines_than_its_ceiling() {

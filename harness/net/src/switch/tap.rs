@@ -1,6 +1,5 @@
 //! Samples the requests and responses on the TCP connections of network namespaces.
 
-use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::os::fd::OwnedFd;
@@ -27,8 +26,17 @@ pub struct Tap {
     /// The ports to which connections were opened.
     servers: BTreeSet<u16>,
     /// By the ports of client and server, and the sequence number at which the response begins. So
-    /// a packet that is seen twice counts once. True if the exchange has grown in this sample.
-    pending: BTreeMap<(u16, u16, u32), (Exchange, bool)>,
+    /// a packet that is seen twice counts once.
+    pending: BTreeMap<(u16, u16, u32), Pending>,
+}
+
+#[derive(Debug)]
+struct Pending {
+    exchange: Exchange,
+    /// The sequence number at which the request begins.
+    start: u32,
+    /// Whether it is new, or its response has grown in this sample.
+    has_grown: bool,
 }
 
 impl Tap {
@@ -66,10 +74,10 @@ impl Tap {
         }
         self.sockets = sockets;
         let is_full = self.pending.len() > PENDING_MAX;
-        let done = self.pending.extract_if(.., |_, ((_, response), has_grown)| {
-            !std::mem::take(has_grown) && (is_full || !response.is_empty())
+        let done = self.pending.extract_if(.., |_, it| {
+            !std::mem::take(&mut it.has_grown) && (is_full || !it.exchange.1.is_empty())
         });
-        exchanges.extend(done.map(|(_, (exchange, _))| exchange));
+        exchanges.extend(done.map(|(_, it)| it.exchange));
         exchanges
     }
 
@@ -91,19 +99,23 @@ impl Tap {
         }
         let data = tcp.get(4 * usize::from(header[12] >> 4)..).filter(|it| !it.is_empty())?;
         if self.servers.contains(&to) {
-            let Entry::Vacant(entry) = self.pending.entry((from, to, acknowledged)) else {
-                return None;
-            };
-            let request = &data[..data.len().min(Self::REQUEST_BYTES)];
-            entry.insert(((request.into(), Vec::new()), true));
-            return Some(request.into());
+            let new = Pending { exchange: Exchange::default(), start: sequence, has_grown: true };
+            let Pending { exchange: (request, _), start, .. } =
+                self.pending.entry((from, to, acknowledged)).or_insert(new);
+            let is_new = request.is_empty();
+            append(request, sequence.wrapping_sub(*start), data, Self::REQUEST_BYTES);
+            return is_new.then(|| request.clone());
         }
         let mut earlier = self.pending.range_mut((to, from, 0)..=(to, from, sequence));
-        let ((_, _, start), ((_, response), has_grown)) = earlier.next_back()?;
-        if (sequence - start) as usize == response.len() && response.len() < Self::RESPONSE_BYTES {
-            response.extend(data);
-            *has_grown = true;
-        }
+        let ((_, _, start), it) = earlier.next_back()?;
+        it.has_grown |= append(&mut it.exchange.1, sequence - start, data, Self::RESPONSE_BYTES);
         None
     }
+}
+
+/// Adds the data at an offset to a message, if it follows directly. Returns whether that has grown.
+fn append(message: &mut Vec<u8>, offset: u32, data: &[u8], limit: usize) -> bool {
+    let room = if offset as usize == message.len() { limit - message.len() } else { 0 };
+    message.extend(&data[..data.len().min(room)]);
+    room > 0
 }

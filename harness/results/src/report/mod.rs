@@ -254,6 +254,10 @@ fn culprit(judgement: &Judgement) -> &'static str {
                 false => "fail",
             }
         }
+        // A faster host would not help a suite that did no work.
+        Verdict::Unknown if has(host::NAME) && has(properties::commands::NAME) => {
+            "unknown: the host was too slow, and the check `commands` is unknown too"
+        }
         Verdict::Unknown if has(host::NAME) => match is_late_on_slow_host(judgement) {
             true => "unknown: the host was too slow to check timing",
             false => "unknown: the host was too slow",
@@ -449,6 +453,7 @@ mod tests {
         assert_eq!(died, "fail: the system was unavailable (a node exited or did not restart)");
         let slow = told(Verdict::Unknown, &["operations", "host"]);
         assert_eq!(slow, "unknown: the host was too slow");
+        assert!(told(Verdict::Unknown, &["commands", "host"]).contains("`commands` is unknown"));
         assert_eq!(told(Verdict::Unknown, &["operations"]), "unknown");
         assert_eq!(told(Verdict::Invalid, &["progress"]), "fail: the system was unavailable");
     }

@@ -6,76 +6,105 @@ use std::sync::LazyLock;
 use regex::bytes::Regex;
 
 const SUCCESS: &str = "(ok|okay|true|yes|done|ack|pong|queued|stored|saved|created|updated|\
-                       inserted|deleted|accepted|committed|success|succeeded|value)";
+                       inserted|deleted|accepted|committed|success|succeeded|healthy)";
 
 struct Patterns {
     /// A word for success that begins the text, or is the value or a true field in JSON.
     success: Regex,
-    /// Such a word with a negative value.
+    /// A word that decides on success, with a negative value.
     negation: Regex,
+    /// A field in JSON that may hold a rejection. The group is its value.
+    status: Regex,
+    /// The values of such a field that hold none.
+    good_status: Regex,
     /// The key of a field in JSON.
     key: Regex,
     word: Regex,
-    /// A number that may be an error code.
+    /// A value that may be an error code.
     code: Regex,
-    /// A field in JSON that may hold a rejection.
-    status: Regex,
 }
 
 static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
     let compile = |it: &str| Regex::new(&format!("(?i-u){it}")).expect("it is well-formed");
+    let success = format!(r#"^[+"]?{SUCCESS}\b|: ?"{SUCCESS}"|"{SUCCESS}": ?true"#);
+    let of_numbers = r#"\w*(?:code|status|state|err)\w*": ?"#;
+    let of_text = r#"(?:result|outcome|reason|message|msg|detail)": ?""#;
     Patterns {
-        success: compile(&format!(r#"^[+"]?{SUCCESS}\b|: ?"{SUCCESS}"|"{SUCCESS}": ?true"#)),
-        negation: compile(&format!(r"\b{SUCCESS}\W*(false|no|none|nil|null)\b|\bok\W*0\b")),
+        success: compile(&format!(r"{success}|^value \S+( \d+)*$")),
+        negation: compile(r"\b(ok|success)\W*(false|no|0)\b"),
+        status: compile(&format!(r#""(?:{of_numbers}"?|{of_text})([^",}}]*)"#)),
+        good_status: compile(&format!(r"^({SUCCESS}|0|2\d\d|null|false|[\[{{].*|)$")),
         key: compile(r#""[^"]*":"#),
-        word: compile(r"(^|[^\w-])[a-z_-]{2,}([^\w-]|$)"),
-        code: compile(r"^\W*(-\d|E\d+\b[^-]|[45]\d\d\W*$|0\W*$)|^E\d+$"),
-        status: compile(r#""(status|result|outcome|reason|message|msg)": ?""#),
+        word: compile(r"(^|[^a-z\d-])[a-z-]{2,}([^a-z\d-]|$)"),
+        code: compile(r"^\W*(-\d.*|e(rr\w*)?\d+)\W*$|^\W?([45]\d\d|0)$"),
     }
 });
 
 /// Whether a line reports a success, or has only values with digits.
 pub(super) fn is_success(line: &[u8]) -> bool {
     let values = PATTERNS.key.replace_all(line, b"");
-    let is_data =
-        has_digit(&values) && !PATTERNS.word.is_match(&values) && !PATTERNS.code.is_match(&values);
-    (PATTERNS.success.is_match(line) || is_data) && !PATTERNS.negation.is_match(line)
+    let is_data = is_numeric(&values) && !PATTERNS.word.is_match(&values);
+    (PATTERNS.success.is_match(line) || is_data) && !has_rejection(line)
 }
 
 /// The same for the body of a response with HTTP status 200, which may also be empty or a document.
-pub(super) fn is_successful_body(body: &[u8]) -> bool {
+/// That of a read can have any data.
+pub(super) fn is_successful_body(body: &[u8], is_read: bool) -> bool {
     let values = PATTERNS.key.replace_all(body, b"");
-    let is_document = matches!(body.first(), Some(b'{' | b'[' | b'<'))
-        && has_digit(&values)
-        && !PATTERNS.code.is_match(&values)
-        && !PATTERNS.status.is_match(body)
-        && !PATTERNS.negation.is_match(body);
-    is_document || matches!(body, b"" | b"{}" | b"null") || is_success(body)
+    let is_json = matches!(body.first(), Some(b'{' | b'['));
+    let is_data = match is_read {
+        true => is_json || body.first().is_some_and(|it| *it == b'<' || it.is_ascii_control()),
+        false => is_json && is_numeric(&values) && !values.windows(5).any(|it| it == b"false"),
+    };
+    is_data && !has_rejection(body) || matches!(body, b"" | b"{}" | b"null") || is_success(body)
 }
 
-fn has_digit(text: &[u8]) -> bool {
-    text.iter().any(u8::is_ascii_digit)
+fn is_numeric(values: &[u8]) -> bool {
+    values.iter().any(u8::is_ascii_digit) && !PATTERNS.code.is_match(values)
+}
+
+fn has_rejection(text: &[u8]) -> bool {
+    let mut statuses = PATTERNS.status.captures_iter(text);
+    PATTERNS.negation.is_match(text) || statuses.any(|it| !PATTERNS.good_status.is_match(&it[1]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    /// Says whether each line of a text is a success as a line, after a write and after a read.
+    fn check(lines: &str, expected: [bool; 3]) {
+        for line in lines.lines().map(str::trim) {
+            let bytes = line.as_bytes();
+            let [write, read] = [false, true].map(|it| is_successful_body(bytes, it));
+            assert_eq!([is_success(bytes), write, read], expected, "{line}");
+        }
+    }
+
     #[test]
-    fn only_known_words_and_data_are_a_success() {
-        let json = [r#"{"ok":true,"id":1}"#, r#"{"status": "OK"}"#, r#"{"sum":1000}"#];
-        for line in
-            ["+OK", "STORED", "VALUE a", "17", "v17", "[0,2]", "abcd-17ef"].iter().chain(&json)
-        {
-            assert!(is_success(line.as_bytes()) && is_successful_body(line.as_bytes()), "{line}");
-        }
-        let json = [r#"{"ok":false,"id":1}"#, r#"{"status":"nope","id":1}"#, r#"{"code":-1}"#];
-        let text = ["nope", "nope 17", "NOT_STORED", "not ok", "ok=no", "-1", "0", "503", "E17"];
-        for line in text.iter().chain(&json) {
-            assert!(!is_success(line.as_bytes()) && !is_successful_body(line.as_bytes()), "{line}");
-        }
-        for body in ["", "{}", r#"{"id":1,"name":"anna"}"#] {
-            assert!(!is_success(body.as_bytes()) && is_successful_body(body.as_bytes()), "{body}");
-        }
+    fn known_words_and_data_are_a_success() {
+        check("+OK\nSTORED\nVALUE a 0 5\n17\nv17\n[0,2]\nabcd-17ef", [true; 3]);
+        let json = r#"{"ok":true,"value":null}
+            {"status": "OK", "code": 200, "error": null}
+            {"balance":500}"#;
+        check(json, [true; 3]);
+    }
+
+    #[test]
+    fn other_text_may_be_a_rejection() {
+        check("nope\nnope 17\nNOT_LEADER_2\nnot ok\nok=no\nvalue too large", [false; 3]);
+        check("-1\n0\n:0\n503\nE17\nERR42", [false; 3]);
+        let json = r#"{"ok":false,"id":1}
+            {"success":0,"id":1}
+            {"status":"rejected","was":"queued"}
+            {"id":7,"errorCode":-1}
+            {"code":503,"retry":1}"#;
+        check(json, [false; 3]);
+    }
+
+    #[test]
+    fn status_of_http_is_trusted_for_documents() {
+        check("\n{}\n{\"id\":1,\"name\":\"anna\"}", [false, true, true]);
+        check("[]\n<h1>Hello</h1>\n{\"id\":1,\"applied\":false}", [false, false, true]);
     }
 }

@@ -22,6 +22,8 @@ use super::writes::Writes;
 const SLACK: Duration = Duration::from_secs(3);
 /// How often a driver may write nothing in its control.
 const TRIES: usize = 3;
+/// The most assertions that a message suggests.
+const NAMED_MAX: usize = 4;
 
 impl SuiteRunner {
     /// Runs the controls, unless they cannot change the verdict.
@@ -50,9 +52,14 @@ impl SuiteRunner {
         if changed.is_some() && are_blind && self.writes_are_checked(data)? {
             return Ok(());
         }
-        let unreadable = self.responses().unreadable();
-        if let Some(why) = unreadable.filter(|_| !self.has_reached_goals(&controls)) {
-            ensure!(!self.needs_server(&controls, changed.map(|_| data))?, why);
+        let doubt = self.responses().doubt();
+        if let Some(why) = doubt.filter(|_| !self.has_reached_goals(&controls))
+            && self.needs_server(&controls, changed.map(|_| data))?
+        {
+            self.doubt(&format!(
+                "nothing shows that drivers work ({why}): {}",
+                self.advice(&controls)
+            ));
         }
         for control in controls {
             self.recorder.record(Line::nemesis(CONTROL, json!(control)));
@@ -73,7 +80,26 @@ impl SuiteRunner {
         }
         let Some(data) = corrupted else { return Ok(true) };
         let _intact = data.cover()?;
-        Ok(self.signs(&self.control_drivers()?).is_disjoint(&signs))
+        // A sign alone may be random, and a file alone a log.
+        let before = data.list();
+        for _ in 0..TRIES {
+            let has_sign = !self.signs(&self.control_drivers()?).is_disjoint(&signs);
+            if !has_sign || !data.changed_since(&before).is_empty() {
+                return Ok(!has_sign);
+            }
+        }
+        Ok(true)
+    }
+
+    fn advice(&self, controls: &[Execution]) -> String {
+        let reached = self.reached_since_heal(controls);
+        let names = Vec::from_iter(reached.iter().take(NAMED_MAX).map(|it| format!("`{it}`")));
+        match names.is_empty() {
+            true => "set `ok_output`".into(),
+            false => {
+                format!("set `ok_output`, or `require` what shows a write: {}", names.join(", "))
+            }
+        }
     }
 
     /// Returns the drivers and the assertions that the check would take for signs of work.
@@ -81,7 +107,7 @@ impl SuiteRunner {
         let mut signs = BTreeSet::new();
         for it in executions.iter().filter(|it| ["driver", "anytime", CONTROL].contains(&&*it.f)) {
             signs.extend(&it.reached);
-            if self.drivers().any(|name| *name == it.command) {
+            if self.is_driver(it) {
                 let has_assertions = !it.held.is_empty() || !it.reached.is_empty();
                 let was_killed = matches!(it.end, End::Killed | End::TimedOut);
                 let has_worked = it.end == End::Ok || was_killed && has_assertions;

@@ -67,7 +67,11 @@ impl SuiteRunner {
 
     fn has_evidence(&self) -> bool {
         let lacks_responses = self.responses().are_incomplete();
-        let is_idle = lacks_responses || self.lacks_work() || self.is_refused();
+        let needs_goals =
+            self.writes.is_some() && self.has_server() && self.responses().doubt().is_some();
+        let lacks_goals =
+            needs_goals && !self.outline.required.is_empty() && !self.has_reached_goals(&[]);
+        let is_idle = lacks_responses || lacks_goals || self.lacks_work() || self.is_refused();
         !is_idle && self.missing_effect(1).is_none()
     }
 
@@ -118,21 +122,31 @@ impl SuiteRunner {
         self.suite.commands.iter().filter(move |it| it.prefix.f() == f).map(|it| &it.name)
     }
 
-    /// Whether the drivers have reached the assertions that define their work: a required one, or
-    /// each Sometimes that is false without a cluster. An Always holds over zero writes too.
+    /// Whether drivers have reached the Sometimes and Reachable assertions that `require` names
+    /// since the heal, apart from those that the controls reach too. Only the user knows which
+    /// show work: others may be about a connection, and an Always holds over zero writes.
     pub(super) fn has_reached_goals(&self, controls: &[Execution]) -> bool {
-        let (healed, journal) = (self.healed.get().map_or(0, |it| it.0), self.journal());
-        let is_driver = |it: &&Execution| self.drivers().any(|name| *name == it.command);
-        let vacuous = BTreeSet::from_iter(controls.iter().flat_map(|it| &it.reached));
-        let late = journal.executions.iter().filter(is_driver);
-        let late = late.filter(|it| it.began >= healed || self.outline.is_singleton);
-        let reached = &BTreeSet::from_iter(late.flat_map(|it| &it.reached)) - &vacuous;
-        let missed = controls.iter().filter(is_driver).flat_map(|it| &it.missed);
-        let goals = &BTreeSet::from_iter(missed) - &vacuous;
-        // An SDK reports only the first success of a process, which may be before the faults.
-        let has_goals = !goals.is_empty() && !self.outline.is_singleton;
-        has_goals && goals.is_subset(&reached)
-            || self.outline.required.iter().any(|it| reached.contains(it))
+        let (ever, late) = (self.reached(0, controls), self.reached_since_heal(controls));
+        let mut goals = self.outline.required.intersection(&ever).peekable();
+        goals.peek().is_some() && goals.all(|it| late.contains(it))
+    }
+
+    pub(super) fn reached_since_heal(&self, controls: &[Execution]) -> BTreeSet<String> {
+        self.reached(self.healed.get().map_or(u64::MAX, |it| it.0), controls)
+    }
+
+    /// Returns the assertions that drivers reached, and no control. An SDK reports only the first
+    /// time in a process, so one that began earlier does not count.
+    fn reached(&self, since: u64, controls: &[Execution]) -> BTreeSet<String> {
+        let journal = self.journal();
+        let own = journal.executions.iter().filter(|it| it.began >= since && self.is_driver(it));
+        let reached = BTreeSet::from_iter(own.flat_map(|it| &it.reached));
+        let is_vacuous = |message| controls.iter().any(|it| it.reached.contains(message));
+        reached.into_iter().filter(|it| !is_vacuous(*it)).cloned().collect()
+    }
+
+    pub(super) fn is_driver(&self, execution: &Execution) -> bool {
+        self.drivers().any(|name| *name == execution.command)
     }
 
     pub(super) fn listen(&self, is_healed: bool) {

@@ -10,6 +10,7 @@ mod journal;
 mod outcome;
 mod process;
 mod protocols;
+mod requests;
 mod responses;
 mod writes;
 

@@ -1,7 +1,5 @@
-//! Names requests and responses of PostgreSQL, MySQL, Redis, HTTP/1 and other protocols of text,
-//! from their beginnings.
+//! Reads the status of a response of PostgreSQL, MySQL, Redis, HTTP/1 or another protocol of text.
 
-use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use faultline_base::sanitize::secrets::masked_bytes;
@@ -9,6 +7,7 @@ use faultline_net::{Exchange, Tap};
 use regex::bytes::Regex;
 
 use super::acknowledgement::{is_success, is_successful_body};
+use super::requests::{find, is_execution, is_text, words};
 
 /// The words of a status. Later ones are more often data.
 const WORDS: usize = 6;
@@ -32,6 +31,10 @@ struct Patterns {
     no_error: Regex,
     /// A response of HTTP with status 200, and its body or first chunk.
     http_body: Regex,
+    /// A write of Redis that can decline without an error.
+    redis_write: Regex,
+    /// The group is the result of a command or a transaction.
+    redis_result: Regex,
 }
 
 static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
@@ -47,7 +50,7 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
     let codes = r"S(ERROR|FATAL)\x00|^..\x00[\x01-\x09]\xff|(?m:^HTTP/\S+ [345]|^-[A-Z]{3})";
     Patterns {
         sql: [postgres.map(compile).into(), mysql.map(|it| compile(&it)).into()],
-        mysql_write: compile(r"^....\x03\W*(?i:insert|update|delete|replace)\b"),
+        mysql_write: compile(r"^....\x03\W*(?:.*?\*/\s*)?(?i:insert|update|delete|replace)\b"),
         postgres_rows: compile(r"C\x00{3}.(?:INSERT 0|UPDATE|DELETE|MERGE|COPY) (\d+)\x00"),
         code: compile(codes),
         error: compile(&format!(r"(\b|_){words}\b")),
@@ -55,6 +58,8 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
         http_body: compile(
             r"^HTTP/\S+ 200(?:.*?(?i:chunked).*?\r\n\r\n\w+\r\n([^\r]*)|.*?\n\r?\n(.*))",
         ),
+        redis_write: compile(r"\n(?i:set|\w?setnx|exec|eval|evalsha|fcall)\r"),
+        redis_result: compile(r"^(?:.*\+QUEUED\r\n)?(?:\$\d+\r\n)?([^\r]+)"),
     }
 });
 
@@ -81,7 +86,7 @@ pub(super) enum Meaning {
 impl Status {
     /// None if the protocol is not known, or an error may follow what was read.
     pub(super) fn of((request, response): &Exchange) -> Option<Self> {
-        let is_pipeline = || request.windows(3).any(|it| it == b"\r\n*");
+        let is_pipeline = || find(request, b"\r\n*").is_some();
         let is_cut = request.len() >= Tap::REQUEST_BYTES || response.len() >= Tap::RESPONSE_BYTES;
         if is_cut && request.starts_with(b"*") && is_pipeline() {
             return None;
@@ -90,7 +95,7 @@ impl Status {
         let mut status =
             Self::of_sql(request, &response).or_else(|| Self::of_text(request, &response))?;
         let start = PATTERNS.no_error.replace_all(&response[..response.len().min(START)], b"");
-        if HARMLESS.iter().any(|it| status.words.contains(it)) {
+        if is_harmless(status.words.as_bytes()) {
             status.meaning = Meaning::Success;
         } else if PATTERNS.code.is_match(&response) || PATTERNS.error.is_match(&start) {
             status.meaning = Meaning::Error;
@@ -109,27 +114,28 @@ impl Status {
             }
             _ => PATTERNS.postgres_rows.captures_iter(response).map(|it| &it[1] != b"0").max(),
         };
-        let of_write = |has_rows| if has_rows { Meaning::Rows } else { Meaning::NoRows };
-        Some(Self {
-            meaning: has_rows.map_or(Meaning::Success, of_write),
-            words: words(text, WORDS),
-        })
+        // Nothing else tells the writes among prepared statements from reads.
+        let meaning = match has_rows.or_else(|| is_execution(request).then_some(false)) {
+            Some(true) => Meaning::Rows,
+            Some(false) => Meaning::NoRows,
+            None => Meaning::Success,
+        };
+        Some(Self { meaning, words: words(text, WORDS) })
     }
 
     fn of_text(request: &[u8], response: &[u8]) -> Option<Self> {
-        let mut lines = response.split(|byte| *byte == b'\n');
+        let lines = response.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
         let first = lines.clone().next();
         let first = first.filter(|it| is_text(it) && !it.starts_with(b"HTTP/1.1 100"))?;
         // The error of a pipeline of Redis may come later.
-        let line = lines.find(|line| line.starts_with(b"-")).unwrap_or(first).trim_ascii();
-        let body = PATTERNS.http_body.captures(response).and_then(|it| it.get(1).or(it.get(2)));
+        let errors = lines.filter(|line| matches!(line, [b'-', b'A'..=b'Z', ..]));
+        let line = errors.min_by_key(|it| is_harmless(it)).unwrap_or(first);
         let unknown = match (request, first) {
-            (_, [b'H', b'T', b'T', b'P', b'/', ..]) => {
-                body.map(|it| it.as_bytes().trim_ascii()).filter(|it| !is_successful_body(it))
-            }
-            // A value of Redis, other than nil.
-            ([b'*', ..], [b':' | b'$' | b'*' | b'%' | b'~' | b',' | b'=', b'0'..=b'9', ..])
-            | ([b'*', ..], [b':' | b',', b'-', ..]) => None,
+            (_, [b'H', b'T', b'T', b'P', b'/', ..]) => group(&PATTERNS.http_body, response)
+                .filter(|body| !is_successful_body(body, request.starts_with(b"GET"))),
+            ([b'*', ..], _) => group(&PATTERNS.redis_result, response).filter(|result| {
+                line == first && PATTERNS.redis_write.is_match(request) && !is_success(result)
+            }),
             _ => Some(line).filter(|it| !is_success(it)),
         };
         let meaning = if unknown.is_some() { Meaning::Unknown } else { Meaning::Success };
@@ -137,27 +143,11 @@ impl Status {
     }
 }
 
-/// Returns the kinds of a request: its first word, and its first two.
-pub(super) fn kinds(request: &[u8]) -> BTreeSet<String> {
-    // The length in a message of PostgreSQL may look like a letter, and a Bind has only data.
-    let request = masked_bytes(match request {
-        [b'B', 0, 0, ..] => b"Bind",
-        [b'P' | b'Q', 0, 0, _, _, text @ ..] => text,
-        _ => request,
-    });
-    [1, 2].map(|count| words(&request, count)).into()
+fn is_harmless(error: &[u8]) -> bool {
+    HARMLESS.iter().any(|it| find(error, it.as_bytes()).is_some())
 }
 
-/// Returns the first words of a message. Those with a digit are values, and short ones occur by
-/// chance in binary data.
-fn words(message: &[u8], count: usize) -> String {
-    let message = &message[..message.len().min(128)];
-    let shortest = if is_text(message) { 2 } else { 4 };
-    let words = message.split(|byte| !byte.is_ascii_alphanumeric());
-    let words = words.filter(|it| it.len() >= shortest && it.iter().all(u8::is_ascii_alphabetic));
-    Vec::from_iter(words.take(count).map(String::from_utf8_lossy)).join(" ")
-}
-
-fn is_text(message: &[u8]) -> bool {
-    message.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace())
+/// Returns the first group that a pattern matches.
+fn group<'a>(pattern: &Regex, text: &'a [u8]) -> Option<&'a [u8]> {
+    Some(pattern.captures(text)?.iter().skip(1).flatten().next()?.as_bytes().trim_ascii())
 }

@@ -6,11 +6,14 @@ use faultline_net::{Exchange, Tap};
 use faultline_systems::system_file::suite::InstalledSuite;
 
 use super::connections::in_networks;
-use super::protocols::{Meaning, Status, kinds};
+use super::protocols::{Meaning, Status};
+use super::requests::kinds;
 
 /// A request that drivers did not repeat in their time may be named after random data.
 pub(super) const REPEATED: usize = 2;
-/// With more kinds of request, errors may be missed.
+/// A kind of request that was sent so often is no random data.
+const COMMON: usize = 8;
+/// At so many kinds of request, those that may be random data make room.
 const KINDS_MAX: usize = 10_000;
 /// A request with so many different responses has no usual one, and further ones lose their words.
 const STATUSES_MAX: usize = 64;
@@ -61,23 +64,19 @@ impl Responses {
     }
 
     /// Says why the responses after the heal show neither work nor a rejection.
-    pub(super) fn unreadable(&self) -> Option<String> {
-        if self.is_opaque || self.kinds.values().all(|it| it.late.statuses.is_empty()) {
-            return Some("Faultline cannot read the responses of their server".into());
+    pub(super) fn doubt(&self) -> Option<String> {
+        match self.is_opaque || self.kinds.values().all(|it| it.late.statuses.is_empty()) {
+            true => Some("Faultline cannot read the responses of their server".into()),
+            false => self.ambiguity(),
         }
-        let (name, status) = self.unknown_status()?;
-        let words =
-            Some(format!(" such as `{}`", status.words)).filter(|_| !status.words.is_empty());
-        let words = words.unwrap_or_default();
-        Some(format!("the requests `{name} …` got responses{words} that may be rejections"))
     }
 
-    /// Whether a request that was common before the first fault has had no response since the heal,
-    /// or a repeated one has had no clear success.
+    /// Whether further responses may say more: a request that was repeated before the first fault
+    /// has had none since the heal, or they are ambiguous.
     pub(super) fn are_incomplete(&self) -> bool {
-        let mut kinds = self.kinds.iter().filter(|(name, _)| !name.contains(' '));
-        kinds.any(|(_, it)| it.early.better_than(Meaning::Error) > 2 && it.late.statuses.is_empty())
-            || !self.is_opaque && self.unknown_status().is_some()
+        let was_repeated = |it: &Kind| it.early.better_than(Meaning::Error) > REPEATED;
+        self.first_words().any(|it| was_repeated(it) && it.late.statuses.is_empty())
+            || !self.is_opaque && self.ambiguity().is_some()
     }
 
     /// Describes a request that was sent at least so many `times`, and is rejected since the heal.
@@ -96,26 +95,33 @@ impl Responses {
         })
     }
 
-    fn unknown_status(&self) -> Option<(&String, &Status)> {
-        let mut sent = self.sent(REPEATED);
-        sent.find_map(|(name, kind)| Some((name, kind.late.usual(Meaning::Unknown)?)))
+    fn ambiguity(&self) -> Option<String> {
+        let late = |it: &Kind| it.late.sent();
+        let unique: usize = self.first_words().filter(|it| it.sent() < REPEATED).map(late).sum();
+        if 2 * unique > self.first_words().map(late).sum() {
+            return Some("Faultline cannot tell their kinds of request apart".into());
+        }
+        self.sent(REPEATED).find_map(|(name, kind)| {
+            let words = &kind.late.usual(Meaning::Unknown)?.words;
+            let example = if words.is_empty() { "nil, 0 or a code" } else { &format!("`{words}`") };
+            Some(format!("the requests `{name} …` got {example}, which may be a rejection"))
+        })
+    }
+
+    /// Returns the kinds that count each request once.
+    fn first_words(&self) -> impl Iterator<Item = &Kind> {
+        self.kinds.iter().filter(|(name, _)| !name.contains(' ')).map(|(_, kind)| kind)
     }
 
     /// Returns the kinds of request that were sent after the heal, and so many `times` in all.
     fn sent(&self, times: usize) -> impl Iterator<Item = (&String, &Kind)> {
-        self.kinds.iter().filter(move |(_, Kind { early, late })| {
-            late.requests > 0 && early.requests + late.requests >= times
-        })
+        self.kinds.iter().filter(move |(_, it)| it.late.sent() > 0 && it.sent() >= times)
     }
 
     fn add(&mut self, exchange @ (request, response): &Exchange) {
-        let status = Some(exchange).filter(|_| !response.is_empty()).map(Status::of);
+        let status = (!response.is_empty()).then(|| Status::of(exchange));
         self.is_opaque |= self.is_healed && status == Some(None);
         for name in kinds(request) {
-            if self.kinds.len() == KINDS_MAX && !self.kinds.contains_key(&name) {
-                self.is_opaque |= self.is_healed;
-                continue;
-            }
             let Kind { early, late } = self.kinds.entry(name).or_default();
             let counts = if self.is_healed { late } else { early };
             match &status {
@@ -123,10 +129,27 @@ impl Responses {
                 Some(status) => status.iter().for_each(|it| counts.add(it.clone())),
             }
         }
+        if self.kinds.len() > KINDS_MAX {
+            self.forget_rare_successes();
+        }
+    }
+
+    fn forget_rare_successes(&mut self) {
+        let has_failed =
+            |it: &Kind| it.late.statuses.keys().any(|it| it.meaning > Meaning::Success);
+        self.kinds.retain(|name, it| !name.contains(' ') || it.sent() >= COMMON || has_failed(it));
+        if self.kinds.len() > KINDS_MAX / 2 {
+            self.kinds.clear();
+            self.is_opaque = true;
+        }
     }
 }
 
 impl Kind {
+    fn sent(&self) -> usize {
+        self.early.sent() + self.late.sent()
+    }
+
     /// Returns an error, or an update of no rows, that has replaced a repeated success.
     fn new_error(&self) -> Option<&Status> {
         let (early, late) = (&self.early.statuses, &self.late.statuses);
@@ -142,7 +165,7 @@ impl Kind {
         let is_usual = (1..STATUSES_MAX).contains(&early.len())
             && self.early.better_than(Meaning::Error) >= 2 * early.len();
         let Some(status) = late.keys().next() else {
-            // A second word may be a key that is not used again. A goodbye needs no response.
+            // A further word may be a key that is not used again. A goodbye needs no response.
             let is_goodbye = name.is_empty() || name.eq_ignore_ascii_case("quit");
             return (is_usual || !name.contains(' ') && !is_goodbye)
                 .then(|| "had no response".into());
@@ -159,6 +182,11 @@ impl Counts {
             status.words.clear();
         }
         *self.statuses.entry(status).or_default() += 1;
+    }
+
+    /// A request is counted by its first packet, which may lack some of its words.
+    fn sent(&self) -> usize {
+        self.requests.max(self.statuses.values().sum())
     }
 
     fn better_than(&self, meaning: Meaning) -> usize {
@@ -178,7 +206,7 @@ mod tests {
     use super::*;
 
     const TEXT: &[u8] = b"put k1";
-    const REDIS: &[u8] = b"*2\r\n$4\r\nINCR\r\n$1\r\na\r\n";
+    const REDIS: &[u8] = b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n";
     const POSTGRES: &[u8] = b"Q\0\0\0\x0dUPDATE a";
     const MYSQL: &[u8] = b"\x09\0\0\0\x03UPDATE a";
     const UPDATED: &str = "C\0\0\0\x0dUPDATE 1\0";
@@ -202,6 +230,8 @@ mod tests {
         for (request, early, late, expected) in [
             (REDIS, &[":1\r\n"][..], &["$1\r\na\r\n-READONLY You\r\n"][..], "`READONLY You`"),
             (REDIS, &[], &[&pipeline], "such as `OOM command`"),
+            (REDIS, &[], &["-ERR unknown subcommand\r\n-OOM command\r\n"], "`OOM command`"),
+            (b"B\0\0\0\x0c", &[], &["T\0\0\0\x09", denied], "changed no rows"),
             (POSTGRES, &[], &[denied], "such as `cannot execute`"),
             (POSTGRES, &[UPDATED, UPDATED, rows], &[rows, denied], "got errors"),
             (POSTGRES, &[UPDATED, UPDATED, rows], &[rows, UNCHANGED], "changed no rows"),
@@ -223,8 +253,9 @@ mod tests {
         let chunks = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n";
         for (request, early, late) in [
             (REDIS, &[":1\r\n"; 2][..], &["-LOADING\r\n", ":3\r\n"][..]),
-            (REDIS, &[], &["-BUSYGROUP Consumer Group name already exists\r\n"]),
+            (REDIS, &[], &["-BUSYGROUP Consumer Group name already exists\r\n"; 2]),
             (POSTGRES, &["T\0\0\0\x09anna"; 2], &["T\0\0\0\x09bert"]),
+            (b"*2\r\n$3\r\nGET\r\n$1\r\na\r\n", &[], &["$-1\r\n"; 2]),
             (POSTGRES, &[], &[UNCHANGED, UPDATED]),
             (MYSQL, &[], &["\x07\0\0\x01\0\x01\0\x02\0\0\0"; 2]),
             (TEXT, &["HTTP/1.1 404 Not Found\r\n"; 2], &["HTTP/1.1 200 OK\r\n"]),
@@ -233,7 +264,7 @@ mod tests {
             (TEXT, &[], &[r#"{"result":5,"error":null,"ok":true}"#; 2]),
         ] {
             let responses = responses(request, early, late);
-            assert_eq!((responses.rejection(1), responses.unreadable()), (None, None), "{late:?}");
+            assert_eq!((responses.rejection(1), responses.doubt()), (None, None), "{late:?}");
         }
         assert_eq!(responses(REDIS, &[], &["-ERR\r\n"]).rejection(2), None);
     }
@@ -241,29 +272,52 @@ mod tests {
     #[test]
     fn response_that_may_be_a_rejection_is_no_evidence() {
         for (request, late, expected) in [
-            (TEXT, "nope\n", "`put …` got responses such as `nope`"),
-            (TEXT, "HTTP/1.0 200 OK\r\nServer: a/1\r\n\r\nnope", "as `nope`"),
-            (REDIS, "$-1\r\n", "may be rejections"),
+            (TEXT, "nope\n", "`put …` got `nope`"),
+            (TEXT, "HTTP/1.0 200 OK\r\nServer: a/1\r\n\r\nnope", "got `nope`"),
+            (REDIS, "$-1\r\n", "got nil"),
+            (REDIS, "+OK\r\n+QUEUED\r\n*-1\r\n", "got nil"),
             (TEXT, "HTTP/1.1 100 Continue\r\n", "cannot read"),
             (TEXT, "\x17\x03\x03\0\x20", "cannot read"),
             (b"\0\0\0\x03put", "\0\0\0\x04nope", "cannot read"),
         ] {
-            let unreadable = responses(request, &[late], &[late]).unreadable();
-            assert!(unreadable.unwrap_or_default().contains(expected), "{late:?}");
+            let doubt = responses(request, &[late], &[late]).doubt();
+            assert!(doubt.unwrap_or_default().contains(expected), "{late:?}");
+        }
+    }
+
+    /// Returns a word of letters for each number.
+    fn word(number: usize) -> String {
+        format!("{number:02}").bytes().map(|it| char::from(it + 49)).collect()
+    }
+
+    #[test]
+    fn reads_hide_no_rejected_write_and_nor_does_random_data() {
+        let mut responses = responses(TEXT, &[], &[]);
+        let mut call = |method: &str, key, response: &str| {
+            let body = format!(r#"{{"id":1,"method":"{method}","key":"{}"}}"#, word(key));
+            let request = format!("POST /rpc HTTP/1.1\r\nHost: a\r\n\r\n{body}");
+            responses.add(&(request.into(), response.into()));
+        };
+        (0..2).for_each(|key| call("put", key, "HTTP/1.1 503 Busy"));
+        (0..2 * KINDS_MAX).for_each(|key| call("get", key, "HTTP/1.1 200 OK"));
+        assert!(responses.rejection(REPEATED).unwrap().contains("`POST … put …` got errors"));
+        assert!(responses.kinds.len() <= KINDS_MAX && responses.doubt().is_none());
+    }
+
+    #[test]
+    fn requests_that_begin_with_random_words_are_no_evidence() {
+        let mut responses = responses(TEXT, &[], &["ok"; 2]);
+        for (count, expected) in [(9, "tell their kinds"), (2 * KINDS_MAX, "cannot read")] {
+            (0..count).for_each(|it| responses.add(&(word(it).into(), "ERROR".into())));
+            assert!(responses.doubt().unwrap().contains(expected));
         }
     }
 
     #[test]
-    fn limits_hide_no_error() {
-        let word = |it: usize| it.to_string().bytes().map(|it| char::from(it + 49)).collect();
-        let values = Vec::from_iter((0..2 * STATUSES_MAX).map(|it| "ok v".to_owned() + &word(it)));
+    fn many_statuses_hide_no_error() {
+        let values = Vec::from_iter((0..STATUSES_MAX).map(|it| format!("ok {}", word(it))));
         let mut late = Vec::from_iter(values.iter().map(String::as_str));
         late.extend(["error"; 20 * STATUSES_MAX]);
-        let mut responses = responses(TEXT, &[], &late);
-        assert!(responses.rejection(1).is_some() && !responses.is_opaque);
-        for name in (0..KINDS_MAX).map(|it| -> String { word(it) }) {
-            responses.add(&(format!("v{name}").into(), Vec::new()));
-        }
-        assert!(responses.is_opaque);
+        assert!(responses(TEXT, &[], &late).rejection(1).is_some());
     }
 }

@@ -1,0 +1,52 @@
+//! Tells the kinds of request apart by their words.
+
+use std::collections::BTreeSet;
+
+use faultline_base::sanitize::secrets::masked_bytes;
+
+/// The name of all executions of prepared statements, which have only data.
+const EXECUTE: &str = "EXECUTE";
+/// The words that may name the operation of a request.
+const WORDS: usize = 12;
+
+/// Returns the kinds of a request: its first word, alone and with each of the next.
+pub(super) fn kinds(request: &[u8]) -> BTreeSet<String> {
+    let text = masked_bytes(match request {
+        _ if is_execution(request) => EXECUTE.as_bytes(),
+        // The length in a message of PostgreSQL may look like a letter.
+        [b'P' | b'Q', 0, 0, _, _, text @ ..] => text,
+        _ => request,
+    });
+    let words = match (find(&text, b" HTTP/1."), find(&text, b"\r\n\r\n")) {
+        (Some(end), body) => {
+            words(&[&text[..end], &text[body.unwrap_or(text.len())..]].concat(), WORDS)
+        }
+        _ => words(&text, WORDS),
+    };
+    let mut words = words.split(' ');
+    let first = words.next().unwrap_or_default();
+    words.map(|word| format!("{first} … {word}")).chain([first.into()]).collect()
+}
+
+/// Whether a request is a Bind of PostgreSQL or a `COM_STMT_EXECUTE` of MySQL.
+pub(super) fn is_execution(request: &[u8]) -> bool {
+    matches!(request, [b'B', 0, 0, ..] | [_, _, 0, 0, 0x17, ..])
+}
+
+/// Returns the first words of a message. Those with a digit are values, and short ones occur by
+/// chance in binary data.
+pub(super) fn words(message: &[u8], count: usize) -> String {
+    let message = &message[..message.len().min(256)];
+    let shortest = if is_text(message) { 2 } else { 4 };
+    let words = message.split(|byte| !byte.is_ascii_alphanumeric());
+    let words = words.filter(|it| it.len() >= shortest && it.iter().all(u8::is_ascii_alphabetic));
+    Vec::from_iter(words.take(count).map(String::from_utf8_lossy)).join(" ")
+}
+
+pub(super) fn is_text(message: &[u8]) -> bool {
+    message.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace())
+}
+
+pub(super) fn find(message: &[u8], part: &[u8]) -> Option<usize> {
+    message.windows(part.len()).position(|it| it == part)
+}

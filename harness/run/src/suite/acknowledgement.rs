@@ -13,6 +13,8 @@ struct Patterns {
     success: Regex,
     /// A word that decides on success, with a negative value.
     negation: Regex,
+    /// What may say that a write did nothing, but is data in the response to a read.
+    nothing: Regex,
     /// A field in JSON that may hold a rejection. The group is its value.
     status: Regex,
     /// The values of such a field that hold none.
@@ -32,6 +34,7 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
     Patterns {
         success: compile(&format!(r"{success}|^value \S+( \d+)*$")),
         negation: compile(r"\b(ok|success)\W*(false|no|0)\b"),
+        nothing: compile(&format!(r"\bfalse\b|\b{SUCCESS}\W*0\b")),
         status: compile(&format!(r#""(?:{of_numbers}"?|{of_text})([^",}}]*)"#)),
         good_status: compile(&format!(r"^({SUCCESS}|0|2\d\d|null|false|[\[{{].*|)$")),
         key: compile(r#""[^"]*":"#),
@@ -43,24 +46,26 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
 /// Whether a line reports a success, or has only values with digits.
 pub(super) fn is_success(line: &[u8]) -> bool {
     let values = PATTERNS.key.replace_all(line, b"");
-    let is_data = is_numeric(&values) && !PATTERNS.word.is_match(&values);
+    let is_data = is_result(line) && !PATTERNS.word.is_match(&values);
     (PATTERNS.success.is_match(line) || is_data) && !has_rejection(line)
 }
 
 /// The same for the body of a response with HTTP status 200, which may also be empty or a document.
 /// That of a read can have any data.
 pub(super) fn is_successful_body(body: &[u8], is_read: bool) -> bool {
-    let values = PATTERNS.key.replace_all(body, b"");
     let is_json = matches!(body.first(), Some(b'{' | b'['));
     let is_data = match is_read {
         true => is_json || body.first().is_some_and(|it| *it == b'<' || it.is_ascii_control()),
-        false => is_json && is_numeric(&values) && !values.windows(5).any(|it| it == b"false"),
+        false => is_json && is_result(body),
     };
     is_data && !has_rejection(body) || matches!(body, b"" | b"{}" | b"null") || is_success(body)
 }
 
-fn is_numeric(values: &[u8]) -> bool {
-    values.iter().any(u8::is_ascii_digit) && !PATTERNS.code.is_match(values)
+/// Whether a text has a value with digits, as the result of a write does.
+fn is_result(text: &[u8]) -> bool {
+    let values = PATTERNS.key.replace_all(text, b"");
+    let has_digit = values.iter().any(u8::is_ascii_digit);
+    has_digit && !PATTERNS.code.is_match(&values) && !PATTERNS.nothing.is_match(text)
 }
 
 fn has_rejection(text: &[u8]) -> bool {
@@ -106,5 +111,6 @@ mod tests {
     fn status_of_http_is_trusted_for_documents() {
         check("\n{}\n{\"id\":1,\"name\":\"anna\"}", [false, true, true]);
         check("[]\n<h1>Hello</h1>\n{\"id\":1,\"applied\":false}", [false, false, true]);
+        check(r#"{"accepted":0,"rejected":1}"#, [false, false, true]);
     }
 }

@@ -7,7 +7,7 @@ use faultline_net::{Exchange, Tap};
 use regex::bytes::Regex;
 
 use super::acknowledgement::{is_success, is_successful_body};
-use super::requests::{find, is_execution, is_text, words};
+use super::requests::{find, is_text, words};
 
 /// The words of a status. Later ones are more often data.
 const WORDS: usize = 6;
@@ -19,9 +19,7 @@ const HARMLESS: [&str; 3] = ["already exists", "BUSYGROUP", "unknown subcommand"
 struct Patterns {
     /// For PostgreSQL and MySQL: a request, and a response whose group is its error or command.
     sql: [(Regex, Regex); 2],
-    /// A write of MySQL, if its request tells.
-    mysql_write: Regex,
-    /// The number of rows that a write of PostgreSQL changed.
+    /// The tag of a write of PostgreSQL that changed rows.
     postgres_rows: Regex,
     /// An error of those, of HTTP or of Redis.
     code: Regex,
@@ -50,8 +48,7 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
     let codes = r"S(ERROR|FATAL)\x00|^..\x00[\x01-\x09]\xff|(?m:^HTTP/\S+ [345]|^-[A-Z]{3})";
     Patterns {
         sql: [postgres.map(compile).into(), mysql.map(|it| compile(&it)).into()],
-        mysql_write: compile(r"^....\x03\W*(?:.*?\*/\s*)?(?i:insert|update|delete|replace)\b"),
-        postgres_rows: compile(r"C\x00{3}.(?:INSERT 0|UPDATE|DELETE|MERGE|COPY) (\d+)\x00"),
+        postgres_rows: compile(r"C\x00{3}.(?:INSERT 0|UPDATE|DELETE|MERGE|COPY) [1-9]\d*\x00"),
         code: compile(codes),
         error: compile(&format!(r"(\b|_){words}\b")),
         no_error: compile(&format!(r#"{words}"?: ?(null|false|0\b|""|\[\])"#)),
@@ -73,11 +70,11 @@ pub(super) struct Status {
 /// From the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Meaning {
-    /// A write of SQL changed rows.
+    /// A success of SQL that reports changed rows.
     Rows,
-    Success,
-    /// A write of SQL changed none.
+    /// Any other success of SQL.
     NoRows,
+    Success,
     /// Text that may be a success or a rejection.
     Unknown,
     Error,
@@ -109,17 +106,10 @@ impl Status {
         let text = groups.iter().skip(1).flatten().next().map_or(&[][..], |it| it.as_bytes());
         let has_rows = match (request.get(4), response) {
             // A query or an execution of MySQL, and its OK packet.
-            (Some(0x03 | 0x17), [_, _, 0, 1, 0, rows, ..]) => {
-                (*rows > 0 || PATTERNS.mysql_write.is_match(request)).then_some(*rows > 0)
-            }
-            _ => PATTERNS.postgres_rows.captures_iter(response).map(|it| &it[1] != b"0").max(),
+            (Some(0x03 | 0x17), [_, _, 0, 1, 0, rows, ..]) => *rows > 0,
+            _ => PATTERNS.postgres_rows.is_match(response),
         };
-        // Nothing else tells the writes among prepared statements from reads.
-        let meaning = match has_rows.or_else(|| is_execution(request).then_some(false)) {
-            Some(true) => Meaning::Rows,
-            Some(false) => Meaning::NoRows,
-            None => Meaning::Success,
-        };
+        let meaning = if has_rows { Meaning::Rows } else { Meaning::NoRows };
         Some(Self { meaning, words: words(text, WORDS) })
     }
 

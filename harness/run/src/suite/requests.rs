@@ -4,15 +4,14 @@ use std::collections::BTreeSet;
 
 use faultline_base::sanitize::secrets::masked_bytes;
 
-/// The name of all executions of prepared statements, which have only data.
-const EXECUTE: &str = "EXECUTE";
 /// The words that may name the operation of a request.
 const WORDS: usize = 12;
 
 /// Returns the kinds of a request: its first word, alone and with each of the next.
 pub(super) fn kinds(request: &[u8]) -> BTreeSet<String> {
     let text = masked_bytes(match request {
-        _ if is_execution(request) => EXECUTE.as_bytes(),
+        // A prepared statement of PostgreSQL or MySQL is executed with only its data.
+        [b'B', 0, 0, ..] | [_, _, 0, 0, 0x17, ..] => b"EXECUTE",
         // The length in a message of PostgreSQL may look like a letter.
         [b'P' | b'Q', 0, 0, _, _, text @ ..] => text,
         _ => request,
@@ -26,11 +25,6 @@ pub(super) fn kinds(request: &[u8]) -> BTreeSet<String> {
     let mut words = words.split(' ');
     let first = words.next().unwrap_or_default();
     words.map(|word| format!("{first} … {word}")).chain([first.into()]).collect()
-}
-
-/// Whether a request is a Bind of PostgreSQL or a `COM_STMT_EXECUTE` of MySQL.
-pub(super) fn is_execution(request: &[u8]) -> bool {
-    matches!(request, [b'B', 0, 0, ..] | [_, _, 0, 0, 0x17, ..])
 }
 
 /// Returns the first words of a message. Those with a digit are values, and short ones occur by

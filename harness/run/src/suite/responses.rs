@@ -81,12 +81,8 @@ impl Responses {
 
     /// Describes a request that was sent at least so many `times`, and is rejected since the heal.
     pub(super) fn rejection(&self, times: usize) -> Option<String> {
-        let mut late = self.kinds.values().flat_map(|it| it.late.statuses.keys());
-        let has_rows = late.any(|it| it.meaning == Meaning::Rows);
         self.sent(times).find_map(|(name, kind)| {
-            // One write may only make sure that a row exists, if another changes rows.
-            let no_rows = || kind.late.usual(Meaning::NoRows).filter(|_| !has_rows);
-            let what = match kind.new_error().or(kind.late.usual(Meaning::Error)).or_else(no_rows) {
+            let what = match kind.new_error().or_else(|| kind.late.usual(Meaning::Error)) {
                 Some(Status { meaning: Meaning::NoRows, .. }) => "changed no rows".into(),
                 Some(error) => format!("got errors, such as `{}`", error.words),
                 None => kind.change(name).filter(|_| !self.is_opaque)?,
@@ -100,6 +96,10 @@ impl Responses {
         let unique: usize = self.first_words().filter(|it| it.sent() < REPEATED).map(late).sum();
         if 2 * unique > self.first_words().map(late).sum() {
             return Some("Faultline cannot tell their kinds of request apart".into());
+        }
+        let statuses = self.kinds.values().flat_map(|it| it.late.statuses.keys());
+        if statuses.map(|it| it.meaning).min() == Some(Meaning::NoRows) {
+            return Some("no response of SQL reported a changed row".into());
         }
         self.sent(REPEATED).find_map(|(name, kind)| {
             let words = &kind.late.usual(Meaning::Unknown)?.words;
@@ -231,12 +231,9 @@ mod tests {
             (REDIS, &[":1\r\n"][..], &["$1\r\na\r\n-READONLY You\r\n"][..], "`READONLY You`"),
             (REDIS, &[], &[&pipeline], "such as `OOM command`"),
             (REDIS, &[], &["-ERR unknown subcommand\r\n-OOM command\r\n"], "`OOM command`"),
-            (b"B\0\0\0\x0c", &[], &["T\0\0\0\x09", denied], "changed no rows"),
             (POSTGRES, &[], &[denied], "such as `cannot execute`"),
             (POSTGRES, &[UPDATED, UPDATED, rows], &[rows, denied], "got errors"),
             (POSTGRES, &[UPDATED, UPDATED, rows], &[rows, UNCHANGED], "changed no rows"),
-            (POSTGRES, &[], &[UNCHANGED], "changed no rows"),
-            (MYSQL, &[], &["\x07\0\0\x01\0\0\0\x02\0\0\0"], "changed no rows"),
             (TEXT, &[], &["HTTP/1.1 503 Busy\r\n"], "such as `HTTP Busy`"),
             (TEXT, &[], &["HTTP/1.1 200 OK\r\n\r\n{\"errors\":[1],\"failed\":0}"], "got errors"),
             (TEXT, &["yes 1\n", "yes 2\n"], &["no\n"], "got `no`"),
@@ -254,7 +251,7 @@ mod tests {
         for (request, early, late) in [
             (REDIS, &[":1\r\n"; 2][..], &["-LOADING\r\n", ":3\r\n"][..]),
             (REDIS, &[], &["-BUSYGROUP Consumer Group name already exists\r\n"; 2]),
-            (POSTGRES, &["T\0\0\0\x09anna"; 2], &["T\0\0\0\x09bert"]),
+            (POSTGRES, &["T\0\0\0\x09anna"; 2], &["T\0\0\0\x09bert", UPDATED]),
             (b"*2\r\n$3\r\nGET\r\n$1\r\na\r\n", &[], &["$-1\r\n"; 2]),
             (POSTGRES, &[], &[UNCHANGED, UPDATED]),
             (MYSQL, &[], &["\x07\0\0\x01\0\x01\0\x02\0\0\0"; 2]),
@@ -275,6 +272,8 @@ mod tests {
             (TEXT, "nope\n", "`put …` got `nope`"),
             (TEXT, "HTTP/1.0 200 OK\r\nServer: a/1\r\n\r\nnope", "got `nope`"),
             (REDIS, "$-1\r\n", "got nil"),
+            (POSTGRES, UNCHANGED, "changed row"),
+            (MYSQL, "\x07\0\0\x01\0\0\0\x02\0\0\0", "changed row"),
             (REDIS, "+OK\r\n+QUEUED\r\n*-1\r\n", "got nil"),
             (TEXT, "HTTP/1.1 100 Continue\r\n", "cannot read"),
             (TEXT, "\x17\x03\x03\0\x20", "cannot read"),

@@ -182,6 +182,25 @@ fn writes_of_others_are_not_the_work_of_a_driver() {
 }
 
 #[test]
+fn what_a_singleton_did_before_the_last_fault_is_no_work() {
+    let run = |before, after, keys, code, expected: &[&str]| {
+        let waits = r#"touch began; until grep -qs '"heal"' $HISTORY; do sleep 0.1; done"#;
+        let place = template(&[("singleton_driver_a", &format!("{before}; {waits}; {after}"))]);
+        let node = "sh, arguments: [-c, 'until [ -e began ]; do sleep 0.1; done; echo began; \
+                    exec sleep 999'], working_directory: '{{ node.data }}'";
+        place.file("system.yaml", &SYSTEM.replace("sleep, arguments: ['999']", node));
+        let history = place.path().join("runs/*/history.jsonl");
+        let keys = format!("commands, environment: {{ HISTORY: '{}' }}{keys}", history.display());
+        let fault =
+            "{ on: { log: { pattern: began } }, for: 100ms, all_of: [pause: { node: n1 }] }";
+        place.run(&workload(fault).replace("commands", &keys).replace("2s", "3s"), code, expected);
+    };
+    run("true", "echo worked", ", ok_output: worked", 0, &[]);
+    run("echo worked", "echo no", ", ok_output: worked", 3, &["showed no work"]);
+    run("echo a >table", "true", "", 3, &["changed after the heal"]);
+}
+
+#[test]
 fn driver_that_writes_only_its_log_after_a_fault_is_unknown() {
     let driver = "date >>log; if [ $(wc -l <starts) = 1 ]; then echo a >>table; fi";
     let place = template(&[("parallel_driver_a", driver)]);
@@ -278,7 +297,7 @@ fn only_a_required_sometimes_replaces_readable_responses() {
     run_on_stub("ERROR", (vacuous, "kept"), 3, &["got errors, such as `ERROR`"]);
     run_on_stub(r"\x01", (vacuous, "kept"), 3, &["cannot read the responses"]);
     let goal = "sometimes ran true; test -z $got || sometimes wrote true";
-    run_on_stub(r"\x01", (goal, "ran"), 3, &["`require` what shows a write: `wrote`"]);
+    run_on_stub(r"\x01", (goal, "ran"), 3, &["a successful write (reached: `wrote`)"]);
     run_on_stub(r"\x01", (goal, "ran, wrote"), 0, &[]);
 }
 

@@ -43,6 +43,7 @@ pub(super) struct Nodes {
     /// By kind of operation.
     turns: BTreeMap<String, Turns>,
     first_fault: Option<u64>,
+    last_fault: Option<u64>,
     active_faults: u32,
 }
 
@@ -87,6 +88,11 @@ impl Recorder {
     /// When the first fault began, in nanoseconds since the run began.
     pub fn first_fault(&self) -> Option<u64> {
         self.lock().nodes.first_fault
+    }
+
+    /// When a fault last began or ended.
+    pub fn last_fault(&self) -> Option<u64> {
+        self.lock().nodes.last_fault
     }
 
     /// How many operations clients have begun on some nodes so far.
@@ -151,6 +157,7 @@ impl Recorder {
 impl Nodes {
     pub(super) fn note_fault(&mut self, stage: Stage, time: u64) {
         self.first_fault.get_or_insert(time);
+        self.last_fault = Some(time);
         self.active_faults += u32::from(stage == Stage::Plan);
         if stage == Stage::End {
             self.active_faults = self.active_faults.saturating_sub(1);

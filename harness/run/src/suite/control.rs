@@ -94,11 +94,10 @@ impl SuiteRunner {
     fn advice(&self, controls: &[Execution]) -> String {
         let reached = self.reached_since_heal(controls);
         let names = Vec::from_iter(reached.iter().take(NAMED_MAX).map(|it| format!("`{it}`")));
+        let or_require = "or `require` an assertion that means a successful write";
         match names.is_empty() {
             true => "set `ok_output`".into(),
-            false => {
-                format!("set `ok_output`, or `require` what shows a write: {}", names.join(", "))
-            }
+            false => format!("set `ok_output`, {or_require} (reached: {})", names.join(", ")),
         }
     }
 

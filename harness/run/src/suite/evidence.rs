@@ -17,7 +17,9 @@ impl SuiteRunner {
     /// execution for that.
     pub(crate) async fn await_work(&self, patience: Duration) {
         // Only now, because readiness probes open connections too, and a recovery writes files.
-        self.writes.iter().for_each(Writes::note_start_of_work);
+        if !self.outline.is_singleton {
+            self.writes.iter().for_each(Writes::note_start_of_work);
+        }
         self.listen(true);
         self.healed.get_or_init(|| (self.now(), Connections::of(&self.suite)));
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());

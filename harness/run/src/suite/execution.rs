@@ -81,11 +81,14 @@ impl Job {
     fn follow(&self, mut processes: Processes, file: u64, done: oneshot::Sender<End>) {
         let (runner, prefix, began) = (&self.runner, self.command.prefix, Instant::now());
         let is_late = || runner.timeout(prefix).is_some_and(|limit| began.elapsed() > limit);
+        if prefix == Prefix::Singleton {
+            self.follow_faults(&mut processes);
+        }
         let status = processes.wait(|| self.group.kill.is_cancelled() || is_late());
         let mut execution = runner.suite.sdk.execution(file).unwrap_or_default();
         execution.output = processes.output();
         execution.prints_error = has_error_message(&execution.output);
-        execution.has_ok_output = runner.rules.shows_work(&execution.output);
+        execution.has_ok_output = runner.rules.shows_work(&processes.output_since_mark());
         execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
         execution.without_cluster = self.outage.is_some() && self.outage == runner.outage();
         (execution.end, execution.status) = self.classify(status, &execution);
@@ -106,6 +109,19 @@ impl Job {
             runner.doubt(&format!("a background process of `{}` crashed", self.command.name));
         }
         runner.suite.sdk.detach(file);
+    }
+
+    /// Waits for a singleton, whose output and writes count as work only after the last fault.
+    fn follow_faults(&self, processes: &mut Processes) {
+        let (mut seen, mut is_running) = (None, true);
+        while is_running && !self.group.kill.is_cancelled() {
+            is_running = processes.is_running();
+            let last = self.runner.recorder.last_fault();
+            if std::mem::replace(&mut seen, last) != last {
+                processes.mark();
+                self.runner.writes.iter().for_each(Writes::note_start_of_work);
+            }
+        }
     }
 
     fn classify(&self, status: Option<ExitStatus>, execution: &Execution) -> (End, String) {

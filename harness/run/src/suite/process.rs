@@ -30,6 +30,8 @@ pub(super) struct Processes {
     output: Vec<u8>,
     /// The number of bytes before `output`.
     omitted: usize,
+    /// The number of bytes before the last mark.
+    marked: usize,
     status: Option<ExitStatus>,
     are_gone: bool,
     /// Whether a process has crashed that had no parent left to notice it.
@@ -53,6 +55,7 @@ impl Processes {
             pipes,
             output: Vec::new(),
             omitted: 0,
+            marked: 0,
             status: None,
             are_gone: false,
             has_crashed_orphan: false,
@@ -69,6 +72,12 @@ impl Processes {
             }
         }
         self.status
+    }
+
+    /// Waits briefly, and returns whether the command itself still runs.
+    pub(super) fn is_running(&mut self) -> bool {
+        self.step();
+        self.status.is_none()
     }
 
     /// Waits for its background processes. Returns whether any were killed because their time
@@ -89,6 +98,14 @@ impl Processes {
             0 => text.into(),
             omitted => format!("[{omitted} bytes omitted]\n{text}"),
         }
+    }
+
+    pub(super) fn mark(&mut self) {
+        self.marked = self.omitted + self.output.len();
+    }
+
+    pub(super) fn output_since_mark(&self) -> String {
+        String::from_utf8_lossy(&self.output[self.marked.saturating_sub(self.omitted)..]).into()
     }
 
     fn kill(&mut self) {

@@ -55,7 +55,7 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
         http_body: compile(
             r"^HTTP/\S+ 200(?:.*?(?i:chunked).*?\r\n\r\n\w+\r\n([^\r]*)|.*?\n\r?\n(.*))",
         ),
-        redis_write: compile(r"\n(?i:set|\w?setnx|exec|eval|evalsha|fcall)\r"),
+        redis_write: compile(r"(?i)^\S+\r\n\S+\r\n(?:set|\w?setnx|eval|evalsha|fcall)\r|\nexec\r"),
         redis_result: compile(r"^(?:.*\+QUEUED\r\n)?(?:\$\d+\r\n)?([^\r]+)"),
     }
 });

@@ -103,7 +103,8 @@ impl Responses {
         }
         self.sent(REPEATED).find_map(|(name, kind)| {
             let words = &kind.late.usual(Meaning::Unknown)?.words;
-            let example = if words.is_empty() { "nil, 0 or a code" } else { &format!("`{words}`") };
+            let example =
+                if words.is_empty() { "nil, a code or binary data" } else { &format!("`{words}`") };
             Some(format!("the requests `{name} …` got {example}, which may be a rejection"))
         })
     }

@@ -13,7 +13,7 @@ pub(super) struct Writes {
     /// The files after each of the first successes of drivers, before any fault.
     samples: Mutex<Vec<Listing>>,
     /// The files when executions began to count as work.
-    before_work: OnceLock<Listing>,
+    before_work: Mutex<Option<Listing>>,
     /// Those that had changed when the drivers ended.
     pub(super) changed: OnceLock<Vec<PathBuf>>,
 }
@@ -32,7 +32,7 @@ impl Writes {
     }
 
     pub(super) fn note_start_of_work(&self) {
-        self.before_work.get_or_init(|| self.data.list());
+        *self.before_work() = Some(self.data.list());
     }
 
     pub(super) fn note_end_of_work(&self) {
@@ -42,8 +42,9 @@ impl Writes {
     /// Says which writes are missing since the start of work. A server writes what it likes, so
     /// any file will do for it.
     pub(super) fn missing(&self, has_server: bool) -> Option<String> {
-        let earlier = self.before_work.get().filter(|files| !files.is_empty())?;
         let changed = self.changed.get().cloned().unwrap_or_else(|| self.changed_so_far());
+        let before_work = self.before_work();
+        let earlier = before_work.as_ref().filter(|files| !files.is_empty())?;
         if changed.is_empty() {
             return Some("no file in `node.data` changed after the heal".into());
         }
@@ -58,7 +59,11 @@ impl Writes {
     }
 
     fn changed_so_far(&self) -> Vec<PathBuf> {
-        self.before_work.get().map(|earlier| self.data.changed_since(earlier)).unwrap_or_default()
+        self.before_work().as_ref().map(|it| self.data.changed_since(it)).unwrap_or_default()
+    }
+
+    fn before_work(&self) -> MutexGuard<'_, Option<Listing>> {
+        self.before_work.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn samples(&self) -> MutexGuard<'_, Vec<Listing>> {

@@ -195,7 +195,7 @@ fn what_a_singleton_did_before_the_last_fault_is_no_work() {
             "{ on: { log: { pattern: began } }, for: 100ms, all_of: [pause: { node: n1 }] }";
         place.run(&workload(fault).replace("commands", &keys).replace("2s", "3s"), code, expected);
     };
-    run("true", "echo worked", ", ok_output: worked", 0, &[]);
+    run("true", "sleep 1; echo worked", ", ok_output: worked", 0, &[]);
     run("echo worked", "echo no", ", ok_output: worked", 3, &["showed no work"]);
     run("echo a >table", "true", "", 3, &["changed after the heal"]);
 }
@@ -253,7 +253,7 @@ fn responses_show_the_errors_that_a_driver_discards() {
     }
     let (adds, full) = ("redis-cli incr a >/dev/null", "--maxmemory 1");
     run_on_redis("", adds, 0, &[]);
-    run_on_redis(full, adds, 3, &["got errors, such as `OOM command"]);
+    run_on_redis(full, adds, 3, &["were rejected, as with `OOM command"]);
     run_on_redis("", "redis-cli incr >/dev/null && echo done", 3, &["`ERR wrong number"]);
     run_on_redis("", "redis-cli -s socket incr >/dev/null", 3, &["cannot read the responses"]);
 }
@@ -294,7 +294,7 @@ fn only_a_required_sometimes_replaces_readable_responses() {
         return;
     }
     let vacuous = "test -z $got || always kept true";
-    run_on_stub("ERROR", (vacuous, "kept"), 3, &["got errors, such as `ERROR`"]);
+    run_on_stub("ERROR", (vacuous, "kept"), 3, &["were rejected, as with `ERROR`"]);
     run_on_stub(r"\x01", (vacuous, "kept"), 3, &["cannot read the responses"]);
     let goal = "sometimes ran true; test -z $got || sometimes wrote true";
     run_on_stub(r"\x01", (goal, "ran"), 3, &["a successful write (reached: `wrote`)"]);

@@ -83,9 +83,11 @@ impl SuiteRunner {
         // A sign alone may be random, and a file alone a log.
         let before = data.list();
         for _ in 0..TRIES {
-            let has_sign = !self.signs(&self.control_drivers()?).is_disjoint(&signs);
-            if !has_sign || !data.changed_since(&before).is_empty() {
-                return Ok(!has_sign);
+            if self.signs(&self.control_drivers()?).is_disjoint(&signs) {
+                return Ok(true);
+            }
+            if !data.changed_since(&before).is_empty() {
+                return Ok(false);
             }
         }
         Ok(true)

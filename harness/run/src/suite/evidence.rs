@@ -69,8 +69,7 @@ impl SuiteRunner {
 
     fn has_evidence(&self) -> bool {
         let lacks_responses = self.responses().are_incomplete();
-        let needs_goals =
-            self.writes.is_some() && self.has_server() && self.responses().doubt().is_some();
+        let needs_goals = self.writes.is_some() && self.responses().doubt().is_some();
         let lacks_goals =
             needs_goals && !self.outline.required.is_empty() && !self.has_reached_goals(&[]);
         let is_idle = lacks_responses || lacks_goals || self.lacks_work() || self.is_refused();

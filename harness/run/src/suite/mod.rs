@@ -165,7 +165,7 @@ impl SuiteRunner {
     /// Runs the first commands. Returns whether the run can go on.
     pub(crate) async fn run_first(self: &Arc<Self>) -> bool {
         let succeeded = self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await;
-        // A singleton may end before the heal.
+        // A singleton may end before the heal, so its work counts from here or the last fault.
         if self.outline.is_singleton {
             self.writes.iter().for_each(Writes::note_start_of_work);
         }

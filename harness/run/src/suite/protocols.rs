@@ -29,6 +29,8 @@ struct Patterns {
     no_error: Regex,
     /// A response of HTTP with status 200, and its body or first chunk.
     http_body: Regex,
+    /// One that ends before the body that it announces.
+    http_head: Regex,
     /// A write of Redis that can decline without an error.
     redis_write: Regex,
     /// The group is the result of a command or a transaction.
@@ -51,9 +53,12 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
         postgres_rows: compile(r"C\x00{3}.(?:INSERT 0|UPDATE|DELETE|MERGE|COPY) [1-9]\d*\x00"),
         code: compile(codes),
         error: compile(&format!(r"(\b|_){words}\b")),
-        no_error: compile(&format!(r#"{words}"?: ?(null|false|0\b|""|\[\])"#)),
+        no_error: compile(&format!(r#"{words}"?\s*:\s*(null|false|0\b|""|\[\])"#)),
         http_body: compile(
             r"^HTTP/\S+ 200(?:.*?(?i:chunked).*?\r\n\r\n\w+\r\n([^\r]*)|.*?\n\r?\n(.*))",
+        ),
+        http_head: compile(
+            r"(?i)\n(content-length: *[1-9]|transfer-encoding:)([^\r]*\r\n[^\r])*[^\r]*\r\n\r\n$",
         ),
         redis_write: compile(r"(?i)^\S+\r\n\S+\r\n(?:set|\w?setnx|eval|evalsha|fcall)\r|\nexec\r"),
         redis_result: compile(r"^(?:.*\+QUEUED\r\n)?(?:\$\d+\r\n)?([^\r]+)"),
@@ -92,25 +97,31 @@ impl Status {
         let mut status =
             Self::of_sql(request, &response).or_else(|| Self::of_text(request, &response))?;
         let start = PATTERNS.no_error.replace_all(&response[..response.len().min(START)], b"");
-        if is_harmless(status.words.as_bytes()) {
-            status.meaning = Meaning::Success;
-        } else if PATTERNS.code.is_match(&response) || PATTERNS.error.is_match(&start) {
+        let is_error = PATTERNS.code.is_match(&response) || PATTERNS.error.is_match(&start);
+        if is_error && !is_harmless(status.words.as_bytes()) {
             status.meaning = Meaning::Error;
         }
         Some(status)
+    }
+
+    /// Whether it is an error, or says that a statement of SQL met no row.
+    pub(super) fn is_negative(&self) -> bool {
+        self.meaning == Meaning::Error || self.words.ends_with(" 0")
     }
 
     fn of_sql(request: &[u8], response: &[u8]) -> Option<Self> {
         let mut protocols = PATTERNS.sql.iter().filter(|it| it.0.is_match(request));
         let groups = protocols.find_map(|it| it.1.captures(response))?;
         let text = groups.iter().skip(1).flatten().next().map_or(&[][..], |it| it.as_bytes());
-        let has_rows = match (request.get(4), response) {
+        let (has_rows, text) = match (request.get(4), response) {
             // A query or an execution of MySQL, and its OK packet.
-            (Some(0x03 | 0x17), [_, _, 0, 1, 0, rows, ..]) => *rows > 0,
-            _ => PATTERNS.postgres_rows.is_match(response),
+            (Some(0x03 | 0x17), [_, _, 0, 1, 0, 0, ..]) => (false, &b"OK 0"[..]),
+            (Some(0x03 | 0x17), [_, _, 0, 1, 0, ..]) => (true, &b"OK"[..]),
+            _ => (PATTERNS.postgres_rows.is_match(response), text),
         };
         let meaning = if has_rows { Meaning::Rows } else { Meaning::NoRows };
-        Some(Self { meaning, words: words(text, WORDS) })
+        let count = if text.ends_with(b" 0") { " 0" } else { "" };
+        Some(Self { meaning, words: words(text, WORDS) + count })
     }
 
     fn of_text(request: &[u8], response: &[u8]) -> Option<Self> {
@@ -121,8 +132,13 @@ impl Status {
         let errors = lines.filter(|line| matches!(line, [b'-', b'A'..=b'Z', ..]));
         let line = errors.min_by_key(|it| is_harmless(it)).unwrap_or(first);
         let unknown = match (request, first) {
-            (_, [b'H', b'T', b'T', b'P', b'/', ..]) => group(&PATTERNS.http_body, response)
-                .filter(|body| !is_successful_body(body, request.starts_with(b"GET"))),
+            (_, [b'H', b'T', b'T', b'P', b'/', ..]) => {
+                group(&PATTERNS.http_body, response).filter(|body| {
+                    let is_cut =
+                        PATTERNS.http_head.is_match(response) && !request.starts_with(b"HEAD");
+                    is_cut || !is_successful_body(body, request.starts_with(b"GET"))
+                })
+            }
             ([b'*', ..], _) => group(&PATTERNS.redis_result, response).filter(|result| {
                 line == first && PATTERNS.redis_write.is_match(request) && !is_success(result)
             }),

@@ -31,9 +31,11 @@ pub(super) fn kinds(request: &[u8]) -> BTreeSet<String> {
 /// chance in binary data.
 pub(super) fn words(message: &[u8], count: usize) -> String {
     let message = &message[..message.len().min(256)];
-    let shortest = if is_text(message) { 2 } else { 4 };
-    let words = message.split(|byte| !byte.is_ascii_alphanumeric());
-    let words = words.filter(|it| it.len() >= shortest && it.iter().all(u8::is_ascii_alphabetic));
+    let words = message.split(|byte| *byte == b'\n').flat_map(|line| {
+        let shortest = if is_text(line) { 2 } else { 4 };
+        let words = line.split(|byte| !byte.is_ascii_alphanumeric());
+        words.filter(move |it| it.len() >= shortest && it.iter().all(u8::is_ascii_alphabetic))
+    });
     Vec::from_iter(words.take(count).map(String::from_utf8_lossy)).join(" ")
 }
 

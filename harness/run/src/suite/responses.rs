@@ -11,7 +11,7 @@ use super::requests::kinds;
 
 /// A request that drivers did not repeat in their time may be named after random data.
 pub(super) const REPEATED: usize = 2;
-/// A kind of request that was sent so often is no random data.
+/// What happens to a kind of request so often is no chance.
 const COMMON: usize = 8;
 /// At so many kinds of request, those that may be random data make room.
 const KINDS_MAX: usize = 10_000;
@@ -25,7 +25,7 @@ pub(super) struct Responses {
     tap: Tap,
     kinds: BTreeMap<String, Kind>,
     is_healed: bool,
-    /// Whether errors may have been missed after the heal.
+    /// Whether errors may have been missed.
     pub(super) is_opaque: bool,
 }
 
@@ -67,7 +67,7 @@ impl Responses {
     pub(super) fn doubt(&self) -> Option<String> {
         match self.is_opaque || self.kinds.values().all(|it| it.late.statuses.is_empty()) {
             true => Some("Faultline cannot read the responses of their server".into()),
-            false => self.ambiguity(),
+            false => self.ambiguity(REPEATED),
         }
     }
 
@@ -76,22 +76,22 @@ impl Responses {
     pub(super) fn are_incomplete(&self) -> bool {
         let was_repeated = |it: &Kind| it.early.better_than(Meaning::Error) > REPEATED;
         self.first_words().any(|it| was_repeated(it) && it.late.statuses.is_empty())
-            || !self.is_opaque && self.ambiguity().is_some()
+            || !self.is_opaque && self.ambiguity(1).is_some()
     }
 
     /// Describes a request that was sent at least so many `times`, and is rejected since the heal.
     pub(super) fn rejection(&self, times: usize) -> Option<String> {
         self.sent(times).find_map(|(name, kind)| {
-            let what = match kind.new_error().or_else(|| kind.late.usual(Meaning::Error)) {
-                Some(Status { meaning: Meaning::NoRows, .. }) => "changed no rows".into(),
-                Some(error) => format!("got errors, such as `{}`", error.words),
+            let error = kind.new_error().or_else(|| kind.late.usual(Meaning::Error));
+            let what = match error.filter(|_| times < REPEATED || !self.is_chance(name, kind)) {
+                Some(error) => format!("were rejected, as with `{}`", error.words),
                 None => kind.change(name).filter(|_| !self.is_opaque)?,
             };
             Some(format!("after the heal, the requests `{name} …` {what}"))
         })
     }
 
-    fn ambiguity(&self) -> Option<String> {
+    fn ambiguity(&self, times: usize) -> Option<String> {
         let late = |it: &Kind| it.late.sent();
         let unique: usize = self.first_words().filter(|it| it.sent() < REPEATED).map(late).sum();
         if 2 * unique > self.first_words().map(late).sum() {
@@ -101,12 +101,20 @@ impl Responses {
         if statuses.map(|it| it.meaning).min() == Some(Meaning::NoRows) {
             return Some("no response of SQL reported a changed row".into());
         }
-        self.sent(REPEATED).find_map(|(name, kind)| {
-            let words = &kind.late.usual(Meaning::Unknown)?.words;
+        self.sent(times).find_map(|(name, kind)| {
+            let unknown = kind.late.usual(Meaning::Unknown);
+            let words = &unknown.filter(|_| times < REPEATED || !self.is_chance(name, kind))?.words;
             let example =
                 if words.is_empty() { "nil, a code or binary data" } else { &format!("`{words}`") };
             Some(format!("the requests `{name} …` got {example}, which may be a rejection"))
         })
+    }
+
+    /// Whether the failures of a kind are few, and a minority among those of its first word. Its
+    /// second word may then be a key that had bad luck.
+    fn is_chance(&self, name: &str, kind: &Kind) -> bool {
+        let all = name.split(' ').next().and_then(|first| self.kinds.get(first)).unwrap_or(kind);
+        kind.late.failures() < COMMON && 2 * kind.late.failures() < all.late.failures()
     }
 
     /// Returns the kinds that count each request once.
@@ -136,9 +144,8 @@ impl Responses {
     }
 
     fn forget_rare_successes(&mut self) {
-        let has_failed =
-            |it: &Kind| it.late.statuses.keys().any(|it| it.meaning > Meaning::Success);
-        self.kinds.retain(|name, it| !name.contains(' ') || it.sent() >= COMMON || has_failed(it));
+        let is_needed = |it: &Kind| it.sent() >= COMMON || it.late.failures() > 0;
+        self.kinds.retain(|name, it| !name.contains(' ') || is_needed(it));
         if self.kinds.len() > KINDS_MAX / 2 {
             self.kinds.clear();
             self.is_opaque = true;
@@ -156,8 +163,7 @@ impl Kind {
         let (early, late) = (&self.early.statuses, &self.late.statuses);
         let mut successes = early.iter().filter(|(it, _)| it.meaning != Meaning::Error);
         successes.find(|(it, count)| **count > 1 && !late.contains_key(it))?;
-        let mut new = late.keys().filter(|it| !early.contains_key(it));
-        new.find(|it| matches!(it.meaning, Meaning::Error | Meaning::NoRows))
+        late.keys().find(|it| it.is_negative() && !early.contains_key(it))
     }
 
     /// Says how the responses differ from the usual ones.
@@ -188,6 +194,11 @@ impl Counts {
     /// A request is counted by its first packet, which may lack some of its words.
     fn sent(&self) -> usize {
         self.requests.max(self.statuses.values().sum())
+    }
+
+    fn failures(&self) -> usize {
+        let is_failure = |it: &Status| it.is_negative() || it.meaning == Meaning::Unknown;
+        self.statuses.iter().filter(|(it, _)| is_failure(it)).map(|(_, count)| count).sum()
     }
 
     fn better_than(&self, meaning: Meaning) -> usize {
@@ -227,16 +238,18 @@ mod tests {
     #[test]
     fn request_is_rejected_by_errors_a_new_status_or_no_response() {
         let (denied, rows) = ("E\0\0\0QSERROR\0C25006\0Mcannot execute\0", "T\0\0\0\x09");
+        let batch = [UNCHANGED, UPDATED].concat();
         let pipeline = "$-1\r\n".repeat(500) + "-OOM command\r\n";
         for (request, early, late, expected) in [
             (REDIS, &[":1\r\n"][..], &["$1\r\na\r\n-READONLY You\r\n"][..], "`READONLY You`"),
-            (REDIS, &[], &[&pipeline], "such as `OOM command`"),
+            (REDIS, &[], &[&pipeline], "as with `OOM command`"),
             (REDIS, &[], &["-ERR unknown subcommand\r\n-OOM command\r\n"], "`OOM command`"),
-            (POSTGRES, &[], &[denied], "such as `cannot execute`"),
-            (POSTGRES, &[UPDATED, UPDATED, rows], &[rows, denied], "got errors"),
-            (POSTGRES, &[UPDATED, UPDATED, rows], &[rows, UNCHANGED], "changed no rows"),
-            (TEXT, &[], &["HTTP/1.1 503 Busy\r\n"], "such as `HTTP Busy`"),
-            (TEXT, &[], &["HTTP/1.1 200 OK\r\n\r\n{\"errors\":[1],\"failed\":0}"], "got errors"),
+            (POSTGRES, &[UPDATED; 2], &[&batch], "`UPDATE 0`"),
+            (POSTGRES, &[], &[denied], "as with `cannot execute`"),
+            (POSTGRES, &[UPDATED, UPDATED, rows], &[rows, denied], "were rejected"),
+            (POSTGRES, &[UPDATED, UPDATED, rows], &[rows, UNCHANGED], "`UPDATE 0`"),
+            (TEXT, &[], &["HTTP/1.1 503 Busy\r\n"], "as with `HTTP Busy`"),
+            (TEXT, &[], &["HTTP/1.1 200 OK\r\n\r\n{\"errors\":[1],\"failed\":0}"], "were rejected"),
             (TEXT, &["yes 1\n", "yes 2\n"], &["no\n"], "got `no`"),
             (TEXT, &[], &[""], "had no response"),
         ] {
@@ -249,15 +262,17 @@ mod tests {
     #[test]
     fn data_and_passing_errors_are_no_rejection() {
         let chunks = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n";
+        let empty = chunks.replace("2\r\nok\r\n", "");
         for (request, early, late) in [
             (REDIS, &[":1\r\n"; 2][..], &["-LOADING\r\n", ":3\r\n"][..]),
-            (REDIS, &[], &["-BUSYGROUP Consumer Group name already exists\r\n"; 2]),
+            (b"*1\r\n$6\r\nXGROUP", &[], &["-BUSYGROUP Consumer Group name already exists\r\n"; 2]),
             (POSTGRES, &["T\0\0\0\x09anna"; 2], &["T\0\0\0\x09bert", UPDATED]),
             (b"*2\r\n$3\r\nGET\r\n$1\r\na\r\n", &[], &["$-1\r\n"; 2]),
             (POSTGRES, &[], &[UNCHANGED, UPDATED]),
             (MYSQL, &[], &["\x07\0\0\x01\0\x01\0\x02\0\0\0"; 2]),
             (TEXT, &["HTTP/1.1 404 Not Found\r\n"; 2], &["HTTP/1.1 200 OK\r\n"]),
             (TEXT, &[], &[chunks; 2]),
+            (TEXT, &[], &[&empty, &empty]),
             (TEXT, &["anna\n", "bert\n"], &["carl\n", "v17\n"]),
             (TEXT, &[], &[r#"{"result":5,"error":null,"ok":true}"#; 2]),
         ] {
@@ -272,6 +287,8 @@ mod tests {
         for (request, late, expected) in [
             (TEXT, "nope\n", "`put …` got `nope`"),
             (TEXT, "HTTP/1.0 200 OK\r\nServer: a/1\r\n\r\nnope", "got `nope`"),
+            (TEXT, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\nA: b\r\n\r\n", "may be a rejection"),
+            (TEXT, "ERROR lock already exists\n", "may be a rejection"),
             (REDIS, "$-1\r\n", "got nil"),
             (POSTGRES, UNCHANGED, "changed row"),
             (MYSQL, "\x07\0\0\x01\0\0\0\x02\0\0\0", "changed row"),
@@ -300,8 +317,22 @@ mod tests {
         };
         (0..2).for_each(|key| call("put", key, "HTTP/1.1 503 Busy"));
         (0..2 * KINDS_MAX).for_each(|key| call("get", key, "HTTP/1.1 200 OK"));
-        assert!(responses.rejection(REPEATED).unwrap().contains("`POST … put …` got errors"));
+        assert!(responses.rejection(REPEATED).unwrap().contains("`POST … put …` were rejected"));
         assert!(responses.kinds.len() <= KINDS_MAX && responses.doubt().is_none());
+    }
+
+    #[test]
+    fn key_that_fails_by_chance_is_not_rejected() {
+        let mut responses = responses(TEXT, &[], &["ok"; 9]);
+        for key in [0, 0, 1, 2, 3] {
+            responses.add(&(format!("put {}", word(key)).into(), "ERROR".into()));
+        }
+        assert!(responses.rejection(1).is_some() && responses.rejection(REPEATED).is_none());
+    }
+
+    #[test]
+    fn binary_value_does_not_change_the_first_word() {
+        assert!(kinds(b"PUT /a HTTP/1.1\r\n\r\n\x08\x01").contains("PUT"));
     }
 
     #[test]

@@ -16,7 +16,13 @@ const SYN: u8 = 0x02;
 const ACK: u8 = 0x10;
 
 /// The beginnings of a request and of its response, which is empty if none has been seen.
-pub type Exchange = (Vec<u8>, Vec<u8>);
+#[derive(Clone, Debug, Default)]
+pub struct Exchange {
+    /// The port of the client.
+    pub client: u16,
+    pub request: Vec<u8>,
+    pub response: Vec<u8>,
+}
 
 /// A passive reader of traffic. The kernel drops the copies that it does not take in time, which
 /// bounds its cost.
@@ -69,20 +75,20 @@ impl Tap {
                 let Ok((length, _)) = recv(socket, &mut packet[..], RecvFlags::DONTWAIT) else {
                     break;
                 };
-                exchanges.extend(self.read(&packet[..length]).map(|it| (it, Vec::new())));
+                exchanges.extend(self.read(&packet[..length]));
             }
         }
         self.sockets = sockets;
         let is_full = self.pending.len() > PENDING_MAX;
         let done = self.pending.extract_if(.., |_, it| {
-            !std::mem::take(&mut it.has_grown) && (is_full || !it.exchange.1.is_empty())
+            !std::mem::take(&mut it.has_grown) && (is_full || !it.exchange.response.is_empty())
         });
         exchanges.extend(done.map(|(_, it)| it.exchange));
         exchanges
     }
 
     /// Reads a packet, and returns the request that it begins.
-    fn read(&mut self, packet: &[u8]) -> Option<Vec<u8>> {
+    fn read(&mut self, packet: &[u8]) -> Option<Exchange> {
         let tcp = match *packet {
             [first @ 0x45..=0x4f, _, _, _, _, _, _, 0, _, TCP, ..] => {
                 packet.get(4 * usize::from(first & 0x0f)..)?
@@ -99,16 +105,18 @@ impl Tap {
         }
         let data = tcp.get(4 * usize::from(header[12] >> 4)..).filter(|it| !it.is_empty())?;
         if self.servers.contains(&to) {
-            let new = Pending { exchange: Exchange::default(), start: sequence, has_grown: true };
-            let Pending { exchange: (request, _), start, .. } =
-                self.pending.entry((from, to, acknowledged)).or_insert(new);
+            let exchange = Exchange { client: from, ..Exchange::default() };
+            let new = Pending { exchange, start: sequence, has_grown: true };
+            let it = self.pending.entry((from, to, acknowledged)).or_insert(new);
+            let (request, offset) = (&mut it.exchange.request, sequence.wrapping_sub(it.start));
             let is_new = request.is_empty();
-            append(request, sequence.wrapping_sub(*start), data, Self::REQUEST_BYTES);
-            return is_new.then(|| request.clone());
+            append(request, offset, data, Self::REQUEST_BYTES);
+            return is_new.then(|| it.exchange.clone());
         }
         let mut earlier = self.pending.range_mut((to, from, 0)..=(to, from, sequence));
         let ((_, _, start), it) = earlier.next_back()?;
-        it.has_grown |= append(&mut it.exchange.1, sequence - start, data, Self::RESPONSE_BYTES);
+        it.has_grown |=
+            append(&mut it.exchange.response, sequence - start, data, Self::RESPONSE_BYTES);
         None
     }
 }

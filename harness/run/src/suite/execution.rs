@@ -3,7 +3,7 @@
 use std::process::ExitStatus;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use checker::properties::commands::{End, Execution, LEFTOVERS};
 use faultline_base::recorder::Line;
@@ -18,6 +18,8 @@ use crate::cluster::Host;
 
 /// The most commands that have ended and still have background processes.
 const LINGERING_MAX: usize = 32;
+/// How often the files that a singleton changes before the first fault are listed.
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
 const WITH_NODE: &str = "killed with its node";
 
 /// A command that is to be executed.
@@ -113,13 +115,17 @@ impl Job {
 
     /// Waits for a singleton, whose output and writes count as work only after the last fault.
     fn follow_faults(&self, processes: &mut Processes) {
-        let (mut seen, mut is_running) = (None, true);
+        let (mut seen, mut sampled, mut is_running) = (None, Instant::now(), true);
+        let writes = || self.runner.writes.iter();
         while is_running && !self.group.kill.is_cancelled() {
             is_running = processes.is_running();
             let last = self.runner.recorder.last_fault();
             if std::mem::replace(&mut seen, last) != last {
                 processes.mark();
-                self.runner.writes.iter().for_each(Writes::note_start_of_work);
+                writes().for_each(Writes::note_start_of_work);
+            } else if last.is_none() && sampled.elapsed() > SAMPLE_INTERVAL {
+                sampled = Instant::now();
+                writes().for_each(Writes::note_early_moment);
             }
         }
     }

@@ -1,6 +1,5 @@
 //! Runs the user's own tests in place of clients (`docs/own-tests.md`).
 
-mod acknowledgement;
 mod connections;
 mod control;
 mod drivers;
@@ -10,7 +9,6 @@ mod journal;
 mod outcome;
 mod process;
 mod protocols;
-mod requests;
 mod responses;
 mod writes;
 

@@ -1,13 +1,12 @@
 //! Reads the responses of servers to a suite. They show the errors that a driver discards.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use faultline_net::{Exchange, Tap};
 use faultline_systems::system_file::suite::InstalledSuite;
 
 use super::connections::in_networks;
-use super::protocols::{Meaning, Status};
-use super::requests::kinds;
+use super::protocols::{Meaning, Status, Transactions, kinds};
 
 /// A request that drivers did not repeat in their time may be named after random data.
 pub(super) const REPEATED: usize = 2;
@@ -23,6 +22,7 @@ const RESPONSES_PER_SUCCESS: usize = 10;
 #[derive(Default)]
 pub(super) struct Responses {
     tap: Tap,
+    transactions: Transactions,
     kinds: BTreeMap<String, Kind>,
     is_healed: bool,
     /// Whether errors may have been missed.
@@ -47,7 +47,7 @@ impl Responses {
     pub(super) fn listen(&mut self, suite: &InstalledSuite, is_healed: bool) {
         self.tap.close();
         in_networks(suite, || self.tap.listen());
-        self.is_healed = is_healed;
+        (self.is_healed, self.transactions) = (is_healed, Transactions::default());
     }
 
     /// Reads the traffic since the last call, unless a fault may have affected it.
@@ -83,10 +83,14 @@ impl Responses {
     pub(super) fn rejection(&self, times: usize) -> Option<String> {
         self.sent(times).find_map(|(name, kind)| {
             let error = kind.new_error().or_else(|| kind.late.usual(Meaning::Error));
-            let what = match error.filter(|_| times < REPEATED || !self.is_chance(name, kind)) {
-                Some(error) => format!("were rejected, as with `{}`", error.words),
-                None => kind.change(name).filter(|_| !self.is_opaque)?,
-            };
+            let what = match error {
+                _ if kind.late.statuses.is_empty() => (!self.is_opaque
+                    && kind.expects_response(name))
+                .then(|| "had no response".into()),
+                _ if times >= REPEATED && self.is_chance(name, kind) => None,
+                Some(error) => Some(format!("were rejected, as with {error}")),
+                None => kind.change().filter(|_| !self.is_opaque),
+            }?;
             Some(format!("after the heal, the requests `{name} …` {what}"))
         })
     }
@@ -98,23 +102,24 @@ impl Responses {
             return Some("Faultline cannot tell their kinds of request apart".into());
         }
         let statuses = self.kinds.values().flat_map(|it| it.late.statuses.keys());
-        if statuses.map(|it| it.meaning).min() == Some(Meaning::NoRows) {
-            return Some("no response of SQL reported a changed row".into());
+        let meanings = BTreeSet::from_iter(statuses.map(|it| it.meaning));
+        let mut sent =
+            self.sent(times).filter(|it| times < REPEATED || !self.is_chance(it.0, it.1));
+        if let Some((name, status)) =
+            sent.find_map(|(name, kind)| Some((name, kind.late.usual(Meaning::Unknown)?)))
+        {
+            return Some(format!("the requests `{name} …` got {status}, which may be a rejection"));
         }
-        self.sent(times).find_map(|(name, kind)| {
-            let unknown = kind.late.usual(Meaning::Unknown);
-            let words = &unknown.filter(|_| times < REPEATED || !self.is_chance(name, kind))?.words;
-            let example =
-                if words.is_empty() { "nil, a code or binary data" } else { &format!("`{words}`") };
-            Some(format!("the requests `{name} …` got {example}, which may be a rejection"))
-        })
+        (meanings.contains(&Meaning::NoEffect) && !meanings.contains(&Meaning::Write))
+            .then(|| "no response showed that a write took effect".into())
     }
 
-    /// Whether the failures of a kind are few, and a minority among those of its first word. Its
-    /// second word may then be a key that had bad luck.
+    /// Whether the second word of a kind may be a key that had bad luck: it is rare, and has a
+    /// minority of the failures of its first word.
     fn is_chance(&self, name: &str, kind: &Kind) -> bool {
-        let all = name.split(' ').next().and_then(|first| self.kinds.get(first)).unwrap_or(kind);
-        kind.late.failures() < COMMON && 2 * kind.late.failures() < all.late.failures()
+        let all = name.split_once(' ').and_then(|(first, _)| self.kinds.get(first));
+        kind.late.sent() < COMMON
+            && all.is_some_and(|all| 2 * kind.late.failures() < all.late.failures().max(1))
     }
 
     /// Returns the kinds that count each request once.
@@ -127,10 +132,11 @@ impl Responses {
         self.kinds.iter().filter(move |(_, it)| it.late.sent() > 0 && it.sent() >= times)
     }
 
-    fn add(&mut self, exchange @ (request, response): &Exchange) {
-        let status = (!response.is_empty()).then(|| Status::of(exchange));
+    fn add(&mut self, exchange: &Exchange) {
+        let has_response = !exchange.response.is_empty();
+        let status = has_response.then(|| Status::of(exchange, &mut self.transactions));
         self.is_opaque |= self.is_healed && status == Some(None);
-        for name in kinds(request) {
+        for name in kinds(&exchange.request) {
             let Kind { early, late } = self.kinds.entry(name).or_default();
             let counts = if self.is_healed { late } else { early };
             match &status {
@@ -158,7 +164,7 @@ impl Kind {
         self.early.sent() + self.late.sent()
     }
 
-    /// Returns an error, or an update of no rows, that has replaced a repeated success.
+    /// Returns an error, or a count of 0, that has replaced a repeated success.
     fn new_error(&self) -> Option<&Status> {
         let (early, late) = (&self.early.statuses, &self.late.statuses);
         let mut successes = early.iter().filter(|(it, _)| it.meaning != Meaning::Error);
@@ -167,19 +173,17 @@ impl Kind {
     }
 
     /// Says how the responses differ from the usual ones.
-    fn change(&self, name: &str) -> Option<String> {
+    fn change(&self) -> Option<String> {
         let (early, late) = (&self.early.statuses, &self.late.statuses);
-        let is_usual = (1..STATUSES_MAX).contains(&early.len())
-            && self.early.better_than(Meaning::Error) >= 2 * early.len();
-        let Some(status) = late.keys().next() else {
-            // A further word may be a key that is not used again. A goodbye needs no response.
-            let is_goodbye = name.is_empty() || name.eq_ignore_ascii_case("quit");
-            return (is_usual || !name.contains(' ') && !is_goodbye)
-                .then(|| "had no response".into());
-        };
-        (is_usual && late.keys().all(|it| !early.contains_key(it))).then(|| {
-            format!("got `{}`, and never what they did before the first fault", status.words)
-        })
+        let is_new = self.early.are_usual() && late.keys().all(|it| !early.contains_key(it));
+        let status = late.keys().next().filter(|_| is_new)?;
+        Some(format!("got {status}, and never what they did before the first fault"))
+    }
+
+    /// A further word may be a key that is not used again. A goodbye needs no response.
+    fn expects_response(&self, name: &str) -> bool {
+        let is_goodbye = name.is_empty() || name.eq_ignore_ascii_case("quit");
+        self.early.are_usual() || !name.contains(' ') && !is_goodbye
     }
 }
 
@@ -194,6 +198,12 @@ impl Counts {
     /// A request is counted by its first packet, which may lack some of its words.
     fn sent(&self) -> usize {
         self.requests.max(self.statuses.values().sum())
+    }
+
+    /// Whether its statuses repeat.
+    fn are_usual(&self) -> bool {
+        let different = self.statuses.len();
+        (1..STATUSES_MAX).contains(&different) && self.better_than(Meaning::Error) >= 2 * different
     }
 
     fn failures(&self) -> usize {
@@ -221,15 +231,19 @@ mod tests {
     const REDIS: &[u8] = b"*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n";
     const POSTGRES: &[u8] = b"Q\0\0\0\x0dUPDATE a";
     const MYSQL: &[u8] = b"\x09\0\0\0\x03UPDATE a";
-    const UPDATED: &str = "C\0\0\0\x0dUPDATE 1\0";
+    const UPDATED: &str = "C\0\0\0\x0dUPDATE 1\0Z\0\0\0\x05I";
     const UNCHANGED: &str = "C\0\0\0\x0dUPDATE 0\0";
+
+    fn exchange(request: impl Into<Vec<u8>>, response: &str) -> Exchange {
+        Exchange { client: 1, request: request.into(), response: response.into() }
+    }
 
     fn responses(request: &[u8], early: &[&str], late: &[&str]) -> Responses {
         let mut responses = Responses::default();
         for (is_healed, all) in [(false, early), (true, late)] {
             responses.is_healed = is_healed;
             for response in all.iter().flat_map(|it| ["", it]) {
-                responses.add(&(request.into(), response.into()));
+                responses.add(&exchange(request, response));
             }
         }
         responses
@@ -242,6 +256,7 @@ mod tests {
         let pipeline = "$-1\r\n".repeat(500) + "-OOM command\r\n";
         for (request, early, late, expected) in [
             (REDIS, &[":1\r\n"][..], &["$1\r\na\r\n-READONLY You\r\n"][..], "`READONLY You`"),
+            (REDIS, &[":1\r\n"; 2], &[":0\r\n"], "as with `nil or 0`"),
             (REDIS, &[], &[&pipeline], "as with `OOM command`"),
             (REDIS, &[], &["-ERR unknown subcommand\r\n-OOM command\r\n"], "`OOM command`"),
             (POSTGRES, &[UPDATED; 2], &[&batch], "`UPDATE 0`"),
@@ -265,9 +280,9 @@ mod tests {
         let empty = chunks.replace("2\r\nok\r\n", "");
         for (request, early, late) in [
             (REDIS, &[":1\r\n"; 2][..], &["-LOADING\r\n", ":3\r\n"][..]),
-            (b"*1\r\n$6\r\nXGROUP", &[], &["-BUSYGROUP Consumer Group name already exists\r\n"; 2]),
+            (REDIS, &[], &[":1\r\n", "-BUSYGROUP Consumer Group name already exists\r\n"]),
             (POSTGRES, &["T\0\0\0\x09anna"; 2], &["T\0\0\0\x09bert", UPDATED]),
-            (b"*2\r\n$3\r\nGET\r\n$1\r\na\r\n", &[], &["$-1\r\n"; 2]),
+            (REDIS, &[], &["$-1\r\n", "+OK\r\n"]),
             (POSTGRES, &[], &[UNCHANGED, UPDATED]),
             (MYSQL, &[], &["\x07\0\0\x01\0\x01\0\x02\0\0\0"; 2]),
             (TEXT, &["HTTP/1.1 404 Not Found\r\n"; 2], &["HTTP/1.1 200 OK\r\n"]),
@@ -289,10 +304,10 @@ mod tests {
             (TEXT, "HTTP/1.0 200 OK\r\nServer: a/1\r\n\r\nnope", "got `nope`"),
             (TEXT, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\nA: b\r\n\r\n", "may be a rejection"),
             (TEXT, "ERROR lock already exists\n", "may be a rejection"),
-            (REDIS, "$-1\r\n", "got nil"),
-            (POSTGRES, UNCHANGED, "changed row"),
-            (MYSQL, "\x07\0\0\x01\0\0\0\x02\0\0\0", "changed row"),
-            (REDIS, "+OK\r\n+QUEUED\r\n*-1\r\n", "got nil"),
+            (REDIS, "$-1\r\n", "took effect"),
+            (POSTGRES, UNCHANGED, "took effect"),
+            (MYSQL, "\x07\0\0\x01\0\0\0\x02\0\0\0", "took effect"),
+            (REDIS, "+OK\r\n+QUEUED\r\n*-1\r\n", "took effect"),
             (TEXT, "HTTP/1.1 100 Continue\r\n", "cannot read"),
             (TEXT, "\x17\x03\x03\0\x20", "cannot read"),
             (b"\0\0\0\x03put", "\0\0\0\x04nope", "cannot read"),
@@ -313,7 +328,7 @@ mod tests {
         let mut call = |method: &str, key, response: &str| {
             let body = format!(r#"{{"id":1,"method":"{method}","key":"{}"}}"#, word(key));
             let request = format!("POST /rpc HTTP/1.1\r\nHost: a\r\n\r\n{body}");
-            responses.add(&(request.into(), response.into()));
+            responses.add(&exchange(request, response));
         };
         (0..2).for_each(|key| call("put", key, "HTTP/1.1 503 Busy"));
         (0..2 * KINDS_MAX).for_each(|key| call("get", key, "HTTP/1.1 200 OK"));
@@ -325,7 +340,7 @@ mod tests {
     fn key_that_fails_by_chance_is_not_rejected() {
         let mut responses = responses(TEXT, &[], &["ok"; 9]);
         for key in [0, 0, 1, 2, 3] {
-            responses.add(&(format!("put {}", word(key)).into(), "ERROR".into()));
+            responses.add(&exchange(format!("put {}", word(key)), "ERROR"));
         }
         assert!(responses.rejection(1).is_some() && responses.rejection(REPEATED).is_none());
     }
@@ -339,7 +354,7 @@ mod tests {
     fn requests_that_begin_with_random_words_are_no_evidence() {
         let mut responses = responses(TEXT, &[], &["ok"; 2]);
         for (count, expected) in [(9, "tell their kinds"), (2 * KINDS_MAX, "cannot read")] {
-            (0..count).for_each(|it| responses.add(&(word(it).into(), "ERROR".into())));
+            (0..count).for_each(|it| responses.add(&exchange(word(it), "ERROR")));
             assert!(responses.doubt().unwrap().contains(expected));
         }
     }

@@ -10,7 +10,8 @@ const SAMPLES_MAX: usize = 4;
 
 pub(super) struct Writes {
     pub(super) data: Data,
-    /// The files after each of the first successes of drivers, before any fault.
+    /// The files after each of the first successes of drivers, or while a singleton ran, before
+    /// any fault.
     samples: Mutex<Vec<Listing>>,
     /// The files when executions began to count as work.
     before_work: Mutex<Option<Listing>>,
@@ -28,6 +29,15 @@ impl Writes {
         let mut samples = self.samples();
         if samples.len() < SAMPLES_MAX {
             samples.push(self.data.list());
+        }
+    }
+
+    /// Keeps the last samples, because a singleton has no successes and may be slow to start.
+    pub(super) fn note_early_moment(&self) {
+        let mut samples = self.samples();
+        samples.push(self.data.list());
+        if samples.len() > SAMPLES_MAX {
+            samples.remove(0);
         }
     }
 

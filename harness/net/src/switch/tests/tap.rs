@@ -9,7 +9,7 @@ fn send(from: &mut TcpStream, to: &mut TcpStream, parts: &[&str]) {
     }
 }
 
-fn sample_of_a_conversation() -> Vec<Exchange> {
+fn sample_of_a_conversation() -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut tap = Tap::default();
     tap.listen().unwrap();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -20,13 +20,15 @@ fn sample_of_a_conversation() -> Vec<Exchange> {
         send(&mut client, &mut server, &[request, "more"]);
         send(&mut server, &mut client, &[response, "more"]);
     }
-    [tap.sample(), tap.sample()].concat()
+    let exchanges = [tap.sample(), tap.sample()].concat();
+    assert!(exchanges.iter().all(|it| it.client == client.local_addr().unwrap().port()));
+    exchanges.into_iter().map(|it| (it.request, it.response)).collect()
 }
 
 #[test]
 fn tap_pairs_the_beginnings_of_requests_and_responses() {
     isolated("tap::tap_pairs_the_beginnings_of_requests_and_responses", || {
-        let expected = [("put", ""), ("get", ""), ("put", "okmore"), ("get", "valuemore")];
+        let expected = [("put", ""), ("get", ""), ("putmore", "okmore"), ("getmore", "valuemore")];
         assert_eq!(sample_of_a_conversation(), expected.map(|(a, b)| (a.into(), b.into())));
     });
 }

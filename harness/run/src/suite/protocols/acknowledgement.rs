@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 
 use regex::bytes::Regex;
 
-use super::requests::find;
+use super::{compile, find};
 
 const SUCCESS: &str = "(ok|okay|true|yes|done|ack|pong|queued|stored|saved|created|updated|\
                        inserted|deleted|accepted|committed|success|succeeded|healthy)";
@@ -29,7 +29,7 @@ struct Patterns {
 }
 
 static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
-    let compile = |it: &str| Regex::new(&format!("(?i-u){it}")).expect("it is well-formed");
+    let compile = |it: &str| compile(&format!("(?i){it}"));
     let success = format!(r#"^[+"]?{SUCCESS}\b|:\s*"{SUCCESS}"|"{SUCCESS}"\s*:\s*true"#);
     let of_numbers = r#"\w*(?:code|status|state|err)\w*"\s*:\s*"#;
     let of_text = r#"(?:result|outcome|reason|message|msg|detail)"\s*:\s*""#;
@@ -41,7 +41,7 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
         good_status: compile(&format!(r"^(({SUCCESS}|0|2\d\d|null|false)?\s*$|[\[{{])")),
         key: compile(r#""err\w*"\s*:\s*null|"[^"]*"\s*:"#),
         word: compile(r"(^|[^a-z\d-])[a-z-]{2,}([^a-z\d-]|$)"),
-        code: compile(r"^\W*(-\d.*|e(rr\w*)?\d+)\W*$|^\W?([45]\d\d|0)$"),
+        code: compile(r"^\W*(-\d.*|e(rr\w*)?\d+)\W*$|^\W?[45]\d\d$"),
     }
 });
 
@@ -56,19 +56,16 @@ pub(super) fn is_success(line: &[u8]) -> bool {
 /// That of a read needs no digits.
 pub(super) fn is_successful_body(body: &[u8], is_read: bool) -> bool {
     let is_json = matches!(body.first(), Some(b'{' | b'['));
-    let is_data = match is_read {
-        true => is_json || body.first().is_some_and(|it| *it == b'<' || it.is_ascii_control()),
-        false => is_json && is_result(body),
-    };
+    let is_data = is_json && (is_read || is_result(body));
     is_data && !has_rejection(body, is_read)
         || matches!(body, b"" | b"{}" | b"null")
         || is_success(body)
 }
 
-/// Whether a text has a value with digits, as the result of a write does.
+/// Whether a text has a value with digits other than 0, as the result of a write does.
 fn is_result(text: &[u8]) -> bool {
     let values = PATTERNS.key.replace_all(text, b"");
-    let has_digit = values.iter().any(u8::is_ascii_digit);
+    let has_digit = values.iter().any(|it| matches!(it, b'1'..=b'9'));
     has_digit && !PATTERNS.code.is_match(&values) && find(&values, b"false").is_none()
 }
 
@@ -116,7 +113,7 @@ mod tests {
     #[test]
     fn status_of_http_is_trusted_for_documents() {
         check("\n{}\n{\"id\":1,\"name\":\"anna\"}", [false, true, true]);
-        check("[]\n<h1>Hello</h1>\n{\"id\":1,\"applied\":false}", [false, false, true]);
+        check("[]\n{\"modified\":0}\n{\"id\":1,\"applied\":false}", [false, false, true]);
         check(r#"{"status":"ok","accepted":0}"#, [false, false, true]);
     }
 }

@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use faultline_base::sanitize::secrets::masked_bytes;
 
+use super::find;
+
 /// The words that may name the operation of a request.
 const WORDS: usize = 12;
 
 /// Returns the kinds of a request: its first word, alone and with each of the next.
-pub(super) fn kinds(request: &[u8]) -> BTreeSet<String> {
+pub(in crate::suite) fn kinds(request: &[u8]) -> BTreeSet<String> {
     let text = masked_bytes(match request {
         // A prepared statement of PostgreSQL or MySQL is executed with only its data.
         [b'B', 0, 0, ..] | [_, _, 0, 0, 0x17, ..] => b"EXECUTE",
@@ -41,8 +43,4 @@ pub(super) fn words(message: &[u8], count: usize) -> String {
 
 pub(super) fn is_text(message: &[u8]) -> bool {
     message.iter().all(|byte| !byte.is_ascii_control() || byte.is_ascii_whitespace())
-}
-
-pub(super) fn find(message: &[u8], part: &[u8]) -> Option<usize> {
-    message.windows(part.len()).position(|it| it == part)
 }

@@ -25,7 +25,6 @@ impl SuiteRunner {
         let (deadline, began) = (self.recorder.slow.deadline(patience), Instant::now());
         let mut had_enough = false;
         while self.awaits_drivers() {
-            self.sample_responses();
             let has_enough = self.has_evidence();
             // Twice, because a response counts when it has stopped growing.
             if std::mem::replace(&mut had_enough, has_enough) && has_enough {

@@ -18,7 +18,7 @@ use crate::cluster::Host;
 
 /// The most commands that have ended and still have background processes.
 const LINGERING_MAX: usize = 32;
-/// How often the files that a singleton changes before the first fault are listed.
+/// How often the files are listed while a singleton runs.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
 const WITH_NODE: &str = "killed with its node";
 
@@ -123,9 +123,9 @@ impl Job {
             if std::mem::replace(&mut seen, last) != last {
                 processes.mark();
                 writes().for_each(Writes::note_start_of_work);
-            } else if last.is_none() && sampled.elapsed() > SAMPLE_INTERVAL {
+            } else if sampled.elapsed() > SAMPLE_INTERVAL {
                 sampled = Instant::now();
-                writes().for_each(Writes::note_early_moment);
+                writes().for_each(|it| it.note_progress(last.is_none()));
             }
         }
     }

@@ -6,7 +6,7 @@ use faultline_net::{Exchange, Tap};
 use faultline_systems::system_file::suite::InstalledSuite;
 
 use super::connections::in_networks;
-use super::protocols::{Meaning, Status, Transactions, kinds};
+use super::protocols::{Meaning, NO_WORDS, Status, Transactions, kinds};
 
 /// A request that drivers did not repeat in their time may be named after random data.
 pub(super) const REPEATED: usize = 2;
@@ -175,14 +175,16 @@ impl Kind {
     /// Says how the responses differ from the usual ones.
     fn change(&self) -> Option<String> {
         let (early, late) = (&self.early.statuses, &self.late.statuses);
-        let is_new = self.early.are_usual() && late.keys().all(|it| !early.contains_key(it));
-        let status = late.keys().next().filter(|_| is_new)?;
-        Some(format!("got {status}, and never what they did before the first fault"))
+        let known = late.iter().filter(|(it, _)| early.contains_key(it)).map(|(_, count)| count);
+        let is_new = known.sum::<usize>() * RESPONSES_PER_SUCCESS < late.values().sum();
+        let status = late.keys().rfind(|it| is_new && !early.contains_key(it))?;
+        let what = format!("got {status}, and hardly ever what they did before the first fault");
+        self.early.are_usual().then_some(what)
     }
 
     /// A further word may be a key that is not used again. A goodbye needs no response.
     fn expects_response(&self, name: &str) -> bool {
-        let is_goodbye = name.is_empty() || name.eq_ignore_ascii_case("quit");
+        let is_goodbye = name == NO_WORDS || name.eq_ignore_ascii_case("quit");
         self.early.are_usual() || !name.contains(' ') && !is_goodbye
     }
 }
@@ -219,7 +221,7 @@ impl Counts {
     fn usual(&self, meaning: Meaning) -> Option<&Status> {
         let fails =
             self.better_than(meaning) * RESPONSES_PER_SUCCESS < self.statuses.values().sum();
-        self.statuses.keys().find(|it| fails && it.meaning == meaning)
+        self.statuses.keys().rfind(|it| fails && it.meaning == meaning)
     }
 }
 

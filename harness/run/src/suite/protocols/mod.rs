@@ -12,7 +12,7 @@ use faultline_base::sanitize::secrets::masked_bytes;
 use faultline_net::Exchange;
 use regex::bytes::Regex;
 
-pub(super) use self::requests::kinds;
+pub(super) use self::requests::{NO_WORDS, kinds};
 pub(super) use self::sql::Transactions;
 
 /// The words of a status. Later ones are more often data.

@@ -6,6 +6,8 @@ use faultline_base::sanitize::secrets::masked_bytes;
 
 use super::find;
 
+/// The kind of requests without words. It sorts last, so messages name others first.
+pub(in crate::suite) const NO_WORDS: &str = "{data}";
 /// The words that may name the operation of a request.
 const WORDS: usize = 12;
 
@@ -25,7 +27,7 @@ pub(in crate::suite) fn kinds(request: &[u8]) -> BTreeSet<String> {
         _ => words(&text, WORDS),
     };
     let mut words = words.split(' ');
-    let first = words.next().unwrap_or_default();
+    let first = words.next().filter(|it| !it.is_empty()).unwrap_or(NO_WORDS);
     words.map(|word| format!("{first} … {word}")).chain([first.into()]).collect()
 }
 

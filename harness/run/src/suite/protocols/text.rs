@@ -17,6 +17,8 @@ struct Patterns {
     /// One that ends before the body that it announces.
     http_head: Regex,
     redis_write: Regex,
+    /// One that returns 0 if it replaces a value.
+    redis_update: Regex,
     redis_script: Regex,
     /// Only nil and 0, also as the results of a transaction.
     redis_nothing: Regex,
@@ -38,6 +40,7 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
         redis_write: command(
             "set|incr|decr|push|pop|add|rem|del|move|append|insert|store|pub|eval|fcall|exec",
         ),
+        redis_update: command(r"hset\r|zadd\r"),
         redis_script: compile(r"(?i)^\S+\r\n\S+\r\n(?:eval|fcall)"),
         redis_nothing: compile(&format!(r"^{queued}(?:(?:\*\d+|:0|[$*]-1|_)\r\n)+$")),
         redis_value: compile(r"^(?:\$\d+\r\n)?([^\r]*)"),
@@ -62,8 +65,9 @@ fn http(request: &[u8], response: &[u8], line: &[u8]) -> Status {
         return Status::new(if is_read { Meaning::Success } else { Meaning::Write }, line);
     };
     let is_cut = PATTERNS.http_head.is_match(response) && !request.starts_with(b"HEAD");
-    match is_read && body.starts_with(b"<") {
-        true => Status::new(Meaning::Success, b"HTML"),
+    // With a query, the request may be a write.
+    match is_read && body.starts_with(b"<") && !request.contains(&b'?') {
+        true => Status::new(Meaning::Success, body),
         false => of_text(is_read, !is_cut && is_successful_body(body, is_read), body),
     }
 }
@@ -80,6 +84,7 @@ fn redis(request: &[u8], response: &[u8]) -> Option<Status> {
     Some(match errors.min_by_key(|it| is_harmless(it)) {
         Some(error) => Status::new(Meaning::NoEffect, error),
         _ if PATTERNS.redis_script.is_match(request) => of_text(false, is_success(value), value),
+        _ if PATTERNS.redis_update.is_match(request) => Status::new(Meaning::Write, b""),
         _ if PATTERNS.redis_nothing.is_match(response) => {
             Status::new(Meaning::NoEffect, b"nil or 0")
         }

@@ -15,11 +15,11 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/compose", 3_800),
     ("harness/image", 2_900),
     ("harness/lossyfs", 3_300),
-    ("harness/net", 7_400),
+    ("harness/net", 7_500),
     ("harness/netns", 300),
     ("harness/os", 5_500),
     ("harness/results", 7_100),
-    ("harness/run", 16_300),
+    ("harness/run", 16_500),
     ("harness/search", 9_300),
     ("harness/seccomp", 500),
     ("harness/spec", 13_200),
@@ -28,7 +28,7 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("node", 11_000),
 ];
 /// Words in all Markdown files but the generated one, as `wc -w` counts them.
-const WORDS_MAX: usize = 58_700;
+const WORDS_MAX: usize = 58_800;
 
 #[test]
 fn no_crate_has_more_lines_than_its_ceiling() {

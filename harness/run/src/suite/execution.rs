@@ -124,8 +124,8 @@ impl Job {
                 processes.mark();
                 writes().for_each(Writes::note_start_of_work);
             } else if sampled.elapsed() > SAMPLE_INTERVAL {
-                sampled = Instant::now();
                 writes().for_each(|it| it.note_progress(last.is_none()));
+                sampled = Instant::now();
             }
         }
     }

@@ -12,6 +12,8 @@ use super::protocols::{Meaning, NO_WORDS, Status, Transactions, kinds};
 pub(super) const REPEATED: usize = 2;
 /// What happens to a kind of request so often is no chance.
 const COMMON: usize = 8;
+/// More second words than these include data.
+const OPERATIONS_MAX: usize = 32;
 /// At so many kinds of request, those that may be random data make room.
 const KINDS_MAX: usize = 10_000;
 /// A request with so many different responses has no usual one, and further ones lose their words.
@@ -114,12 +116,16 @@ impl Responses {
             .then(|| "no response showed that a write took effect".into())
     }
 
-    /// Whether the second word of a kind may be a key that had bad luck: it is rare, and has a
-    /// minority of the failures of its first word.
+    /// Whether the second word of a kind may be a key that had bad luck: it is one of many, rare,
+    /// and has a minority of the failures of its first word, which mostly succeeds.
     fn is_chance(&self, name: &str, kind: &Kind) -> bool {
-        let all = name.split_once(' ').and_then(|(first, _)| self.kinds.get(first));
-        kind.late.sent() < COMMON
-            && all.is_some_and(|all| 2 * kind.late.failures() < all.late.failures().max(1))
+        let Some((first, _)) = name.split_once(' ') else { return false };
+        let mut siblings = self.kinds.range(first.to_owned()..format!("{first}!"));
+        let Some((_, Kind { late: all, .. })) = siblings.next() else { return false };
+        siblings.nth(OPERATIONS_MAX).is_some()
+            && kind.late.sent() < COMMON
+            && 2 * kind.late.failures() < all.failures().max(1)
+            && 2 * all.failures() < all.sent()
     }
 
     /// Returns the kinds that count each request once.
@@ -177,7 +183,8 @@ impl Kind {
         let (early, late) = (&self.early.statuses, &self.late.statuses);
         let known = late.iter().filter(|(it, _)| early.contains_key(it)).map(|(_, count)| count);
         let is_new = known.sum::<usize>() * RESPONSES_PER_SUCCESS < late.values().sum();
-        let status = late.keys().rfind(|it| is_new && !early.contains_key(it))?;
+        let best = early.keys().next().filter(|_| is_new)?.meaning;
+        let status = late.keys().rfind(|it| it.meaning >= best && !early.contains_key(it))?;
         let what = format!("got {status}, and hardly ever what they did before the first fault");
         self.early.are_usual().then_some(what)
     }
@@ -307,6 +314,9 @@ mod tests {
             (TEXT, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\nA: b\r\n\r\n", "may be a rejection"),
             (TEXT, "ERROR lock already exists\n", "may be a rejection"),
             (REDIS, "$-1\r\n", "took effect"),
+            (REDIS, "+QUEUED\r\n", "took effect"),
+            (POSTGRES, "H\0\0\0\x09C\0\0\0\x0bCOPY 1\0Z\0\0\0\x05I", "took effect"),
+            (TEXT, "HTTP/1.1 200 OK\r\n\r\n\x08\0\x107", "may be a rejection"),
             (POSTGRES, UNCHANGED, "took effect"),
             (MYSQL, "\x07\0\0\x01\0\0\0\x02\0\0\0", "took effect"),
             (REDIS, "+OK\r\n+QUEUED\r\n*-1\r\n", "took effect"),
@@ -341,9 +351,12 @@ mod tests {
     #[test]
     fn key_that_fails_by_chance_is_not_rejected() {
         let mut responses = responses(TEXT, &[], &["ok"; 9]);
-        for key in [0, 0, 1, 2, 3] {
-            responses.add(&exchange(format!("put {}", word(key)), "ERROR"));
-        }
+        let put = |responses: &mut Responses, key, response| {
+            responses.add(&exchange(format!("put {}", word(key)), response));
+        };
+        [0, 0, 1, 2, 3].into_iter().for_each(|key| put(&mut responses, key, "ERROR"));
+        assert!(responses.rejection(REPEATED).is_some());
+        (10..50).for_each(|key| put(&mut responses, key, "ok"));
         assert!(responses.rejection(1).is_some() && responses.rejection(REPEATED).is_none());
     }
 

@@ -96,5 +96,22 @@ impl State {
 }
 
 fn begins(start: &Path, file: &Path) -> bool {
-    file.as_os_str().as_encoded_bytes().starts_with(start.as_os_str().as_encoded_bytes())
+    let [start, file] = [start, file].map(|it| it.as_os_str().as_encoded_bytes());
+    file.strip_prefix(start)
+        .is_some_and(|rest| !rest.first().is_some_and(u8::is_ascii_alphanumeric))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn file_that_is_gone_is_replaced_by_its_main_file() {
+        let list = |names: &str, length| -> Listing {
+            names.split(' ').map(|it| (it.into(), (None, length))).collect()
+        };
+        let samples = vec![list("db-wal log seg10", 1), list("db-wal log seg10", 2)];
+        let state = State { samples, before_work: list("db log seg1", 2), ..State::default() };
+        assert_eq!(Vec::from_iter(state.usually_changed()), ["db", "log"].map(Path::new));
+    }
 }

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 
 use regex::bytes::Regex;
 
+use super::requests::is_text;
 use super::{compile, find};
 
 const SUCCESS: &str = "(ok|okay|true|yes|done|ack|pong|queued|stored|saved|created|updated|\
@@ -48,7 +49,7 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
 /// Whether a line reports a success, or has only values with digits.
 pub(super) fn is_success(line: &[u8]) -> bool {
     let values = PATTERNS.key.replace_all(line, b"");
-    let is_data = is_result(line) && !PATTERNS.word.is_match(&values);
+    let is_data = is_text(line) && is_result(line) && !PATTERNS.word.is_match(&values);
     (PATTERNS.success.is_match(line) || is_data) && !has_rejection(line, false)
 }
 

@@ -45,7 +45,7 @@ pub(super) enum Meaning {
     /// A write took effect.
     Write,
     Success,
-    /// A read or a write that did nothing. It is in order if another write took effect.
+    /// It shows no write and may be a declined one, which is in order if another took effect.
     NoEffect,
     /// Text that may be a success or a rejection.
     Unknown,
@@ -55,7 +55,8 @@ pub(super) enum Meaning {
 impl Status {
     /// None if the protocol is not known, or an error may follow what was read.
     pub(super) fn of(exchange: &Exchange, transactions: &mut Transactions) -> Option<Self> {
-        let (request, response) = (&exchange.request, masked_bytes(&exchange.response));
+        let (request, response) =
+            (requests::command(&exchange.request), masked_bytes(&exchange.response));
         let status = transactions.status(exchange.client, request, &response);
         let mut status = status.or_else(|| text::status(request, &response))?;
         let start = NO_ERROR.replace_all(&response[..response.len().min(START)], b"");

@@ -13,6 +13,7 @@ const WORDS: usize = 12;
 
 /// Returns the kinds of a request: its first word, alone and with each of the next.
 pub(in crate::suite) fn kinds(request: &[u8]) -> BTreeSet<String> {
+    let request = command(request);
     let text = masked_bytes(match request {
         // A prepared statement of PostgreSQL or MySQL is executed with only its data.
         [b'B', 0, 0, ..] | [_, _, 0, 0, 0x17, ..] => b"EXECUTE",
@@ -29,6 +30,14 @@ pub(in crate::suite) fn kinds(request: &[u8]) -> BTreeSet<String> {
     let mut words = words.split(' ');
     let first = words.next().filter(|it| !it.is_empty()).unwrap_or(NO_WORDS);
     words.map(|word| format!("{first} … {word}")).chain([first.into()]).collect()
+}
+
+/// Skips each `COM_STMT_CLOSE` of MySQL, which has no response.
+pub(super) fn command(mut request: &[u8]) -> &[u8] {
+    while let [5, 0, 0, 0, 0x19, _, _, _, _, rest @ ..] = request {
+        request = rest;
+    }
+    request
 }
 
 /// Returns the first words of a message. Those with a digit are values, and short ones occur by

@@ -16,7 +16,7 @@ struct Patterns {
     postgres_rows: Regex,
     /// An OK packet. The groups are its count of rows and its first byte of flags.
     mysql_ok: Regex,
-    mysql_rollback: Regex,
+    mysql_commit: Regex,
 }
 
 static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
@@ -26,9 +26,9 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
         postgres_request: compile(r"^(?:[BCDEFHPQSXcdfp]\x00|\x00\x00..(?:\x00\x03|\x04\xd2))"),
         postgres_response: compile(r"^\w(?:\x00\x00|$)"),
         postgres_text: compile(&format!(r"{error}|^(?:[1-3n]\x00{{3}}\x04)*C\x00{{3}}.([^\x00]*)")),
-        postgres_rows: compile(r"C\x00{3}.(?:INSERT 0|UPDATE|DELETE|MERGE|COPY) [1-9]\d*\x00"),
+        postgres_rows: compile(r"C\x00{3}.(?:INSERT 0|UPDATE|DELETE|MERGE) [1-9]\d*\x00"),
         mysql_ok: compile(&format!(r"^..\x00\x01\x00({number}){number}(.)")),
-        mysql_rollback: compile(r"^....\x03\W*(?i:rollback)"),
+        mysql_commit: compile(r"^....\x03.*\b(?i:commit)\b"),
     }
 });
 
@@ -42,7 +42,6 @@ struct Response<'a> {
     transaction: Transaction,
 }
 
-/// What has become of the transaction. A new connection has lost that of an earlier one.
 enum Transaction {
     Open,
     Committed,
@@ -67,17 +66,19 @@ impl Transactions {
 
 fn postgres<'a>(request: &[u8], response: &'a [u8]) -> Option<Response<'a>> {
     let has = |part: &[u8]| find(response, part).is_some();
-    let is_lost = matches!(request, [0 | b'p', ..]) || has(b"ROLLBACK\0") || has(b"SERROR\0");
-    let transaction = match (response.ends_with(b"Z\0\0\0\x05I"), is_lost) {
-        (_, true) => Transaction::Lost,
-        (true, _) => Transaction::Committed,
-        (false, _) => Transaction::Open,
+    let has_copied = matches!(request, [b'd' | b'c', ..]) && has(b"COPY ") && !has(b"COPY 0");
+    let has_rows = has_copied || PATTERNS.postgres_rows.is_match(response);
+    let transaction = match response.ends_with(b"Z\0\0\0\x05I") {
+        _ if has(b"ROLLBACK\0") || has(b"SERROR\0") => Transaction::Lost,
+        true if has_rows || has(b"COMMIT\0") => Transaction::Committed,
+        true => Transaction::Lost,
+        false => Transaction::Open,
     };
     let is_postgres = PATTERNS.postgres_request.is_match(request)
         && PATTERNS.postgres_response.is_match(response);
     is_postgres.then(|| Response {
         text: group(&PATTERNS.postgres_text, response).unwrap_or_default(),
-        has_rows: PATTERNS.postgres_rows.is_match(response),
+        has_rows,
         transaction,
     })
 }
@@ -94,14 +95,17 @@ fn mysql<'a>(request: &[u8], response: &'a [u8]) -> Option<Response<'a>> {
     // A query, or an execution of a prepared statement.
     let ok = PATTERNS.mysql_ok.captures(response).filter(|_| matches!(command, 0x03 | 0x17));
     let has_rows = ok.as_ref().is_some_and(|it| it[1] != [0]);
-    let transaction = match &ok {
-        _ if *number > 0 || PATTERNS.mysql_rollback.is_match(request) => Transaction::Lost,
-        Some(ok) if ok[2][0] & 1 == 0 => Transaction::Committed,
-        _ => Transaction::Open,
+    let is_commit = PATTERNS.mysql_commit.is_match(request);
+    let transaction = match ok.as_ref().is_some_and(|it| it[2][0] & 1 == 0) {
+        // A new connection may have the port of an earlier one.
+        _ if *number > 0 || rest.starts_with(&[0xff]) => Transaction::Lost,
+        true if has_rows || is_commit => Transaction::Committed,
+        true => Transaction::Lost,
+        false => Transaction::Open,
     };
     let text: &[u8] = match rest {
         [0xff, ..] => rest.get(9..).unwrap_or_default(),
-        _ if has_rows => b"OK",
+        _ if has_rows || is_commit => b"OK",
         _ if ok.is_some() => b"OK 0",
         _ => b"",
     };
@@ -134,7 +138,8 @@ mod tests {
     fn rows_of_mysql_count_when_they_are_committed() {
         let insert = (&b"\x07\0\0\0\x03INSERT"[..], &b"\x07\0\0\x01\0\x01\xfc\0\x01\x01\0\0\0"[..]);
         let idle = &b"\x07\0\0\x01\0\0\0\x02\0\0\0"[..];
-        let (commit, rollback) = (&b"\x07\0\0\0\x03COMMIT"[..], &b"\x09\0\0\0\x03rollback"[..]);
+        let (commit, rollback) =
+            (&b"\x07\0\0\0\x03COMMIT"[..], &b"\x09\0\0\0\x03/**/ rollback"[..]);
         assert_eq!(writes(&[insert, (commit, idle)]), [false, true]);
         assert_eq!(writes(&[insert, (rollback, idle), (commit, idle)]), [false; 3]);
     }

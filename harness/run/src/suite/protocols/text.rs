@@ -20,7 +20,7 @@ struct Patterns {
     /// One that returns 0 if it replaces a value.
     redis_update: Regex,
     redis_script: Regex,
-    /// Only nil and 0, also as the results of a transaction.
+    /// Only nil and 0, also as the results of a transaction, or no results yet.
     redis_nothing: Regex,
     /// The group is the first value.
     redis_value: Regex,
@@ -42,7 +42,7 @@ static PATTERNS: LazyLock<Patterns> = LazyLock::new(|| {
         ),
         redis_update: command(r"hset\r|zadd\r"),
         redis_script: compile(r"(?i)^\S+\r\n\S+\r\n(?:eval|fcall)"),
-        redis_nothing: compile(&format!(r"^{queued}(?:(?:\*\d+|:0|[$*]-1|_)\r\n)+$")),
+        redis_nothing: compile(&format!(r"^{queued}(?:(?:\+QUEUED|\*\d+|:0|[$*]-1|_)\r\n)+$")),
         redis_value: compile(r"^(?:\$\d+\r\n)?([^\r]*)"),
     }
 });
@@ -81,11 +81,11 @@ fn redis(request: &[u8], response: &[u8]) -> Option<Status> {
     let lines = response.split(|byte| *byte == b'\n');
     let errors = lines.filter(|line| matches!(line, [b'-', b'A'..=b'Z', ..]));
     let value = group(&PATTERNS.redis_value, response).unwrap_or_default();
+    let is_update = PATTERNS.redis_update.is_match(request) && response.ends_with(b":0\r\n");
     Some(match errors.min_by_key(|it| is_harmless(it)) {
         Some(error) => Status::new(Meaning::NoEffect, error),
         _ if PATTERNS.redis_script.is_match(request) => of_text(false, is_success(value), value),
-        _ if PATTERNS.redis_update.is_match(request) => Status::new(Meaning::Write, b""),
-        _ if PATTERNS.redis_nothing.is_match(response) => {
+        _ if PATTERNS.redis_nothing.is_match(response) && !is_update => {
             Status::new(Meaning::NoEffect, b"nil or 0")
         }
         _ if PATTERNS.redis_write.is_match(request) => Status::new(Meaning::Write, b""),

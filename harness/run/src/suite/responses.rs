@@ -184,7 +184,8 @@ impl Kind {
         let known = late.iter().filter(|(it, _)| early.contains_key(it)).map(|(_, count)| count);
         let is_new = known.sum::<usize>() * RESPONSES_PER_SUCCESS < late.values().sum();
         let best = early.keys().next().filter(|_| is_new)?.meaning;
-        let status = late.keys().rfind(|it| it.meaning >= best && !early.contains_key(it))?;
+        let mut new = late.keys().filter(|it| !early.contains_key(it));
+        let status = new.rfind(|it| it.meaning >= best && !it.is_harmless())?;
         let what = format!("got {status}, and hardly ever what they did before the first fault");
         self.early.are_usual().then_some(what)
     }
@@ -303,6 +304,8 @@ mod tests {
             let responses = responses(request, early, late);
             assert_eq!((responses.rejection(1), responses.doubt()), (None, None), "{late:?}");
         }
+        let handshake = responses(REDIS, &["+OK\r\n"; 2], &["-ERR unknown subcommand\r\n"]);
+        assert_eq!(handshake.rejection(1), None);
         assert_eq!(responses(REDIS, &[], &["-ERR\r\n"]).rejection(2), None);
     }
 

@@ -61,7 +61,7 @@ impl Status {
         let mut status = status.or_else(|| text::status(request, &response))?;
         let start = NO_ERROR.replace_all(&response[..response.len().min(START)], b"");
         let is_error = ERROR_CODE.is_match(&response) || ERROR_WORD.is_match(&start);
-        if is_error && !is_harmless(status.words.as_bytes()) {
+        if is_error && !status.is_harmless() {
             status.meaning = Meaning::Error;
         }
         Some(status)
@@ -70,6 +70,10 @@ impl Status {
     /// Whether it is an error, or a count of 0.
     pub(super) fn is_negative(&self) -> bool {
         self.meaning == Meaning::Error || self.words.ends_with(" 0")
+    }
+
+    pub(super) fn is_harmless(&self) -> bool {
+        is_harmless(self.words.as_bytes())
     }
 
     fn new(meaning: Meaning, text: &[u8]) -> Self {

@@ -351,3 +351,17 @@ fn file_that_only_first_writes_outside_the_data_is_unknown() {
                  all_of: [power_loss: { node: n1 }] }";
     place.run(&workload(fault).replace("2s", "6s"), 3, &["/table, so the power loss missed"]);
 }
+
+#[test]
+fn file_that_is_read_only_until_the_power_loss_holds_no_state() {
+    if !can_lose_power() {
+        return;
+    }
+    let place = template(&[("parallel_driver_a", "echo a >>table; sync table .; echo worked")]);
+    let node = "sh, arguments: [-c, 'test -e $0 && exec sleep 999; while :; do echo a 1<>$0; done', \
+                '{{ here }}/memory'], working_directory: '{{ node.data }}'";
+    place.file("system.yaml", &SYSTEM.replace("sleep, arguments: ['999']", node));
+    let fault = "{ on: { served: { writes: 5 } }, for: 100ms, all_of: [power_loss: { node: n1 }] }";
+    let workload = workload(fault).replace("commands", "commands, ok_output: worked");
+    place.run(&workload.replace("2s", "4s"), 0, &[]);
+}

@@ -29,6 +29,8 @@ pub(super) struct Outside {
     written: BTreeSet<PathBuf>,
     /// Those that a power loss has spared.
     spared: BTreeMap<PathBuf, Spared>,
+    /// Whether it has not started since. Its processes run for a moment after these are noted.
+    awaits_start: bool,
     /// Those that it then opened to read and append, as many do with logs, each with the time of
     /// the power loss. The time of their last access tells whether they were read.
     appended: BTreeMap<PathBuf, (File, SystemTime)>,
@@ -60,6 +62,7 @@ impl FileCalls {
     pub fn note_power_loss(&self, pids: &[u32], ignored: &BTreeSet<PathBuf>) {
         let mut outside = lock(&self.outside);
         let Some((since, pid)) = outside.serves_since.zip(pids.first()) else { return };
+        outside.awaits_start = true;
         let mapped: BTreeSet<_> = pids.iter().copied().flat_map(process::mapped).collect();
         let is_ignored = |path: &Path| {
             path.ancestors()
@@ -87,7 +90,8 @@ impl FileCalls {
     }
 
     pub(super) fn note_start(&self) {
-        lock(&self.outside).serves_since = None;
+        let mut outside = lock(&self.outside);
+        (outside.serves_since, outside.awaits_start) = (None, false);
     }
 
     /// Follows a call that opens or replaces a file.
@@ -107,7 +111,7 @@ impl FileCalls {
             return;
         }
         let Some(path) = process::path(held, call) else { return };
-        if outside.spared.contains_key(&path) {
+        if !outside.awaits_start && outside.spared.contains_key(&path) {
             let file = self.find_outside(held.thread, &path).map(|(_, file)| file);
             outside.reopen(&path, file, flags);
         }

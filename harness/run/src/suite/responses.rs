@@ -317,6 +317,7 @@ mod tests {
             (TEXT, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\nA: b\r\n\r\n", "may be a rejection"),
             (TEXT, "ERROR lock already exists\n", "may be a rejection"),
             (REDIS, "$-1\r\n", "took effect"),
+            (b"POST /v3/kv/txn ", "HTTP/1.1 200 OK\r\n\r\n{\"header\":{\"revision\":5}}", "may be"),
             (REDIS, "+QUEUED\r\n", "took effect"),
             (POSTGRES, "H\0\0\0\x09C\0\0\0\x0bCOPY 1\0Z\0\0\0\x05I", "took effect"),
             (TEXT, "HTTP/1.1 200 OK\r\n\r\n\x08\0\x107", "may be a rejection"),

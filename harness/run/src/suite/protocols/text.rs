@@ -65,6 +65,10 @@ fn http(request: &[u8], response: &[u8], line: &[u8]) -> Status {
         return Status::new(if is_read { Meaning::Success } else { Meaning::Write }, line);
     };
     let is_cut = PATTERNS.http_head.is_match(response) && !request.starts_with(b"HEAD");
+    // etcd omits the field when it is false.
+    if find(request, b"/kv/txn ").is_some() && find(body, b"\"succeeded\"").is_none() {
+        return Status::new(Meaning::Unknown, body);
+    }
     // With a query, the request may be a write.
     match is_read && body.starts_with(b"<") && !request.contains(&b'?') {
         true => Status::new(Meaning::Success, body),

@@ -84,19 +84,26 @@ impl Responses {
     /// Describes a request that was sent at least so many `times`, and is rejected since the heal.
     pub(super) fn rejection(&self, times: usize) -> Option<String> {
         self.sent(times).find_map(|(name, kind)| {
-            let error = kind.new_error().or_else(|| kind.late.usual(Meaning::Error));
-            let what = match error {
-                _ if kind.late.statuses.is_empty() => (!self.is_opaque
-                    && kind.expects_response(name))
-                .then(|| "had no response".into()),
-                _ if times >= REPEATED && self.is_chance(name, kind) => None,
-                Some(error) => Some(format!("were rejected, as with {error}")),
-                None => kind.change().filter(|_| !self.is_opaque),
-            }?;
+            let what = self.rejection_of(name, kind, times)?;
             Some(format!("after the heal, the requests `{name} …` {what}"))
         })
     }
 
+    fn rejection_of(&self, name: &str, kind: &Kind, times: usize) -> Option<String> {
+        if kind.late.statuses.is_empty() {
+            let is_missing = !self.is_opaque && kind.expects_response(name);
+            return is_missing.then(|| "had no response".into());
+        }
+        if times >= REPEATED && self.is_chance(name, kind) {
+            return None;
+        }
+        match kind.new_error().or_else(|| kind.late.usual(Meaning::Error)) {
+            Some(error) => Some(format!("were rejected, as with {error}")),
+            None => kind.change().filter(|_| !self.is_opaque),
+        }
+    }
+
+    /// Says why responses that can be read may still hide a rejection.
     fn ambiguity(&self, times: usize) -> Option<String> {
         let late = |it: &Kind| it.late.sent();
         let unique: usize = self.first_words().filter(|it| it.sent() < REPEATED).map(late).sum();

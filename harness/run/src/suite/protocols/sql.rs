@@ -99,8 +99,8 @@ fn mysql<'a>(request: &[u8], response: &'a [u8]) -> Option<Response<'a>> {
     let transaction = match ok.as_ref().is_some_and(|it| it[2][0] & 1 == 0) {
         // A new connection may have the port of an earlier one.
         _ if *number > 0 || rest.starts_with(&[0xff]) => Transaction::Lost,
-        // sysbench prepares its COMMIT too.
-        true if has_rows || is_commit || *command == 0x17 => Transaction::Committed,
+        true if has_rows || is_commit => Transaction::Committed,
+        // A prepared COMMIT looks like a prepared ROLLBACK.
         true => Transaction::Lost,
         false => Transaction::Open,
     };
@@ -142,7 +142,7 @@ mod tests {
         let (commit, rollback) =
             (&b"\x07\0\0\0\x03COMMIT"[..], &b"\x09\0\0\0\x03/**/ rollback"[..]);
         assert_eq!(writes(&[insert, (commit, idle)]), [false, true]);
-        assert_eq!(writes(&[insert, (b"\x0a\0\0\0\x17", idle)]), [false, true]);
+        assert_eq!(writes(&[insert, (b"\x0a\0\0\0\x17", idle)]), [false; 2]);
         assert_eq!(writes(&[insert, (rollback, idle), (commit, idle)]), [false; 3]);
     }
 }

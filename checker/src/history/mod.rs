@@ -1,5 +1,7 @@
 //! Histories: what clients saw and what the fault injector did, as JSON lines (`docs/formats.md`).
 
+mod access;
+mod cause;
 mod error_kind;
 mod event;
 mod excerpt;
@@ -20,6 +22,8 @@ mod value;
 mod whole_numbers;
 mod write;
 
+pub use access::{Access, operation_kind};
+pub use cause::Cause;
 pub use event::{Event, EventType, Process, Stage};
 pub(crate) use excerpt::OtherEnd;
 pub(crate) use exchange::{Ending, Exchange, Exchanges};

@@ -14,7 +14,7 @@ use super::error_kind::error_kind;
 use super::names::Names;
 use super::origin::Origin;
 use super::times::Times;
-use super::{Event, ValueId, Values};
+use super::{Access, Cause, Event, ValueId, Values};
 use crate::verdict::{FailureReason, OutcomeCounts};
 
 /// How an operation ended.
@@ -104,7 +104,7 @@ pub(crate) fn is_observer(f: &str) -> bool {
 
 /// Whether an operation is a change whose completion usually repeats its argument.
 pub(super) fn is_change(f: &str) -> bool {
-    ["write", "put", "cas", "append", "add", "remove", "enqueue", "push", "txn"].contains(&f)
+    matches!(Access::of(f), Access::Store | Access::Extend | Access::Update | Access::Transaction)
 }
 
 /// A history: the operations of clients and the events of the fault injector.
@@ -120,6 +120,8 @@ pub struct History {
     /// The other fields of lines, as a map for each line that has some, with the index of its
     /// operation. In the order of the events.
     pub(super) fields: Vec<(u32, ValueId)>,
+    /// The recorded cause of each operation, up to the last that has one.
+    pub(super) causes: Vec<Option<Cause>>,
     /// The value that explanations show for each operation, if it is checked by another.
     pub(super) shown: Vec<ValueId>,
     /// The operations as the file has them, until a model has read their outputs.
@@ -334,7 +336,7 @@ impl History {
 /// An operation with its names and times.
 #[derive(Clone, Copy, Debug)]
 pub struct View<'a> {
-    history: &'a History,
+    pub(super) history: &'a History,
     operation: &'a Operation,
 }
 
@@ -386,6 +388,10 @@ impl<'a> View<'a> {
     /// The error, if it did not end *ok*.
     pub fn error(&self) -> Option<&'a str> {
         self.history.errors.name(self.operation.error)
+    }
+
+    pub(super) fn recorded_cause(&self) -> Option<Cause> {
+        *self.history.causes.get(self.history.operations.element_offset(self.operation)?)?
     }
 
     /// The position of its invocation.

@@ -29,6 +29,8 @@ pub(super) struct Pairing {
     processes: ProcessStates,
     events: usize,
     last_time: u64,
+    /// Whether the harness wrote the history. In any other, `cause` is an ordinary field.
+    is_run: bool,
 }
 
 impl Pairing {
@@ -46,7 +48,9 @@ impl Pairing {
             _ => self.complete(event, position),
         };
         let place = place.map_err(|reason| Malformed { line, reason })?;
-        if fields != ValueId::NIL {
+        if fields != ValueId::NIL
+            && !(self.is_run && self.history.take_cause(place as usize, fields))
+        {
             self.history.fields.push((place, fields));
         }
         Ok(place)
@@ -55,6 +59,7 @@ impl Pairing {
     /// Adds an event of the fault injector.
     pub(super) fn take_nemesis(&mut self, event: Event, line: usize) -> Result<(), Malformed> {
         self.position(event.time, line)?;
+        self.is_run |= event.f == "phase";
         self.history.nemesis.push(event);
         Ok(())
     }

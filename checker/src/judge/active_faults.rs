@@ -1,13 +1,11 @@
 //! Adds to the explanation of a lost write which faults were active when it was written.
 
+use crate::history::Access;
 use crate::text::seconds;
 use crate::verdict::{FaultReport, Judgement, OperationReport};
 
 /// Summaries with one of these words are about a write that a later operation did not see.
 const LOSSES: [&str; 3] = ["lost", "stale", "missing"];
-/// The names of operations that write.
-const WRITES: [&str; 10] =
-    ["write", "put", "cas", "add", "broadcast", "append", "send", "publish", "enqueue", "push"];
 /// The most faults that are named for one write.
 const FAULTS_MAX: usize = 3;
 
@@ -26,7 +24,7 @@ pub(super) fn explain(judgement: &mut Judgement) {
 
 fn is_acknowledged_write(operation: &OperationReport) -> bool {
     let name = operation.operation.split(' ').next().unwrap_or_default();
-    operation.outcome == "ok" && WRITES.contains(&name)
+    operation.outcome == "ok" && Access::of(name).is_write()
 }
 
 /// Names the faults that overlap a write, or else the first one after it.

@@ -25,7 +25,7 @@ use serde_json::{Value, json};
 
 use super::answers::is_served;
 use super::quantiles::duration;
-use crate::history::{History, View};
+use crate::history::{Cause, History, View};
 use crate::verdict::{CheckReport, Verdict};
 
 /// Name of the check.
@@ -169,7 +169,7 @@ impl Host {
     /// the slow time may have deposed a leader.
     pub(super) fn explains(&self, history: &History, operation: &View<'_>) -> bool {
         let invoked = operation.invoked_time();
-        let is_timeout = operation.error().is_none_or(|error| error.contains("timed out"));
+        let is_timeout = operation.cause() == Some(Cause::Timeout);
         let has_leaders = || history.nemesis().iter().any(|event| event.f == "leader");
         self.slow(invoked.saturating_sub(AROUND), invoked.saturating_add(AROUND)) > 0
             && (is_timeout || has_leaders() && !is_served(operation))

@@ -15,9 +15,8 @@ use std::sync::{Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::history::{Event, EventType, Process, Stage};
+use checker::history::{Cause, Event, EventType, Process, Stage, operation_kind};
 use checker::nemesis::{FaultLine, Note};
-use checker::properties::is_answer;
 use checker::verdict::OutcomeCounts;
 use rustix::time::{ClockId, clock_gettime};
 use serde_json::Value;
@@ -28,7 +27,7 @@ pub use self::feed::Feed;
 use self::service::Nodes;
 pub use self::service::{Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
-pub use self::writes::{WriteCount, may_write};
+pub use self::writes::WriteCount;
 use crate::sabotage::Sabotage;
 use crate::sanitize::secrets;
 
@@ -69,6 +68,8 @@ struct State {
     open: BTreeMap<Process, Open>,
     /// The kinds of operations that began in a phase and were served in it.
     served: BTreeMap<String, BTreeSet<String>>,
+    /// When each kind of operation first began in the current phase.
+    requested: BTreeMap<String, u64>,
     /// The counts of acknowledged writes that somebody waits for.
     write_counts: Vec<Weak<WriteCount>>,
     /// What was recorded as unsupported, with the node.
@@ -102,6 +103,7 @@ pub struct Line {
     pub value: Value,
     pub node: Option<String>,
     pub error: Option<String>,
+    pub cause: Option<Cause>,
     pub fault: Option<String>,
     pub stage: Option<Stage>,
 }
@@ -122,6 +124,7 @@ impl Line {
             value,
             node: None,
             error: None,
+            cause: None,
             fault: None,
             stage: None,
         }
@@ -146,6 +149,7 @@ impl Recorder {
             nodes: Nodes::default(),
             open: BTreeMap::new(),
             served: BTreeMap::new(),
+            requested: BTreeMap::new(),
             phase: String::new(),
             write_counts: Vec::new(),
             unsupported: BTreeSet::new(),
@@ -205,7 +209,7 @@ impl Recorder {
             fault: line.fault,
             stage: line.stage,
         };
-        state.append(&event);
+        state.append(&event, line.cause);
         if let Some(feed) = state.feed.as_mut() {
             feed.push(event);
         }
@@ -265,6 +269,11 @@ impl Recorder {
         state.served.get(phase).cloned().unwrap_or_default()
     }
 
+    /// Returns by when every kind of operation of the current phase had been requested once.
+    pub fn all_requested(&self) -> Duration {
+        Duration::from_nanos(self.lock().requested.values().copied().max().unwrap_or_default())
+    }
+
     /// Sets what to cancel when nothing can be recorded any more.
     pub fn stops(&self, run: CancellationToken) {
         self.lock().stop = Some(run);
@@ -302,11 +311,16 @@ impl State {
         }
     }
 
-    fn append(&mut self, event: &Event) {
+    fn append(&mut self, event: &Event, cause: Option<Cause>) {
         if self.failed.is_some() {
             return;
         }
         let mut line = serde_json::to_vec(event).expect("an event always serialises");
+        if let Some(cause) = cause {
+            // `Event` is released and cannot have the field, so it replaces the closing brace.
+            line.pop();
+            line.extend(format!(r#","{}":"{}"}}"#, Cause::FIELD, cause.name()).bytes());
+        }
         line.push(b'\n');
         if let Err(error) = self.file.write_all(&line) {
             self.failed = Some(error);
@@ -316,19 +330,24 @@ impl State {
             return;
         }
         self.next_index += 1;
-        self.count(event);
+        self.count(event, cause);
     }
 
     /// Updates the figures of the progress line.
-    fn count(&mut self, event: &Event) {
+    fn count(&mut self, event: &Event, cause: Option<Cause>) {
         if let Some(phase) = event.value["phase"].as_str().filter(|_| event.f == "phase") {
             self.phase = phase.to_string();
+            self.requested.clear();
         }
         if event.process == Process::Nemesis {
             event.stage.into_iter().for_each(|stage| self.nodes.note_fault(stage, event.time));
             return;
         }
+        let kind = operation_kind(&event.f, &event.value);
         if event.event_type == EventType::Invoke {
+            if !self.requested.contains_key(kind) {
+                self.requested.insert(kind.into(), event.time);
+            }
             if let Some(node) = &event.node {
                 self.nodes.note_invocation(node);
             }
@@ -337,12 +356,12 @@ impl State {
             return;
         }
         let is_served = event.event_type == EventType::Ok
-            || event.event_type == EventType::Fail && event.error.as_deref().is_some_and(is_answer);
+            || event.event_type == EventType::Fail && cause == Some(Cause::State);
         if let Some(open) = self.open.remove(&event.process) {
             if is_served && open.phase == self.phase {
-                self.served.entry(self.phase.clone()).or_default().insert(event.f.clone());
+                self.served.entry(self.phase.clone()).or_default().insert(kind.into());
             }
-            self.nodes.note_completion(&open, event, is_served);
+            self.nodes.note_completion(&open, event, cause, is_served);
             self.count_write(open.at, event);
         }
         let counts = self.counts.entry(event.f.clone()).or_default();

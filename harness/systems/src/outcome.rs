@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use checker::history::EventType;
+use checker::history::{Cause, EventType, UNFRAMED};
 use checker::properties::evidence::NOT_UNDERSTOOD;
 use faultline_base::sanitize;
 use faultline_spec::plan::{Action, Operation};
@@ -11,6 +11,9 @@ use serde_json::Value;
 /// The most characters that are recorded of an error.
 const ERROR_CHARS_MAX: usize = 300;
 
+/// The error by which a history says that an object had another state than expected.
+const MISMATCH: &str = "mismatch";
+
 /// The outcome of an operation, or of one attempt at it.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Outcome {
@@ -18,6 +21,8 @@ pub struct Outcome {
     /// The value of the completion in the history.
     pub value: Value,
     pub error: Option<String>,
+    /// Why it did not succeed. Checks read this, and not the text of the error.
+    pub cause: Option<Cause>,
     /// The leader that the node named, if any.
     pub leader: Option<String>,
     pub ending: Ending,
@@ -38,7 +43,7 @@ impl Outcome {
     /// Creates the outcome of a success.
     pub fn ok(value: Value) -> Self {
         let (event_type, ending) = (EventType::Ok, Ending::Answered);
-        Self { event_type, value, error: None, leader: None, ending }
+        Self { event_type, value, error: None, cause: None, leader: None, ending }
     }
 
     /// Creates the outcome of an operation that the system refused, which certainly had no effect.
@@ -47,8 +52,19 @@ impl Outcome {
         Self { ending: Ending::Answered, ..outcome }
     }
 
-    /// Creates the outcome of an attempt without an answer. It is *fail* only if the request was
-    /// certainly never sent, and *info* otherwise.
+    /// Creates the outcome of an operation that found another state than it expected.
+    pub fn mismatch(operation: &Operation) -> Self {
+        Self { error: Some(MISMATCH.into()), ..Self::refused(operation, "") }.because(Cause::State)
+    }
+
+    /// Creates the outcome of a request that got no response.
+    pub fn no_response(operation: &Operation, cause: Cause, error: impl Into<String>) -> Self {
+        let event_type = if cause == Cause::NotSent { EventType::Fail } else { EventType::Info };
+        Self::unanswered(event_type, operation, error).because(cause)
+    }
+
+    /// Creates the outcome of an attempt that ended with an error. It is *fail* only if the request
+    /// certainly had no effect, and *info* otherwise.
     pub fn unanswered(
         event_type: EventType,
         operation: &Operation,
@@ -56,14 +72,23 @@ impl Outcome {
     ) -> Self {
         // Servers write what they like, and a history has many operations.
         let error = sanitize::shortened(&error.into(), ERROR_CHARS_MAX);
-        let (value, error) = (operation.value(), Some(error));
-        Self { event_type, value, error, leader: None, ending: Ending::Unanswered }
+        // The format reserves these words, so a server that happens to use one is quoted.
+        let is_reserved = error.trim_start() == MISMATCH || error.starts_with(UNFRAMED);
+        let error = Some(if is_reserved { format!("\"{error}\"") } else { error });
+        let (value, cause) = (operation.value(), Some(Cause::Error));
+        Self { event_type, value, error, cause, leader: None, ending: Ending::Unanswered }
     }
 
     /// Creates the outcome of a response that is no error, and no result either. Nobody knows what
     /// the system did, and the run cannot pass.
     pub fn not_understood(operation: &Operation, why: impl Display) -> Self {
         Self::unanswered(EventType::Info, operation, format!("{NOT_UNDERSTOOD}{why}"))
+            .because(Cause::NotUnderstood)
+    }
+
+    /// Replaces the cause.
+    pub fn because(self, cause: Cause) -> Self {
+        Self { cause: Some(cause), ..self }
     }
 
     /// Returns the value that the register had at the end of the operation, if that is certain.

@@ -3,7 +3,7 @@
 
 use std::borrow::Cow;
 
-use super::super::{EventType, History, Shape, ValueId};
+use super::super::{Access, EventType, History, Shape, ValueId};
 use super::collected::Collected;
 
 /// The kind of the last field of the last line.
@@ -55,9 +55,13 @@ pub(super) fn may_become_mismatch(error: &str) -> bool {
     error.len() < MISMATCH.len() && MISMATCH.starts_with(error.trim_start_matches(':'))
 }
 
-/// The operations that read only what others wrote, and those that write it.
+/// The operations that read only what others stored.
 const READS: [&str; 5] = ["read", "get", "dequeue", "deq", "cas"];
-const WRITES: [&str; 5] = ["write", "put", "set", "enqueue", "enq"];
+
+/// Whether an operation stores its argument. No model has resolved the aliases yet.
+fn stores(f: &str) -> bool {
+    Access::of(f) == Access::Store || matches!(f, "set" | "enq")
+}
 
 /// Whether a value is the argument of its operation, or what others wrote if no longer one begins
 /// with it. If that was cut off all the same, nobody wrote the whole value.
@@ -71,10 +75,7 @@ fn is_whole_value(above: &[Collected], last: &Collected, history: &History) -> b
     if last.is_completion() && begin.is_some_and(is_same) {
         return true;
     }
-    let is_one = |names: &[&str], collected: &Collected| {
-        let name = history.functions.name(collected.event.function);
-        name.is_some_and(|name| names.contains(&name))
-    };
+    let f = |line: &Collected| history.functions.name(line.event.function).unwrap_or_default();
     let is_longer = |value: &ValueId| {
         let longer = self::word(history, *value);
         longer.is_some_and(|longer| longer.len() > word.len() && longer.starts_with(&*word))
@@ -83,8 +84,8 @@ fn is_whole_value(above: &[Collected], last: &Collected, history: &History) -> b
         let elements = history.values.list(event.value).unwrap_or_default();
         is_longer(&event.value) || elements.iter().any(is_longer)
     };
-    clients().any(|above| is_same(above) && is_one(&WRITES, above))
-        && clients().all(|above| is_one(&READS, above) || is_one(&WRITES, above))
+    clients().any(|above| is_same(above) && stores(f(above)))
+        && clients().all(|above| READS.contains(&f(above)) || stores(f(above)))
         && !clients().any(goes_on)
 }
 

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use super::super::mapping::UNMAPPED;
 use super::super::{
-    Event, EventType, History, NEVER, Outcome, Process, Recorded, ValueId, View, is_change,
+    Cause, Event, EventType, History, NEVER, Outcome, Process, Recorded, ValueId, View, is_change,
 };
 
 /// An event as it is written.
@@ -45,6 +45,8 @@ pub(super) fn events(history: &History) -> impl Iterator<Item = (usize, Written)
                     is_last.then(|| fields.remove(&(place as usize))).flatten().unwrap_or_default();
                 fields.retain(|name, _| !Event::FIELDS.contains(&name.as_str()));
                 fields.retain(|name, _| !history.origin.is_mapped || name != UNMAPPED);
+                let cause = operation.recorded_cause().filter(|_| is_last);
+                fields.extend(cause.map(|cause| (Cause::FIELD.into(), cause.name().into())));
                 Written {
                     event: Event { process: Process::Client(number), ..event },
                     continues,

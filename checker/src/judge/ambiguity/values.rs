@@ -8,7 +8,7 @@ use super::ignored::Part;
 use super::{Case, Change, Doubt, Kind};
 use crate::history::status::Hint;
 use crate::history::wrapper::is_empty;
-use crate::history::{Outcome, Shape, ValueId, field_name};
+use crate::history::{Access, Outcome, Shape, ValueId, field_name};
 use crate::models::Model;
 use crate::prepare::implies_value;
 use crate::text::name;
@@ -25,7 +25,7 @@ pub(super) fn missing(case: &Case<'_>, parts: &[Part]) -> Option<String> {
         return None;
     }
     let needs_value = |place: &usize| {
-        matches!(case.name(*place), "write" | "put" | "append" | "add" | "enqueue" | "push")
+        matches!(Access::of(case.name(*place)), Access::Store | Access::Extend)
             && !implies_value(case.model, history.view(*place).f())
     };
     let writes = (0..history.operations().len()).filter(needs_value);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::fault_reactions::is_memory_error;
 use super::faults_effective::by_fault;
 use super::{availability, convergence, node_logs, nodes_alive, progress, recovery, state_digests};
-use crate::history::{Event, History, Stage, View};
+use crate::history::{Cause, Event, History, Stage, View};
 use crate::nemesis::{FaultKind, FaultLine, Note};
 use crate::properties::answers::is_served;
 use crate::text::counted;
@@ -83,16 +83,16 @@ pub(crate) fn attribute(
 fn not_serving(history: &History) -> Option<String> {
     let (drive, heal) = (history.phase("drive")?.time, history.phase("heal")?.time);
     let after = || history.views().filter(|operation| operation.invoked_time() >= heal);
-    let mut kinds: BTreeSet<_> = after().map(|operation| operation.f()).collect();
+    let mut kinds: BTreeSet<_> = after().map(|operation| operation.kind()).collect();
     for operation in after().filter(is_served) {
-        kinds.remove(operation.f());
+        kinds.remove(operation.kind());
     }
     let served = history.views().filter(|it| it.invoked_time() >= drive && is_served(it));
-    let lost: BTreeSet<_> = served.map(|it| it.f()).filter(|f| kinds.contains(f)).collect();
+    let lost: BTreeSet<_> = served.map(|it| it.kind()).filter(|f| kinds.contains(f)).collect();
     if lost.is_empty() || !recovery::could_recover(history, heal, RECOVERY_WAIT) {
         return None;
     }
-    let last = after().rfind(|operation| lost.contains(operation.f()))?;
+    let last = after().rfind(|operation| lost.contains(operation.kind()))?;
     let kinds: Vec<_> = lost.iter().map(|f| format!("no {}", name(f))).collect();
     Some(format!("the system served {} after the heal{}", kinds.join(" and "), last_error(&last)))
 }
@@ -124,8 +124,9 @@ fn not_understood(history: &History) -> Option<String> {
         spans.iter().any(|(from, to)| began <= *to && ended.is_none_or(|ended| *from <= ended))
     };
     let mut errors = history.views().filter_map(|operation| {
-        let error = operation.error()?.strip_prefix(NOT_UNDERSTOOD)?;
-        (!is_damaged(&operation)).then(|| (operation.f(), error))
+        let error = operation.error()?.trim_start_matches(NOT_UNDERSTOOD);
+        (operation.cause() == Some(Cause::NotUnderstood) && !is_damaged(&operation))
+            .then(|| (operation.f(), error))
     });
     let (f, error) = errors.next()?;
     Some(format!(

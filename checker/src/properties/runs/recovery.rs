@@ -114,7 +114,7 @@ impl<'a> Wait<'a> {
                 && operation.completed_time().is_some_and(|end| end <= heal)
                 && is_served(operation)
         });
-        let kinds: BTreeSet<_> = before.map(|operation| operation.f()).collect();
+        let kinds: BTreeSet<_> = before.map(|operation| operation.kind()).collect();
         match kinds.is_empty() {
             true => vec![Self::of(history, heal, None)],
             false => kinds.into_iter().map(|kind| Self::of(history, heal, Some(kind))).collect(),
@@ -123,7 +123,7 @@ impl<'a> Wait<'a> {
 
     fn of(history: &'a History, heal: u64, kind: Option<&'a str>) -> Self {
         let of_kind = || {
-            let is_meant = |operation: &View<'_>| kind.is_none_or(|kind| operation.f() == kind);
+            let is_meant = |operation: &View<'_>| kind.is_none_or(|kind| operation.kind() == kind);
             history.views().filter(is_meant)
         };
         let after = || of_kind().filter(|operation| operation.invoked_time() >= heal);

@@ -3,15 +3,9 @@
 
 use serde_json::Value;
 
-use crate::history::{History, Operation, Outcome, Shape, ValueId, Values};
+use crate::history::{Access, History, Operation, Outcome, Shape, ValueId, Values};
 use crate::models::{InitialValues, Model};
 use crate::specification::{Call, CustomObject};
-
-/// The operations of built-in models that change an object, and the steps of transactions that do.
-const CHANGES: [&str; 13] = [
-    "write", "put", "cas", "append", "add", "remove", "enqueue", "push", "acquire", "transfer",
-    "publish", "send", "w",
-];
 
 /// The writes of a history, which has the model's names for its operations.
 pub(crate) struct Writes<'a> {
@@ -26,13 +20,12 @@ impl Writes<'_> {
     pub(crate) fn all_in_vain(&self) -> Option<usize> {
         let changes = self.history.by_function(false, |f| match self.object {
             Some(object) => !object.specification.is_reader(f),
-            None => CHANGES.contains(&f),
+            None => Access::of(f).is_write(),
         });
         let is_write =
             |operation: &&Operation| match steps(self.history.values(), operation.value).next() {
-                Some(_) if self.object.is_none() => {
-                    steps(self.history.values(), operation.value).any(|(f, _)| CHANGES.contains(&f))
-                }
+                Some(_) if self.object.is_none() => steps(self.history.values(), operation.value)
+                    .any(|(f, _)| Access::of(f).is_write()),
                 _ => changes[operation.function as usize],
             };
         let recorded =
@@ -97,7 +90,7 @@ fn steps(values: &Values, value: ValueId) -> impl Iterator<Item = (&str, ValueId
         let (f, rest) = values.list(*step)?.split_first()?;
         let f = values
             .as_text(*f)
-            .filter(|f| CHANGES.contains(f) || matches!(*f, "r" | "read" | "poll"))?;
+            .filter(|f| Access::of(f).is_write() || matches!(*f, "r" | "read" | "poll"))?;
         Some((f, rest.get(usize::from(f != "poll")).copied().unwrap_or_default()))
     })
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use checker::history::{Event, EventType, Stage};
+use checker::history::{Cause, Event, EventType, Stage, operation_kind};
 
 use super::{Open, Recorder};
 
@@ -172,10 +172,16 @@ impl Nodes {
         self.nodes.entry(node.into()).or_default().begun += 1;
     }
 
-    pub(super) fn note_completion(&mut self, open: &Open, end: &Event, is_served: bool) {
+    pub(super) fn note_completion(
+        &mut self,
+        open: &Open,
+        end: &Event,
+        cause: Option<Cause>,
+        is_served: bool,
+    ) {
         let Some(name) = &open.node else { return };
         if end.event_type == EventType::Ok && self.active_faults == 0 {
-            let turns = self.turns.entry(end.f.clone()).or_default();
+            let turns = self.turns.entry(operation_kind(&end.f, &end.value).into()).or_default();
             turns.seen = turns.seen.saturating_add(1);
             if turns.last_node != *name && (self.first_fault.is_none() || turns.seen <= SAMPLE) {
                 turns.last_node.clone_from(name);
@@ -183,7 +189,7 @@ impl Nodes {
             }
         }
         if let Some(node) = self.nodes.get_mut(name) {
-            node.note(open, end, is_served);
+            node.note(open, end, cause, is_served);
         }
     }
 
@@ -193,18 +199,17 @@ impl Nodes {
 }
 
 impl Node {
-    fn note(&mut self, open: &Open, end: &Event, is_served: bool) {
+    fn note(&mut self, open: &Open, end: &Event, cause: Option<Cause>, is_served: bool) {
         let latest = if is_served { &mut self.served } else { &mut self.unserved };
         *latest = (*latest).max(Some(open.at));
-        let error = end.error.as_deref().unwrap_or_default();
-        let was_sent = !error.starts_with("not sent");
+        let was_sent = cause != Some(Cause::NotSent);
         self.listens |= was_sent;
         self.has_unclear_errors |= end.event_type == EventType::Info;
-        let kind = self.kinds.entry(end.f.clone()).or_default();
+        let kind = self.kinds.entry(operation_kind(&end.f, &end.value).into()).or_default();
         kind.has_succeeded |= end.event_type == EventType::Ok;
         (kind.is_served, kind.ended) = (is_served, end.time);
         if matches!(open.phase.as_str(), "heal" | "final-reads") {
-            self.has_responded_since_heal |= was_sent && !error.contains("timed out");
+            self.has_responded_since_heal |= was_sent && cause != Some(Cause::Timeout);
             kind.is_served_since_heal |= is_served;
             kind.ended_since_heal += 1;
         }
@@ -240,17 +245,17 @@ mod tests {
                 recorder.record(Line::nemesis("phase", json!({ "phase": "heal" })));
                 continue;
             };
-            let (event_type, error) = match outcome {
+            let (event_type, cause) = match outcome {
                 "ok" => (EventType::Ok, None),
-                "refused" => (EventType::Fail, Some("not the leader")),
-                "closed" => (EventType::Fail, Some("not sent: connection refused")),
-                "hangs" => (EventType::Info, Some("timed out")),
-                _ => (EventType::Info, Some("status 500")),
+                "refused" => (EventType::Fail, Some(Cause::Error)),
+                "closed" => (EventType::Fail, Some(Cause::NotSent)),
+                "hangs" => (EventType::Info, Some(Cause::Timeout)),
+                _ => (EventType::Info, Some(Cause::Error)),
             };
             let (process, node) = (Process::Client(0), Some(node.to_string()));
             let line = Line { process, node, ..Line::nemesis(f, json!(null)) };
             recorder.record(Line { event_type: EventType::Invoke, ..line.clone() });
-            recorder.record(Line { event_type, error: error.map(Into::into), ..line });
+            recorder.record(Line { event_type, cause, ..line });
         }
         recorder.shortfall("n3", is_leaderless, Duration::from_secs(3600)).map(|it| it.what)
     }

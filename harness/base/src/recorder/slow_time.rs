@@ -38,7 +38,11 @@ impl SlowTime {
 
 impl Deadline {
     pub fn has_passed(&self) -> bool {
-        self.start.elapsed() >= self.length()
+        self.has_passed_by(Duration::ZERO)
+    }
+
+    pub fn has_passed_by(&self, margin: Duration) -> bool {
+        self.start.elapsed() >= self.length() + margin
     }
 
     /// The limit with its extension so far.

@@ -3,14 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use checker::history::{Event, EventType};
-use serde_json::Value;
+use checker::history::{Access, Event, EventType, operation_kind};
 
 use super::{Recorder, State};
-
-/// The operations that can succeed without changing anything.
-const READS: [&str; 9] =
-    ["read", "contains", "poll", "committed", "dequeue", "receive", "ack", "release", "echo"];
 
 /// The number of writes that began after some moment, and succeeded.
 #[derive(Debug)]
@@ -20,11 +15,6 @@ pub struct WriteCount {
     /// The node whose acknowledgements do not count.
     without: Option<String>,
     count: AtomicU64,
-}
-
-/// Whether an operation of this name counts as a write.
-pub fn may_write(f: &str) -> bool {
-    !READS.contains(&f)
 }
 
 impl WriteCount {
@@ -60,15 +50,13 @@ impl State {
 }
 
 fn is_acknowledged_write(end: &Event) -> bool {
-    let only_reads = |steps: &Vec<Value>| steps.iter().all(|step| step[0] == "r");
-    let is_read_only = end.f == "txn" && end.value.as_array().is_some_and(only_reads);
-    end.event_type == EventType::Ok && may_write(&end.f) && !is_read_only
+    end.event_type == EventType::Ok && Access::of(operation_kind(&end.f, &end.value)).may_write()
 }
 
 #[cfg(test)]
 mod tests {
     use checker::history::Process;
-    use serde_json::json;
+    use serde_json::{Value, json};
 
     use super::super::Line;
     use super::*;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::history::EventType;
+use checker::history::{Cause, EventType};
 use checker::properties::evidence::NOT_UNDERSTOOD;
 use faultline_spec::plan::{
     Action, FinalStep, InitialState, Operation, OperationStream, final_steps, initial_states,
@@ -184,6 +184,7 @@ async fn write_zero(runner: &mut ClientProcess, key: &str) {
     let doubt = |outcome: Outcome| match (outcome.event_type, &outcome.value) {
         (EventType::Ok, Value::Null) => {
             Outcome::refused(&read, format!("{NOT_UNDERSTOOD}{NO_ZERO}"))
+                .because(Cause::NotUnderstood)
         }
         _ => outcome,
     };

@@ -86,7 +86,7 @@ mod tests {
         let operation = Operation::on("k0", Action::Lease(lease.clone()));
         let outcome = match is_granted {
             true => Outcome::ok(json!(1)),
-            false => Outcome::refused(&operation, "mismatch"),
+            false => Outcome::mismatch(&operation),
         };
         leases.note("k0", &lease, &outcome);
         format!("{} {}", operation.f(), lease.owner)

@@ -279,6 +279,7 @@ impl ClientProcess {
             value: outcome.map_or_else(|| operation.value(), |outcome| outcome.value.clone()),
             node: Some(self.nodes[self.target].clone()),
             error: outcome.and_then(|outcome| outcome.error.clone()),
+            cause: outcome.and_then(|outcome| outcome.cause),
             fault: None,
             stage: None,
         });

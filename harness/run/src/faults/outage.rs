@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::history::Access;
 use faultline_base::recorder::Recorder;
 use faultline_systems::system_file::Runbook;
 use tokio::sync::watch;
@@ -18,10 +19,6 @@ const PROBE_PAUSE: Duration = Duration::from_millis(500);
 
 /// The least time before a node that has exited is restarted. It may exit again at once.
 const RESTART_PAUSE: Duration = Duration::from_secs(2);
-
-/// Operations whose success proves that the cluster works. Some nodes serve reads without one, and
-/// a `txn` may only read.
-const CERTAIN_WRITES: [&str; 7] = ["add", "cas", "enqueue", "publish", "send", "transfer", "write"];
 
 /// What the operator knows of the cluster.
 pub(super) struct OutageMonitor {
@@ -111,7 +108,8 @@ async fn probe(
     outage: watch::Sender<Option<Outage>>,
 ) {
     loop {
-        let writes = || successes(&recorder, |f| CERTAIN_WRITES.contains(&f));
+        // Some nodes serve reads without a cluster, and a `txn` may only read.
+        let writes = || successes(&recorder, |f| Access::of(f).is_write());
         let before = writes();
         tokio::time::sleep(PROBE_PAUSE).await;
         let (to, has_written) = (Instant::now(), || writes() > before);

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use faultline_base::recorder::{Line, may_write};
+use checker::history::Access;
+use faultline_base::recorder::Line;
 use faultline_base::sanitize::shortened;
 use faultline_spec::workload::Workload;
 use faultline_systems::StateDigest;
@@ -79,7 +80,8 @@ impl TestBed {
             digests.iter().all(|(_, digest)| digest.as_ref().is_ok_and(is_such))
         };
         let counts = self.recorder.counts();
-        let has_writes = counts.iter().any(|(f, counts)| may_write(f) && counts.ok > 0);
+        let has_writes =
+            counts.iter().any(|(f, counts)| Access::of(f).may_write() && counts.ok > 0);
         if all(&|digest| digest.is_not_found) {
             Some("every node responds with status 404")
         } else if has_writes && all(&|digest| first.is_some_and(|it| it.value == digest.value)) {

@@ -274,13 +274,16 @@ impl TestBed {
     async fn recover(&self, workload: &Workload, interrupt: &CancellationToken) {
         let limit =
             if interrupt.is_cancelled() { INTERRUPTED_LIMIT } else { recovery_wait(workload) };
-        let deadline = self.recorder.slow.deadline(limit);
+        let (began, deadline) = (self.recorder.now(), self.recorder.slow.deadline(limit));
+        // The check counts the limit from the first request of each kind.
+        let is_over =
+            || deadline.has_passed_by(self.recorder.all_requested().saturating_sub(began));
         let alive = self.injector.connected_majority();
         self.settled(&alive, limit.min(RECOVERY_LIMIT)).await;
         if workload.clients.rate == 0.0 {
             return; // Nobody asks for anything.
         }
-        while !self.serves_again(workload) && !deadline.has_passed() && !interrupt.is_cancelled() {
+        while !self.serves_again(workload) && !is_over() && !interrupt.is_cancelled() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }

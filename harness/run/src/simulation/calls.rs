@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use checker::history::EventType;
+use checker::history::Cause;
 use faultline_systems::raft::calls::Calls;
 use node::client::{Request, Response};
 use tokio::sync::oneshot;
@@ -52,7 +52,7 @@ impl Calls for SimulatedCalls {
         node: &str,
         request: &Request,
         limit: Duration,
-    ) -> Result<Response, (EventType, String)> {
+    ) -> Result<Response, (Cause, String)> {
         let deadline = Instant::now() + limit;
         let number = self.names.iter().position(|name| name == node);
         let number = number.expect("nodes are named by us");
@@ -60,16 +60,16 @@ impl Calls for SimulatedCalls {
             Some(pid) => *pid,
             None => match self.exchange(number, None, request, deadline).await {
                 Some((pid, _)) => pid,
-                None => return Err((EventType::Fail, "not sent: no connection".into())),
+                None => return Err((Cause::NotSent, "not sent: no connection".into())),
             },
         };
         self.open.insert(number, pid);
-        let why = match self.exchange(number, Some(pid), request, deadline).await {
+        let (cause, why) = match self.exchange(number, Some(pid), request, deadline).await {
             Some((_, Some(response))) => return Ok(*response),
-            Some((_, None)) => "no response: connection lost: reset by peer",
-            None => "timed out",
+            Some((_, None)) => (Cause::Disconnected, "no response: connection lost: reset by peer"),
+            None => (Cause::Timeout, "timed out"),
         };
         self.open.remove(&number);
-        Err((EventType::Info, why.into()))
+        Err((cause, why.into()))
     }
 }

@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::io::Write;
 use std::sync::Arc;
 
-use checker::history::{EventType, Process};
+use checker::history::{Cause, EventType, Process};
 use checker::properties::commands::{End, Execution};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::sanitize::secrets;
@@ -90,11 +90,13 @@ impl Journal {
     fn record(&mut self, client: usize, execution: &Execution, event_type: EventType) -> u64 {
         let process = self.processes.entry(client).or_insert(client as u64);
         let has_error = matches!(event_type, EventType::Fail | EventType::Info);
+        let cause = if execution.end == End::TimedOut { Cause::Timeout } else { Cause::Error };
         let time = self.recorder.record(Line {
             process: Process::Client(*process),
             event_type,
             key: Some(execution.command.clone()),
             error: has_error.then(|| execution.status.clone()),
+            cause: has_error.then_some(cause),
             ..Line::nemesis(&execution.f, execution.id.into())
         });
         if event_type == EventType::Info {

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use checker::history::{Event, History, Recorder, Stage};
+use checker::history::{Access, Event, History, Recorder, Stage};
 use checker::nemesis::{FaultLine, Note};
 use checker::properties::{commands, durable_copies, evidence, host, nodes_alive, recovery};
 use checker::verdict::{CheckReport, Judgement, Verdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
-use faultline_base::recorder::{STALLED, may_write};
+use faultline_base::recorder::STALLED;
 use serde_json::Value;
 
 use super::job::Job;
@@ -178,7 +178,7 @@ impl Observed<'_> {
             return Outcome::Checked;
         };
         let mut operations = self.judgement.operations.iter();
-        if operations.any(|(name, counts)| may_write(name) && counts.ok > 0) {
+        if operations.any(|(name, counts)| Access::of(name).may_write() && counts.ok > 0) {
             return Outcome::Unknown(match self.gave_up() {
                 true => format!("{}: {STALLED}", recovery::NAME),
                 false => format!("{}: {}", check.name, check.detail),

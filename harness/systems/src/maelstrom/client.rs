@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use checker::history::EventType;
+use checker::history::Cause;
 use faultline_spec::plan::Operation;
 use serde_json::Value;
 use tokio::time::timeout;
@@ -46,27 +46,27 @@ impl Client for MaelstromClient {
 }
 
 /// The body of a response, or what it means that there is none, and why.
-type Response = Result<Value, (EventType, &'static str)>;
+type Response = Result<Value, (Cause, &'static str)>;
 
 impl MaelstromClient {
     async fn call(&self, node: &str, request: Value, limit: Duration) -> Response {
         let sent = self.links.call(&self.name, node, request);
-        let mut sent = sent.ok_or((EventType::Fail, "not sent: the node does not run"))?;
+        let mut sent = sent.ok_or((Cause::NotSent, "not sent: the node does not run"))?;
         let why = match timeout(limit, sent.answer()).await {
             Ok(Some(body)) => return Ok(body),
-            Ok(None) => "the node ended",
+            Ok(None) => return Err((Cause::Disconnected, "the node ended")),
             Err(_) if sent.saw_stray() => {
                 "timed out; a message to the client had no number `in_reply_to`"
             }
             Err(_) => "timed out",
         };
-        Err((EventType::Info, why))
+        Err((Cause::Timeout, why))
     }
 
     fn outcome(&self, operation: &Operation, response: Response) -> Outcome {
         match response {
             Ok(body) => self.bodies.outcome(operation, body),
-            Err((event_type, why)) => Outcome::unanswered(event_type, operation, why),
+            Err((cause, why)) => Outcome::no_response(operation, cause, why),
         }
     }
 }

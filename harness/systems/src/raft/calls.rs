@@ -3,18 +3,17 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use checker::history::EventType;
+use checker::history::Cause;
 use node::client::{Request, Response};
 
 /// One client's way to the nodes.
 #[async_trait]
 pub trait Calls: Send + Sync {
-    /// Sends a request and waits for the answer. An error says whether the request certainly had no
-    /// effect (*fail*) or may have had one (*info*).
+    /// Sends a request and waits for the answer. An error says why there is none.
     async fn call(
         &mut self,
         node: &str,
         request: &Request,
         limit: Duration,
-    ) -> Result<Response, (EventType, String)>;
+    ) -> Result<Response, (Cause, String)>;
 }

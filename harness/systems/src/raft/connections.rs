@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use checker::history::EventType;
+use checker::history::{Cause, EventType};
 use faultline_spec::plan::Operation;
 use node::client::{Client, Request, Response, Status};
 use node::kv::{Answer, Proposal};
@@ -51,7 +51,7 @@ impl Connections {
         };
         match self.call(node, &request, limit).await {
             Ok(response) => classify(operation, response),
-            Err((event_type, error)) => Outcome::unanswered(event_type, operation, error),
+            Err((cause, error)) => Outcome::no_response(operation, cause, error),
         }
     }
 
@@ -62,13 +62,14 @@ impl Connections {
         operation: &Operation,
         limit: Duration,
     ) -> Result<u64, Outcome> {
-        let error = match self.call(node, &Request::Propose(Proposal::Register), limit).await {
-            Ok(Response::Outcome(Ok(Answer::Session(session)))) => return Ok(session),
-            Ok(other @ Response::NotLeader { .. }) => return Err(classify(operation, other)),
-            Ok(other) => format!("no session: {other:?}"),
-            Err((_, error)) => format!("no session: {error}"),
-        };
-        Err(Outcome::unanswered(EventType::Fail, operation, error))
+        let (cause, error) =
+            match self.call(node, &Request::Propose(Proposal::Register), limit).await {
+                Ok(Response::Outcome(Ok(Answer::Session(session)))) => return Ok(session),
+                Ok(other @ Response::NotLeader { .. }) => return Err(classify(operation, other)),
+                Ok(other) => (Cause::Error, format!("no session: {other:?}")),
+                Err((cause, error)) => (cause, format!("no session: {error}")),
+            };
+        Err(Outcome::unanswered(EventType::Fail, operation, error).because(cause))
     }
 
     /// Sends a request and waits for the answer, as [`Calls::call`] does.
@@ -77,7 +78,7 @@ impl Connections {
         node: &str,
         request: &Request,
         limit: Duration,
-    ) -> Result<Response, (EventType, String)> {
+    ) -> Result<Response, (Cause, String)> {
         self.calls.call(node, request, limit).await
     }
 

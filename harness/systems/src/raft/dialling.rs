@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use checker::history::EventType;
+use checker::history::Cause;
 use node::client::{CallError, Client, Connection, Request, Response};
 use node::raft::NodeId;
 use node::transport::ConnectError;
@@ -29,22 +29,22 @@ impl Calls for DialledConnections {
         node: &str,
         request: &Request,
         limit: Duration,
-    ) -> Result<Response, (EventType, String)> {
+    ) -> Result<Response, (Cause, String)> {
         let deadline = tokio::time::Instant::now() + limit;
-        let not_sent = |why: String| (EventType::Fail, format!("not sent: {why}"));
+        let not_sent = |why: String| (Cause::NotSent, format!("not sent: {why}"));
         let connection = tokio::time::timeout_at(deadline, self.connection(node)).await;
         let connection = connection
             .map_err(|_| not_sent("no connection".into()))?
             .map_err(|error| not_sent(error.to_string()))?;
-        let (event_type, error) =
-            match tokio::time::timeout_at(deadline, connection.call(request)).await {
-                Ok(Ok(response)) => return Ok(response),
-                Ok(Err(error @ CallError::NotSent(_))) => (EventType::Fail, error.to_string()),
-                Ok(Err(error @ CallError::NoAnswer(_))) => (EventType::Info, error.to_string()),
-                Err(_) => (EventType::Info, "timed out".into()),
-            };
+        let (cause, error) = match tokio::time::timeout_at(deadline, connection.call(request)).await
+        {
+            Ok(Ok(response)) => return Ok(response),
+            Ok(Err(error @ CallError::NotSent(_))) => (Cause::NotSent, error.to_string()),
+            Ok(Err(error @ CallError::NoAnswer(_))) => (Cause::Disconnected, error.to_string()),
+            Err(_) => (Cause::Timeout, "timed out".into()),
+        };
         self.forget(node);
-        Err((event_type, error))
+        Err((cause, error))
     }
 }
 

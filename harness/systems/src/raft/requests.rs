@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use checker::history::EventType;
+use checker::history::{Cause, EventType};
 use faultline_spec::plan::{Action, Micro, Operation};
 use faultline_spec::workload::ObjectKind;
 use node::client::{Request, Response};
@@ -170,7 +170,9 @@ pub(super) fn classify(operation: &Operation, response: Response) -> Outcome {
 fn refused(operation: &Operation, refusal: Refusal) -> Outcome {
     let outcome = Outcome::unanswered(EventType::Fail, operation, refusal.to_string());
     if refusal.is_of_session() {
-        return Outcome { ending: Ending::NoSession, ..outcome };
+        // A full session may never accept a command again, whereas a lost one is replaced.
+        let cause = if refusal == Refusal::Unacknowledged { Cause::Error } else { Cause::State };
+        return Outcome { ending: Ending::NoSession, ..outcome }.because(cause);
     }
     let is_possible = match refusal {
         Refusal::Mismatch => matches!(operation.action, Action::Cas { .. }),
@@ -180,7 +182,8 @@ fn refused(operation: &Operation, refusal: Refusal) -> Outcome {
         _ => true,
     };
     match is_possible {
-        true => Outcome { ending: Ending::Answered, ..outcome },
+        true if refusal == Refusal::Mismatch => Outcome::mismatch(operation),
+        true => Outcome { ending: Ending::Answered, ..outcome }.because(Cause::State),
         false => Outcome { event_type: EventType::Info, ..outcome },
     }
 }

@@ -7,6 +7,7 @@ pub(super) mod tls;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use checker::history::Cause;
 use faultline_os::container::ENTER_FAILED;
 use faultline_spec::template::{Scope, Template, arguments};
 use serde_json::Value;
@@ -38,9 +39,22 @@ pub(crate) enum Unanswered {
     /// The request may have an effect, now or later.
     #[error("{0}")]
     NoAnswer(String),
+    /// The same, because the time was up.
+    #[error("timed out")]
+    TimedOut,
 }
 
-use Unanswered::{NoAnswer, NotSent};
+impl Unanswered {
+    pub(crate) fn cause(&self) -> Cause {
+        match self {
+            NotSent(_) => Cause::NotSent,
+            NoAnswer(_) => Cause::Disconnected,
+            TimedOut => Cause::Timeout,
+        }
+    }
+}
+
+use Unanswered::{NoAnswer, NotSent, TimedOut};
 
 /// A response.
 pub(crate) struct Received {
@@ -160,7 +174,7 @@ async fn outcome(
         let (output, errors) = tokio::try_join!(read(outputs.0), read(outputs.1))?;
         Ok::<_, String>((output, errors, running.ended().await))
     };
-    let ended = timeout_at(deadline, ended).await.map_err(|_| timed_out())?;
+    let ended = timeout_at(deadline, ended).await.map_err(|_| TimedOut)?;
     let (output, errors, status) = ended.map_err(NoAnswer)?;
     if errors.starts_with(ENTER_FAILED) {
         return Err(NotSent(errors.trim().into()));
@@ -185,10 +199,6 @@ pub(super) fn try_request(request: &Request, scope: &Scope) -> Result<(), String
 /// Waits for something that happens before a request is sent.
 async fn within<T>(deadline: Instant, future: impl Future<Output = T>) -> Result<T, Unanswered> {
     timeout_at(deadline, future).await.map_err(|_| NotSent("no connection in time".into()))
-}
-
-fn timed_out() -> Unanswered {
-    NoAnswer("timed out".into())
 }
 
 /// Returns a request as people write it: `PUT /k0 {"value":1}`.
@@ -240,7 +250,7 @@ async fn exchange(
         }
         Ok(output)
     };
-    let output = timeout_at(deadline, answer).await.map_err(|_| timed_out())?.map_err(NoAnswer)?;
+    let output = timeout_at(deadline, answer).await.map_err(|_| TimedOut)?.map_err(NoAnswer)?;
     Ok(Received::without_length(scope.clone().with("output", output.trim()), output))
 }
 

@@ -99,7 +99,7 @@ impl Client for Toy {
             }
             state.apply(quirk, node, it)
         });
-        result.map_or_else(|| Outcome::refused(it, "mismatch"), Outcome::ok)
+        result.map_or_else(|| Outcome::mismatch(it), Outcome::ok)
     }
 
     async fn attempt_together(

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use faultline_base::recorder::may_write;
+use checker::history::Access;
 use faultline_spec::workload::{
     Behind, CaughtUp, Choice, Fault, FaultRule, FileEvent, FilePattern, Lasts, RuleStep, Served,
     TIMES_MAX, Target, Trigger, When, duration_words,
@@ -67,7 +67,9 @@ impl Validation<'_> {
     fn has_writes(&self) -> bool {
         let functions = self.workload.workload.functions().into_iter();
         self.workload.clients.rate > 0.0
-            && functions.filter(|(_, weight)| *weight > 0).any(|(name, _)| may_write(name))
+            && functions
+                .filter(|(_, weight)| *weight > 0)
+                .any(|(name, _)| Access::of(name).may_write())
     }
 
     fn step(&mut self, path: &[Segment], step: &RuleStep, in_sequence: bool) {

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use checker::history::EventType;
+use checker::history::Cause;
 use faultline_base::sanitize::{secrets, shortened};
 use faultline_spec::plan::Operation;
 use faultline_spec::template::{Scope, Template, arguments};
@@ -117,8 +117,8 @@ impl Client for AdapterClient {
         limit: Duration,
     ) -> Outcome {
         let deadline = Instant::now() + limit;
-        let unanswered = |event_type, error| Outcome::unanswered(event_type, operation, error);
-        let not_sent = |error| unanswered(EventType::Fail, format!("not sent: {error}"));
+        let unanswered = |cause, error| Outcome::no_response(operation, cause, error);
+        let not_sent = |error| unanswered(Cause::NotSent, format!("not sent: {error}"));
         let mut adapter = match timeout_at(deadline, self.adapter(node)).await {
             Ok(Ok(adapter)) => adapter,
             Ok(Err(error)) => return not_sent(error),
@@ -130,8 +130,8 @@ impl Client for AdapterClient {
                 self.open.insert(node.to_string(), adapter);
                 classify(operation, &answer)
             }
-            Ok(Err(error)) => unanswered(EventType::Info, error),
-            Err(_) => unanswered(EventType::Info, "timed out".into()),
+            Ok(Err(error)) => unanswered(Cause::Disconnected, error),
+            Err(_) => unanswered(Cause::Timeout, "timed out".into()),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use checker::history::Cause;
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
 use faultline_spec::template::Scope;
 use faultline_spec::workload::ObjectKind;
@@ -86,10 +87,11 @@ pub(super) fn succeeded(operation: &Operation, returned: Value) -> Outcome {
 /// value, a lock is held, an account has too little.
 pub(super) fn forbidden(operation: &Operation, error: impl Into<String>) -> Outcome {
     match operation.action {
-        // The word that the checker knows (`docs/formats.md`).
-        Action::Cas { .. } | Action::Lease(_) | Action::Call { .. } => {
-            Outcome::refused(operation, "mismatch")
+        Action::Cas { .. } | Action::Lease(_) | Action::Call { .. } => Outcome::mismatch(operation),
+        Action::Acquire(_) | Action::Release(_) | Action::Transfer { .. } => {
+            Outcome::refused(operation, error).because(Cause::State)
         }
+        // No state forbids the others for long, so their refusal does not show that the system works.
         _ => Outcome::refused(operation, error),
     }
 }

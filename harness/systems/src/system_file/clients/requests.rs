@@ -15,7 +15,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::super::request::Asked;
-use super::super::requester::{Received, Requester, Unanswered, try_request};
+use super::super::requester::{Received, Requester, try_request};
 use super::answer::{forbidden, returns_value, succeeded, with_operation};
 use super::unframed::{self, BODY, ValueBounds};
 use super::{ClientContext, Operations, asked};
@@ -193,7 +193,7 @@ impl<'a> RevisionRead<'a> {
         };
         let Asked { request, rules } = self.read;
         let answer = client.requester.receive(request, scope, deadline, rules.needs_body()).await;
-        let answer = answer.map_err(|error| not_sent(error.to_string()))?;
+        let answer = answer.map_err(|error| not_sent(error.to_string()).because(error.cause()))?;
         let action = Action::Read { missing: Value::Null };
         let read = Operation { key: self.cas.key.clone(), action };
         let outcome = rules.outcome(&read, &answer, &client.bounds);
@@ -248,12 +248,10 @@ impl RequestClient {
         self.bounds.include(operation);
         let answer =
             self.requester.receive(&asked.request, scope, deadline, asked.rules.needs_body());
-        let (event_type, error) = match answer.await {
-            Ok(response) => return asked.rules.outcome(operation, &response, &self.bounds),
-            Err(error @ Unanswered::NotSent(_)) => (EventType::Fail, error),
-            Err(error @ Unanswered::NoAnswer(_)) => (EventType::Info, error),
-        };
-        Outcome::unanswered(event_type, operation, error.to_string())
+        match answer.await {
+            Ok(response) => asked.rules.outcome(operation, &response, &self.bounds),
+            Err(error) => Outcome::no_response(operation, error.cause(), error.to_string()),
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use checker::history::EventType;
+use checker::history::{Cause, EventType};
 use faultline_spec::plan::Operation;
 use faultline_spec::template::Scope;
 use tokio::time::{Instant, timeout_at};
@@ -72,13 +72,14 @@ impl<S: Session> Client for SessionClient<S> {
     ) -> Outcome {
         let deadline = Instant::now() + limit;
         let not_sent =
-            |error| Outcome::unanswered(EventType::Fail, operation, format!("not sent: {error}"));
+            |error| Outcome::no_response(operation, Cause::NotSent, format!("not sent: {error}"));
         let mut session = match timeout_at(deadline, self.session(node)).await {
             Ok(Ok(session)) => session,
             Ok(Err(error)) => return not_sent(error),
             Err(_) => return not_sent("no connection in time".into()),
         };
         let performed = timeout_at(deadline, session.perform(operation, deadline)).await;
+        let cause = if Instant::now() < deadline { Cause::Disconnected } else { Cause::Timeout };
         let error = match performed.unwrap_or_else(|_| Err("timed out".into())) {
             Ok(outcome) => {
                 self.open.insert(node.to_string(), session);
@@ -88,6 +89,6 @@ impl<S: Session> Client for SessionClient<S> {
         };
         // The session is dropped here, so that a late answer meets nobody.
         let event_type = if session.may_take_effect() { EventType::Info } else { EventType::Fail };
-        Outcome::unanswered(event_type, operation, error)
+        Outcome::unanswered(event_type, operation, error).because(cause)
     }
 }

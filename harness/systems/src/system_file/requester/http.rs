@@ -22,9 +22,9 @@ use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::super::request::{BasicAuth, HttpRequest, TlsSpec};
-use super::Unanswered::{self, NoAnswer, NotSent};
+use super::Unanswered::{self, NoAnswer, NotSent, TimedOut};
 use super::tls::{Connector, Tls, rejection};
-use super::{ANSWER_BYTES_MAX, Received, timed_out, within};
+use super::{ANSWER_BYTES_MAX, Received, within};
 
 type HttpMessage = hyper::Request<Full<Bytes>>;
 
@@ -72,7 +72,7 @@ impl HttpClient {
         let (connection, response) = self.send(&server, message, deadline).await?;
         let (is_unframed, has_tls) = (is_unframed(&response), server.tls.is_some());
         let answer = timeout_at(deadline, received(response, scope)).await;
-        let answer = answer.map_err(|_| timed_out())?.map_err(|error| {
+        let answer = answer.map_err(|_| TimedOut)?.map_err(|error| {
             NoAnswer(if is_unframed && has_tls {
                 format!("{NO_CLOSE_NOTIFY}: {error}")
             } else {
@@ -111,7 +111,7 @@ impl HttpClient {
     ) -> Result<(HttpConnection, Response<Incoming>), Unanswered> {
         if let Some(mut idle) = self.idle.remove(server).filter(|open| !open.sender.is_closed()) {
             let sent = timeout_at(deadline, idle.sender.try_send_request(message)).await;
-            message = match sent.map_err(|_| timed_out())? {
+            message = match sent.map_err(|_| TimedOut)? {
                 Ok(response) => return Ok((idle, response)),
                 // It comes back if the connection was found closed before a byte was written.
                 Err(mut error) => {
@@ -121,7 +121,7 @@ impl HttpClient {
         }
         let mut new = within(deadline, self.connect(server)).await?.map_err(NotSent)?;
         let sent = timeout_at(deadline, new.sender.try_send_request(message)).await;
-        match sent.map_err(|_| timed_out())? {
+        match sent.map_err(|_| TimedOut)? {
             Ok(response) => Ok((new, response)),
             Err(error) => {
                 server.tls.iter().for_each(|tls| self.connector.forget(tls));

@@ -9,13 +9,21 @@ use serde_json::Value;
 use crate::support::{Place, check, text};
 
 /// The released commits.
-const RELEASES: [&str; 4] = ["aaf388e", "8c82c0e", "144655a", "a79d9cbd"];
+const RELEASES: [&str; 5] = ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec"];
 /// The recorded runs of each, with the exit code and the word for their verdicts.
 const RUNS: [(&str, i32, &str); 4] = [
     ("pass", 0, "valid"),
     ("violation", 1, "violation"),
     ("undecided", 3, "undecided"),
     ("interrupted", 3, "undecided"),
+];
+/// Recorded runs of system files, with their exit codes. The first two map a refused `cas` to
+/// `fail` and to `mismatch`.
+const SYSTEM_FILE_RUNS: [(&str, i32); 4] = [
+    ("fe4d92ec/cas-fail", 0),
+    ("fe4d92ec/cas-mismatch", 0),
+    ("fe4d92ec/commands-pass", 0),
+    ("fe4d92ec/commands-violation", 1),
 ];
 
 /// Copies the samples of a release, because commands write into the directories of runs.
@@ -44,15 +52,15 @@ fn json(path: &Path) -> Value {
 
 #[test]
 fn released_runs_keep_their_verdicts_counts_and_fields() {
-    for (release, (run, code, _)) in
-        RELEASES.into_iter().flat_map(|each| RUNS.map(|run| (each, run)))
-    {
-        let run = sample(release).join(run);
+    let runs_of = |release| RUNS.map(|(run, code, _)| (format!("{release}/{run}"), code));
+    let others = SYSTEM_FILE_RUNS.map(|(run, code)| (run.to_string(), code));
+    for (name, code) in RELEASES.into_iter().flat_map(runs_of).chain(others) {
+        let run = sample(&name);
         let place = Place::new();
         let output = place.output(&["check", run.to_str().unwrap(), "--json"]);
         assert_eq!(output.status.code(), Some(code), "{run:?}: {}", text(&output));
         let now: Value = serde_json::from_slice(&output.stdout).unwrap();
-        assert_kept(&json(&run.join("verdict.json")), &now, &format!("{release}: "));
+        assert_kept(&json(&run.join("verdict.json")), &now, &format!("{name}: "));
     }
 }
 
@@ -129,10 +137,20 @@ fn released_runs_are_replayed_with_their_verdicts() {
         let words = ["valid reproduced in 1 of 1 runs"];
         check(&place, &["replay", &run, "--node-bin", this, "--quiet"], 0, &words);
         let recorded = |name| std::fs::read_to_string(place.path().join("runs/latest").join(name));
-        // The others generated other operations from a seed.
-        let is_older = release != "a79d9cbd";
+        // These generated other operations from a seed.
+        let is_older = ["aaf388e", "8c82c0e", "144655a"].contains(&release);
         assert_eq!(recorded("workload.yaml").unwrap().contains("generator: 1"), is_older);
         assert_eq!(recorded("run.json").unwrap().contains("\"generator\": 1"), is_older);
+    }
+}
+
+#[test]
+fn released_runs_of_system_files_are_reported() {
+    for (path, code) in SYSTEM_FILE_RUNS {
+        let (place, run) = (copy_of(path), path.split_once('/').unwrap().1);
+        check(&place, &["report", run, "--out", "r.html", "--junit", "j.xml"], 0, &["r.html"]);
+        let failures = format!("failures=\"{}\"", i32::from(code == 1));
+        assert!(place.read("j.xml").contains(&failures), "{path}: {}", place.read("j.xml"));
     }
 }
 
@@ -180,9 +198,11 @@ fn released_workloads_are_valid() {
 
 #[test]
 fn released_campaigns_are_merged_compared_and_reported() {
-    for (release, counts) in
-        [("8c82c0e", "3 passed, 3 with a violation"), ("a79d9cbd", "2 passed, 2 with a violation")]
-    {
+    for (release, counts) in [
+        ("8c82c0e", "3 passed, 3 with a violation"),
+        ("a79d9cbd", "2 passed, 2 with a violation"),
+        ("fe4d92ec", "2 passed, 2 with a violation"),
+    ] {
         let (place, campaign) = (copy_of(release), &format!("{release}/campaign"));
         let then = json(&place.path().join(campaign).join("campaign.json"));
         check(&place, &["merge", campaign, "--out", "whole", "--quiet"], 1, &[counts]);
@@ -194,31 +214,39 @@ fn released_campaigns_are_merged_compared_and_reported() {
 
 #[test]
 fn released_search_is_merged_with_its_finding() {
-    let place = unpacked("a79d9cbd/searches.tar.gz");
-    let then = json(&place.path().join("store/search.json"));
-    check(&place, &["merge", "store", "--out", "search"], 1, &["1 finding in 19 of 25 scenarios"]);
-    assert_kept(&then, &json(&place.path().join("search/search.json")), "search");
-    let run = format!("search/{}", then["findings"][0]["run"].as_str().unwrap());
-    check(&place, &["check", &run], 1, &["stale read"]);
+    for (release, conclusion) in [
+        ("a79d9cbd", "1 finding in 19 of 25 scenarios"),
+        ("fe4d92ec", "2 findings in 32 of 32 scenarios"),
+    ] {
+        let place = unpacked(&format!("{release}/searches.tar.gz"));
+        let then = json(&place.path().join("store/search.json"));
+        check(&place, &["merge", "store", "--out", "search"], 1, &[conclusion]);
+        assert_kept(&then, &json(&place.path().join("search/search.json")), "search");
+        let run = format!("search/{}", then["findings"][0]["run"].as_str().unwrap());
+        check(&place, &["check", &run], 1, &["stale read"]);
+    }
 }
 
 #[test]
 fn released_search_is_resumed() {
-    let place = unpacked("a79d9cbd/searches.tar.gz");
-    let then = json(&place.path().join("raft/search.json"));
-    // Its time is used up, so it only reads its log.
-    check(&place, &["search", "raft", "--resume", "raft", "--time", "1s"], 0, &["PASS"]);
-    assert_kept(&then, &json(&place.path().join("raft/search.json")), "search");
-    // It has used 66 s. A slow host needs more time to start a run.
-    let log = place.read("raft/search.jsonl");
-    let resume = |time| {
-        place.output(&["search", "raft", "--resume", "raft", "--time", time, "--jobs=1"]);
-        place.read("raft/search.jsonl").strip_prefix(&log).unwrap().to_string()
-    };
-    let mut attempts = ["80s", "2m", "4m"].into_iter().map(resume);
-    let added = attempts.find(|added| added.contains(r#""explore""#)).unwrap();
-    assert!(!added.contains(r#""baseline""#), "{added}");
-    assert_eq!(json(&place.path().join("raft/search.json"))["findings"], then["findings"]);
+    // They have used 66 s and 40 s.
+    for (release, longer) in [("a79d9cbd", "80s"), ("fe4d92ec", "54s")] {
+        let place = unpacked(&format!("{release}/searches.tar.gz"));
+        let then = json(&place.path().join("raft/search.json"));
+        // Its time is used up, so it only reads its log.
+        check(&place, &["search", "raft", "--resume", "raft", "--time", "1s"], 0, &["PASS"]);
+        assert_kept(&then, &json(&place.path().join("raft/search.json")), "search");
+        // A slow host needs more time to start a run.
+        let log = place.read("raft/search.jsonl");
+        let resume = |time| {
+            place.output(&["search", "raft", "--resume", "raft", "--time", time, "--jobs=1"]);
+            place.read("raft/search.jsonl").strip_prefix(&log).unwrap().to_string()
+        };
+        let mut attempts = [longer, "2m", "4m"].into_iter().map(resume);
+        let added = attempts.find(|added| added.contains(r#""explore""#)).unwrap();
+        assert!(!added.contains(r#""baseline""#), "{added}");
+        assert_eq!(json(&place.path().join("raft/search.json"))["findings"], then["findings"]);
+    }
 }
 
 #[test]

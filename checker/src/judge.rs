@@ -9,12 +9,16 @@ mod outcome;
 mod readings;
 mod run;
 mod run_file;
+mod run_verdict;
+mod unknown;
 
 use std::path::Path;
 
 pub use self::error::Error;
 pub use self::outcome::{Analysis, Judged};
 pub use self::run_file::RUN_FORMAT;
+pub use self::run_verdict::RunVerdict;
+pub use self::unknown::Unknown;
 use crate::checks;
 pub use crate::checks::plan::{Expectations, JudgePlan};
 use crate::history::History;
@@ -38,11 +42,7 @@ pub fn judge(path: &Path, settings: &JudgeOptions) -> Result<Judged, Error> {
 /// Checks a run directory or a history file.
 pub fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {
     match path.is_dir() {
-        true => Ok(Analysis {
-            judged: run::check(path, settings)?,
-            warnings: Vec::new(),
-            readings: Vec::new(),
-        }),
+        true => run::check(path, settings),
         false => bare::analyze(path, &settings.merged()),
     }
 }

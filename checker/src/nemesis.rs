@@ -8,6 +8,19 @@ mod lines;
 
 pub use self::lines::{FaultLine, NodeLine, Note};
 
+/// The packets that links cannot carry, as lines `unsupported` name them.
+pub mod dropped {
+    /// A TCP proxy relays no datagrams.
+    pub const PROXIED_UDP: &str = "UDP between nodes with `links: proxy`";
+    /// The kernel does not pass such a frame to the switch.
+    pub const UNKNOWN_OFFLOAD: &str = "segmentation offload for SCTP, or for UDP before Linux 6.2";
+    /// The switch cannot segment such a frame.
+    pub const TUNNEL_OFFLOAD: &str =
+        "segmentation offload in a tunnel between nodes, such as VXLAN";
+
+    pub(crate) const ALL: [&str; 3] = [PROXIED_UDP, UNKNOWN_OFFLOAD, TUNNEL_OFFLOAD];
+}
+
 /// An effect of a fault on the nodes or links that its evidence names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]

@@ -7,7 +7,7 @@ use super::{Check, Error, Output, Task};
 use crate::models::Model;
 use crate::mutation::Spent;
 use crate::proof::ObjectProof;
-use crate::properties::{evidence, guard};
+use crate::properties::{attribute, guard};
 use crate::transactions::{Consistency, Drawing};
 use crate::verdict::CheckReport;
 
@@ -78,7 +78,7 @@ impl Task<'_> {
             let is_eventual = self.is_of_model()
                 && (self.model == Model::EventualCounter
                     || self.model == Model::SetFull && input.settings.options.eventual);
-            evidence::attribute(report, input.history, is_eventual, input.traces.is_empty());
+            attribute(report, input.history, is_eventual, input.traces.is_empty());
         }
         Ok(output)
     }

@@ -100,11 +100,10 @@ pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     }
 }
 
-/// A slow host may be why other checks are unknown, unless the run did not reach its end.
+/// A slow host may be why other checks are unknown.
 pub(super) fn host(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
-    let has_ended = !input.is_running() && !input.history.is_interrupted();
     let complete = run_complete(input);
-    run.host.check(&input.earlier.iter().chain(&complete).collect::<Vec<_>>(), has_ended)
+    run.host.check(&input.earlier.iter().chain(&complete).collect::<Vec<_>>(), input.history)
 }
 
 /// An incomplete history proves no pass. One that stands alone is complete, unless it comes from a

@@ -11,6 +11,7 @@ use crate::history::History;
 use crate::models::Model;
 use crate::prepare;
 use crate::prepare::{Choice, Rival};
+use crate::properties::incidents::incidents;
 use crate::settings::Settings;
 use crate::verdict::{CheckReport, Verdict};
 
@@ -74,7 +75,8 @@ fn check(
     warnings.extend(history.origin.warnings.iter().cloned());
     warnings.extend(prepare::unused_fields(&history, choice.model));
     warnings.extend(prepare::unused_options(&settings.options, choice.model));
-    Ok(Analysis { judged, warnings, readings: readings::samples(&history) })
+    let (readings, incidents) = (readings::samples(&history), incidents(&history));
+    Ok(Analysis { judged, warnings, readings, incidents, run_warnings: Vec::new() })
 }
 
 /// Returns the report of the model, which is the first.

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::certificate::Certificate;
 use crate::models::{InitialValues, Model};
+use crate::properties::incidents::Incident;
+use crate::properties::warnings::Warning;
 use crate::transactions::Drawing;
 use crate::verdict::{CheckReport, Judgement, Verdict};
 
@@ -35,6 +37,8 @@ pub struct Analysis {
     pub warnings: Vec<String>,
     /// How one line of each shape was read, unless the file is in a native format.
     pub readings: Vec<String>,
+    pub(super) incidents: Vec<Incident>,
+    pub(super) run_warnings: Vec<Warning>,
 }
 
 impl Analysis {

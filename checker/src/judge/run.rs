@@ -4,19 +4,23 @@ use std::path::Path;
 
 use super::error::Error;
 use super::evaluate::evaluate;
-use super::outcome::Judged;
+use super::outcome::{Analysis, Judged};
 use super::run_file::RunFile;
 use crate::checks::plan::JudgePlan;
 use crate::checks::{self, Run};
 use crate::coverage;
-use crate::history::{History, Tuples};
+use crate::history::{Access, History, Tuples};
 use crate::input::InputLimits;
 use crate::models::Model;
 use crate::properties::host::Host;
+use crate::properties::incidents::incidents;
+use crate::properties::warnings::warnings;
+use crate::properties::{availability, progress};
 use crate::settings::JudgeOptions;
 use crate::settings::Settings;
 use crate::trace::{self, Trace};
 use crate::transactions::Consistency;
+use crate::verdict::{Judgement, Verdict};
 
 impl JudgePlan {
     /// The models by which the history is judged, and the consistency that transactions must have.
@@ -42,7 +46,7 @@ impl JudgePlan {
 }
 
 /// Reads a run directory, and runs the checks of its plan and those of every run.
-pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Judged, Error> {
+pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Analysis, Error> {
     let file = RunFile::read(dir)?;
     let plan = &file.plan;
     let settings = &Settings { options: plan.options.clone().into(), ..settings.clone() };
@@ -52,7 +56,24 @@ pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Judged, Error> {
         plan.model.parse().map_err(|reason| Error::Run { path: dir.join("run.json"), reason })?;
     let run = read_run(dir, file, &history, &settings.input_limits)?;
     let judged = evaluate(&history, &path, model, settings, Some(&run))?;
-    Ok(Judged { coverage: coverage::reached(&history, &run.traces), ..judged })
+    Ok(Analysis {
+        incidents: incidents(&history),
+        run_warnings: warnings(&history, outage_limit(&run.plan, &judged.judgement)),
+        judged: Judged { coverage: coverage::reached(&history, &run.traces), ..judged },
+        warnings: Vec::new(),
+        readings: Vec::new(),
+    })
+}
+
+/// Returns the longest outage that needs no warning: the workload allows it, or a check reports it.
+fn outage_limit(plan: &JudgePlan, judgement: &Judgement) -> Option<u64> {
+    let mut open = judgement.checks.iter().filter(|check| check.verdict != Verdict::Valid);
+    if open.any(|check| [progress::NAME, availability::NAME].contains(&check.name.as_str())) {
+        return Some(u64::MAX);
+    }
+    let by_operation = plan.options.gap_max_by_operation.iter();
+    let of_writes = by_operation.filter(|(f, _)| Access::of(f).may_write()).map(|(_, it)| *it);
+    of_writes.chain(plan.options.gap_max).chain(plan.expect.progress.map(|it| it.within_ns)).max()
 }
 
 fn read_run(

@@ -140,6 +140,7 @@ lines! {
         log: texts,
         error: text,
         did_not_start: node,
+        refused_damaged_data: node,
         waited_ns: nanoseconds,
         rounds: nodes,
         aside: text,

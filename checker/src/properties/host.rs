@@ -1,108 +1,58 @@
-//! Host noise: was the host fast enough to judge the system's timing? A slow host excuses a late
-//! system and nothing else. A stale read is a violation on any host.
+//! A slow host stretches a deadline by the time that it took from the run. It excuses nothing
+//! else: a stale read is a violation on any host.
 //!
-//! The harness measures the host for each interval of about a second. An interval is *slow* if
+//! For example, a limit of 3 s becomes one of 12 s while other programs slow the nodes down four
+//! times. A system that misses only the plain deadline is unknown, and one that misses the
+//! stretched deadline fails. `noise.rs` computes the lost time, once for all checks and the harness.
 //!
-//! * a sleeping thread woke too late, or the 99th percentile of small syncs took too long. The
-//!   limit is half of the shortest election timeout: beyond it a healthy leader may be deposed.
-//! * a thread of the harness or of a node waited for a CPU for most of it. Threads that sleep still
-//!   wake in time on an overloaded host, but those that work fall behind.
-//! * the nodes waited far longer than they ran. That shows work that passes through many threads.
-//!
-//! That is decided once, so every check with a deadline and the report see the same slow time.
-//!
-//! Slow intervals do not count as time in which the system was unavailable. A system that was
-//! unavailable too long even without them is a violation. If only the slow intervals make the
-//! difference, the check is undecided.
-//!
-//! A host that was slow for most of a run or of its faults may also be why a check is unknown: too
-//! few operations succeeded, a fault missed, no leader was elected. Such a run is worth repeating.
+//! Nodes that respond quickly were not held up, so their waits for a CPU excuse no outage
+//! (`responses.rs`).
+
+mod noise;
+mod responses;
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use self::noise::{Loss, Noise, Spread, losses, lost};
+use self::responses::Responses;
 use super::answers::is_served;
 use super::quantiles::duration;
+use super::runs::{final_reads, operations, run_complete};
 use crate::history::{Cause, History, View};
 use crate::verdict::{CheckReport, Verdict};
 
 /// Name of the check.
 pub const NAME: &str = "host";
-/// The figure of a check that a slow host made undecided: the time that did not count, in
-/// nanoseconds.
+/// The figure of a check that a slow host made undecided: the lost time, in nanoseconds.
 pub const EXCUSED: &str = "slow_host_ns";
 
-/// The fraction of an interval that a thread may wait for a CPU. In runs of the reference node it
-/// is below 0.4 beside three busy processes on two CPUs, and above 0.8 where nodes stop responding.
-const LONGEST_WAIT_MAX: f64 = 0.5;
-/// How many times longer than they run the nodes may wait. Beside four busy loops it is 7.
-const SLOWDOWN_MAX: f64 = 10.0;
-/// Nodes that wait for a smaller fraction of an interval are idle, whatever that ratio is.
-const IDLE_WAIT_MAX: f64 = 0.05;
-
-/// The limit for histories that have only the waits of the harness, for each CPU.
-const WAITED_MAX: f64 = 0.7;
-/// The same in a run that exceeds that limit as a whole.
-const WAITED_MAX_IF_OVERLOADED: f64 = 0.5;
-/// Those waits vary much, so their average with this many intervals before and after counts too.
-const NEIGHBOURS: usize = 2;
+/// The figure of `host` that lists the checks which it made unknown.
+pub const AFFECTED: &str = "affected";
+/// The figure of `host` with the time that the run lost, in nanoseconds.
+pub const LOST: &str = "lost_ns";
 
 /// How long before and after its invocation the host matters to an operation, in nanoseconds.
 const AROUND: u64 = 1_000_000_000;
 
-/// The value of a `host-noise` line: the measurements of one interval.
-#[derive(Debug, Deserialize)]
-struct Noise {
-    from: u64,
-    to: u64,
-    phase: String,
-    scheduling: Spread,
-    fsync: Spread,
-    #[serde(default)]
-    processors: Processors,
+/// Returns the nanoseconds that a run lost in the interval of a `host-noise` line. `bound` is the
+/// option `slow_host`.
+pub fn lost_time(measurement: &Value, bound: u64) -> u64 {
+    Noise::deserialize(measurement)
+        .map_or(0, |noise| lost(&losses(&[noise], bound, |_| true), 0, u64::MAX))
 }
 
-/// The fractions of an interval for which threads waited for a CPU. Older histories lack them.
-#[derive(Debug, Default, Deserialize)]
-struct Processors {
-    /// The sum over the threads of the harness, for each CPU.
-    waited: f64,
-    /// The maximum over the threads of the harness and the nodes.
-    longest: Option<f64>,
-    #[serde(default)]
-    nodes: Nodes,
-}
-
-/// The sums over the threads of the nodes.
-#[derive(Debug, Default, Deserialize)]
-struct Nodes {
-    ran: f64,
-    waited: f64,
-}
-
-/// Quantiles of a measured time, in nanoseconds.
-#[derive(Clone, Copy, Debug, Default, Deserialize)]
-struct Spread {
-    p50_ns: u64,
-    p99_ns: u64,
-    max_ns: u64,
-}
-
-/// Whether the value of a `host-noise` line is that of a slow interval. `bound` is the option
-/// `slow_host`.
-pub fn is_slow(measurement: &Value, bound: u64) -> bool {
-    Noise::deserialize(measurement).is_ok_and(|noise| noise.is_slow(bound))
-}
-
-/// The measured noise of the host during a recording.
+/// The measured noise of the host during a run.
 #[derive(Default)]
 pub(crate) struct Host {
     noise: Vec<Noise>,
     bound: Option<u64>,
-    /// The start and the end of each slow interval.
-    slow: Vec<(u64, u64)>,
+    losses: Vec<Loss>,
+    /// The same without the waits of nodes that responded quickly.
+    outage_losses: Vec<Loss>,
+    responses: Responses,
 }
 
 impl Host {
@@ -110,29 +60,25 @@ impl Host {
     pub(crate) fn of(history: &History, bound: Option<u64>) -> Self {
         let lines = history.nemesis().iter().filter(|event| event.f == "host-noise");
         let noise: Vec<_> = lines.filter_map(|it| Noise::deserialize(&it.value).ok()).collect();
-        let slow = bound.map(|bound| slow_intervals(&noise, bound)).unwrap_or_default();
-        Self { noise, bound, slow }
+        let mut host = Self { noise, bound, ..Self::default() };
+        let Some(bound) = bound else { return host };
+        host.losses = losses(&host.noise, bound, |_| true);
+        if !host.losses.is_empty() {
+            host.responses = Responses::of(history, &host.noise, bound);
+            host.outage_losses =
+                losses(&host.noise, bound, |place| !host.responses.were_quick[place]);
+        }
+        host
     }
 
-    /// The slow time between two moments, in nanoseconds.
+    /// The time that the run lost between two moments, in nanoseconds.
     pub(super) fn slow(&self, from: u64, to: u64) -> u64 {
-        let within = |(start, end): &(u64, u64)| to.min(*end).saturating_sub(from.max(*start));
-        self.slow.iter().map(within).fold(0, u64::saturating_add)
+        lost(&self.losses, from, to)
     }
 
     /// Returns an excuse if the host was slow for most of the time between two moments.
     pub(super) fn mostly_slow(&self, from: u64, to: u64) -> Option<Excuse> {
         self.excuse(from, to, to.saturating_sub(from) / 2)
-    }
-
-    /// Whether it was for most of the whole run, or of the phase with the faults.
-    fn was_mostly_slow(&self) -> bool {
-        let is_slow = |noise: Vec<&Noise>| {
-            let ends = noise.first().zip(noise.last());
-            ends.is_some_and(|(first, last)| self.mostly_slow(first.from, last.to).is_some())
-        };
-        is_slow(self.noise.iter().collect())
-            || is_slow(self.noise.iter().filter(|noise| noise.phase == "drive").collect())
     }
 
     /// The same for the end of a run, in which the harness waits for nodes to catch up.
@@ -157,12 +103,34 @@ impl Host {
         (whole / (whole - self.slow(0, u64::MAX) as f64).max(1.0)).max(1.0)
     }
 
-    /// Returns an excuse for a wait over the limit if it was within the limit but for the slow
-    /// time.
+    /// Returns an excuse if a wait ended within its stretched limit.
     pub(super) fn excuse(&self, from: u64, to: u64, limit: u64) -> Option<Excuse> {
-        let slow = self.slow(from, to);
-        let quick = to.saturating_sub(from).saturating_sub(slow);
-        (slow > 0 && quick <= limit).then_some(Excuse { slow })
+        Excuse::of(&self.losses, from, to, limit)
+    }
+
+    /// The same for a time in which the system did not serve. That is known only for as long as
+    /// clients asked.
+    pub(super) fn excuse_outage(&self, from: u64, to: u64, limit: u64) -> Option<Excuse> {
+        let asked_until = Some(self.responses.last).filter(|last| *last > from);
+        Excuse::of(&self.outage_losses, from, to.min(asked_until.unwrap_or(to)), limit)
+    }
+
+    /// Whether the host is why a check is unknown. Too few successes are its doing only if it
+    /// slowed the requests down: a wrong password is refused at once.
+    fn has_affected(&self, check: &CheckReport, history: &History) -> bool {
+        let phase = match check.name.as_str() {
+            _ if check.figures.contains_key(EXCUSED) => return true,
+            _ if history.missing_end().is_some() || self.responses.are_mostly_quick => {
+                return false;
+            }
+            operations::NAME => "drive",
+            final_reads::NAME => "final-reads",
+            run_complete::NAME if run_complete::lacks_only_a_leader(history) => "settle",
+            _ => return false,
+        };
+        let mut intervals = self.noise.iter().filter(|noise| noise.phase == phase);
+        let Some(first) = intervals.next() else { return false };
+        self.mostly_slow(first.from, intervals.next_back().unwrap_or(first).to).is_some()
     }
 
     /// Whether a slow host may be why an operation did not succeed: it timed out near slow time, or
@@ -176,18 +144,16 @@ impl Host {
     }
 
     /// Builds the report. `checks` are those that the host may have made undecided.
-    pub(crate) fn check(&self, checks: &[&CheckReport], has_ended: bool) -> Option<CheckReport> {
+    pub(crate) fn check(&self, checks: &[&CheckReport], history: &History) -> Option<CheckReport> {
         let (first, last) = (self.noise.first()?, self.noise.last()?);
         let is_violated = checks.iter().any(|check| check.verdict == Verdict::Invalid);
-        let explains_all = has_ended && !is_violated && self.was_mostly_slow();
-        let excused = checks.iter().filter(|check| {
-            check.verdict == Verdict::Unknown
-                && (explains_all || check.figures.contains_key(EXCUSED))
-        });
+        let excused = checks
+            .iter()
+            .filter(|check| check.verdict == Verdict::Unknown && self.has_affected(check, history));
         let excused: Vec<_> = excused.map(|check| check.name.as_str()).collect();
         let slow = self.slow(first.from, last.to);
         let of = duration(last.to.saturating_sub(first.from));
-        let words = format!("{}; {} of {of} were slow", self.worst(), duration(slow));
+        let words = format!("{}; {} of {of} were lost", self.worst(), duration(slow));
         let (verdict, detail) = if !excused.is_empty() {
             let names = excused.join(" and ");
             (Verdict::Unknown, format!("the host was too slow to check {names}: {words}"))
@@ -196,9 +162,11 @@ impl Host {
         } else if is_violated {
             (Verdict::Valid, format!("{words}, which explains no violation"))
         } else {
-            (Verdict::Valid, format!("{words}, and no verdict depends on that"))
+            (Verdict::Valid, format!("{words}, which decided no check"))
         };
-        Some(CheckReport { figures: self.figures(), ..CheckReport::new(NAME, verdict, detail) })
+        let mut figures = self.figures();
+        figures.extend([(AFFECTED.into(), json!(excused)), (LOST.into(), json!(slow))]);
+        Some(CheckReport { figures, ..CheckReport::new(NAME, verdict, detail) })
     }
 
     fn worst(&self) -> String {
@@ -213,8 +181,7 @@ impl Host {
     }
 
     fn longest_waits(&self) -> f64 {
-        let wait =
-            |noise: &Noise| noise.processors.longest.unwrap_or(noise.processors.waited).min(1.0);
+        let wait = |noise: &Noise| noise.longest_wait().min(1.0);
         self.noise.iter().map(wait).fold(0.0, f64::max)
     }
 
@@ -242,67 +209,19 @@ impl Host {
     }
 }
 
-impl Noise {
-    fn length(&self) -> f64 {
-        self.to.saturating_sub(self.from) as f64
-    }
-
-    fn is_slow(&self, bound: u64) -> bool {
-        let Nodes { ran, waited } = self.processors.nodes;
-        self.scheduling.max_ns > bound
-            || self.fsync.p99_ns > bound
-            || self.processors.longest.is_some_and(|wait| wait > LONGEST_WAIT_MAX)
-            || waited > IDLE_WAIT_MAX.max(SLOWDOWN_MAX * ran)
-    }
-}
-
-/// Returns the slow times, without overlaps.
-fn slow_intervals(noise: &[Noise], bound: u64) -> Vec<(u64, u64)> {
-    let limit = if mean_wait(noise) > WAITED_MAX { WAITED_MAX_IF_OVERLOADED } else { WAITED_MAX };
-    let is_slow = |(place, interval): &(usize, &Noise)| {
-        let around = place.saturating_sub(NEIGHBOURS)..noise.len().min(place + NEIGHBOURS + 1);
-        let waited = interval.processors.waited.max(mean_wait(&noise[around]));
-        interval.is_slow(bound) || interval.processors.longest.is_none() && waited > limit
-    };
-    let (mut slow, mut next) = (Vec::new(), u64::MAX);
-    for (_, interval) in noise.iter().enumerate().filter(is_slow).rev() {
-        // The kernel reports a wait when it ends, so it may have begun before its interval.
-        let wait = interval.processors.longest.unwrap_or_default() * interval.length();
-        let from = interval.from.min(interval.to.saturating_sub(wait as u64));
-        slow.push((from, interval.to.min(next)));
-        next = next.min(from);
-    }
-    slow
-}
-
-/// The average fraction of the time for which the harness waited, for each CPU.
-fn mean_wait(noise: &[Noise]) -> f64 {
-    let waited: f64 = noise.iter().map(|it| it.processors.waited * it.length()).sum();
-    waited / noise.iter().map(Noise::length).sum::<f64>().max(1.0)
-}
-
-impl Spread {
-    fn worst(self, other: Self) -> Self {
-        Self {
-            p50_ns: self.p50_ns.max(other.p50_ns),
-            p99_ns: self.p99_ns.max(other.p99_ns),
-            max_ns: self.max_ns.max(other.max_ns),
-        }
-    }
-
-    fn json(self) -> Value {
-        json!({ "p50_ns": self.p50_ns, "p99_ns": self.p99_ns, "max_ns": self.max_ns })
-    }
-}
-
 /// Evidence that the host, and not the system, may have been slow.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Excuse {
-    /// The time that does not count, in nanoseconds.
+    /// By how much the deadline is stretched, in nanoseconds.
     pub(super) slow: u64,
 }
 
 impl Excuse {
+    fn of(losses: &[Loss], from: u64, to: u64, limit: u64) -> Option<Self> {
+        let slow = lost(losses, from, to);
+        (slow > 0 && to.saturating_sub(from) <= limit.saturating_add(slow)).then_some(Self { slow })
+    }
+
     /// Makes a violation unknown if the same check finds none with a relaxed deadline.
     pub(super) fn apply(
         excuse: Option<Self>,
@@ -326,7 +245,7 @@ impl Excuse {
 
     /// Says why a check is undecided.
     pub(super) fn doubt(self, what: &str) -> String {
-        format!("{what}, but the host was slow for {} of that", duration(self.slow))
+        format!("{what}, but the host was slow, which cost {}", duration(self.slow))
     }
 
     /// The report of a check that this leaves unknown.

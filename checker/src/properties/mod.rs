@@ -33,9 +33,10 @@ pub use self::histories::{
 };
 pub use self::options::Options;
 pub use self::runs::conditions::Premise;
+pub(crate) use self::runs::excuses::setup::attribute;
 pub(crate) use self::runs::writes::Writes;
 pub use self::runs::{
-    availability, commands, convergence, durable_copies, evidence, faults_effective, final_reads,
-    invariants, messages_per_operation, node_logs, nodes_alive, operations, progress, recovery,
-    run_complete, skipped_checks, state_digests,
+    availability, commands, convergence, demands, durable_copies, evidence, faults_effective,
+    final_reads, incidents, invariants, messages_per_operation, node_logs, nodes_alive, operations,
+    progress, recovery, run_complete, skipped_checks, state_digests, warnings,
 };

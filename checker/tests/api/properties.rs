@@ -10,6 +10,7 @@ mod delivery;
 mod delivery_simulated;
 mod echo;
 mod eventual_counter;
+mod incidents;
 mod judged;
 mod latency;
 mod lease;

@@ -222,7 +222,7 @@ impl Recorder {
     }
 
     /// Records, once, that the harness could not do for a node what Linux does. `what` completes
-    /// "Faultline does not support …". A crash or outage after this is not the system's fault.
+    /// "Faultline does not support …". That may explain a crash or an outage.
     pub fn record_unsupported(&self, node: &str, what: &str) {
         let mut state = self.lock();
         let is_new = state.unsupported.insert((node.into(), what.into()));
@@ -338,6 +338,10 @@ impl State {
         if let Some(phase) = event.value["phase"].as_str().filter(|_| event.f == "phase") {
             self.phase = phase.to_string();
             self.requested.clear();
+        }
+        if Note::NodeDied.is(event) {
+            // A refused call may have ended this process, and may end the next one too.
+            self.unsupported.retain(|(node, _)| event.node.as_ref() != Some(node));
         }
         if event.process == Process::Nemesis {
             event.stage.into_iter().for_each(|stage| self.nodes.note_fault(stage, event.time));

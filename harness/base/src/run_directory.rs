@@ -8,8 +8,8 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use anyhow::{Context, bail};
+use checker::judge::RunVerdict;
 use checker::properties::skipped_checks::Skipped;
-use checker::verdict::Judgement;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -90,7 +90,7 @@ impl RunInfo {
 }
 
 /// Reads the `verdict.json` of a run directory. A run that failed or still goes on has none.
-pub fn read_judgement(directory: &Path) -> anyhow::Result<Option<Judgement>> {
+pub fn read_judgement(directory: &Path) -> anyhow::Result<Option<RunVerdict>> {
     let path = directory.join("verdict.json");
     if !path.exists() {
         return Ok(None);

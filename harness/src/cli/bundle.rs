@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use checker::verdict::{ExitCode, Judgement};
+use checker::judge::RunVerdict;
+use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{err, out};
 use faultline_base::run_directory::RunInfo;
@@ -106,7 +107,7 @@ struct Request<'a> {
 struct Evidence {
     directory: PathBuf,
     info: RunInfo,
-    judgement: Judgement,
+    judgement: RunVerdict,
     case: Case,
     /// How often the violation came back. None if nobody tried.
     rate: Option<Rate>,

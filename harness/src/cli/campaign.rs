@@ -9,7 +9,7 @@ use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::sanitize;
 use faultline_os::processes::executable;
-use faultline_results::report::{campaign_summary, record_line, write_campaign};
+use faultline_results::report::{GitHub, campaign_summary, record_line, write_campaign};
 use faultline_search::campaign::{
     Archive, Campaign, CampaignFile, CampaignPlan, Case, Known, Record, Results, RunOutcome, Shard,
     Summary, seeds,
@@ -19,7 +19,7 @@ use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
 
-use super::output::OutputArguments;
+use super::output::{OutputArguments, WarningArguments};
 use super::run::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
 
@@ -79,6 +79,8 @@ pub(super) struct CampaignArguments {
     trust: bool,
     #[command(flatten)]
     output: OutputArguments,
+    #[command(flatten)]
+    warnings: WarningArguments,
 }
 
 /// Arguments that name accepted failures.
@@ -101,8 +103,10 @@ pub(super) fn report(
     results: &Results,
     known: &Known,
     shard: Option<Shard>,
+    warnings: WarningArguments,
 ) -> anyhow::Result<Summary> {
-    let summary = Summary::of(results, known, shard);
+    let mut summary = Summary::of(results, known, shard);
+    summary.denies_warnings = warnings.deny_warnings;
     write_campaign(folder, results, known, &summary)?;
     Ok(summary)
 }
@@ -138,12 +142,13 @@ impl CampaignArguments {
         let (folder, known) = (self.folder(), &campaign.known);
         archive.add_plan(campaign.required())?;
         // A campaign that is killed leaves no older report in place.
-        report(folder, archive.results(), known, self.shard)?;
+        report(folder, archive.results(), known, self.shard, self.warnings)?;
         let interrupt = interrupt_in_background()?;
         let runner = Runner::new(jobs, interrupt.clone());
         let is_incomplete = campaign.run(&mut archive, runner, &|record| self.show(record))?;
-        let summary = report(folder, archive.results(), known, self.shard)?;
+        let summary = report(folder, archive.results(), known, self.shard, self.warnings)?;
         warn_of_unmatched(known, archive.results());
+        GitHub::warn(summary.warnings.iter().map(|group| group.cause.clone()));
         if !self.output.json(&summary) {
             out!("{}", campaign_summary(&summary, &Screen::of(&std::io::stdout())));
             out!("report  {}", folder.join("report.html").display());
@@ -159,7 +164,7 @@ impl CampaignArguments {
     }
 
     fn show(&self, record: &Record) {
-        if !self.output.json(record) && record.outcome != RunOutcome::Valid {
+        if !self.output.json(record) && (record.outcome != RunOutcome::Valid || record.is_flaky()) {
             out!("{}", record_line(record, &Screen::of(&std::io::stdout())));
         }
     }

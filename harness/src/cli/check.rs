@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use checker::history::mapping::{self, DRAFT_HINT};
 use checker::input::located;
-use checker::judge::{JudgeOptions, Judged, Limits, Settings};
+use checker::judge::{JudgeOptions, Judged, Limits, RunVerdict, Settings};
 use checker::models::Family;
 use checker::transactions::Drawing;
-use checker::verdict::{ExitCode, Judgement};
+use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::output_file;
@@ -19,7 +19,7 @@ use faultline_spec::objects;
 use super::follow::{FollowOutcome, follow};
 use super::input_limits::{InputLimitArguments, bytes};
 use super::judge_arguments::JudgeArguments;
-use super::output::OutputArguments;
+use super::output::{OutputArguments, WarningArguments};
 use super::{Exit, run_failed, usage, usage_in_lines};
 
 /// Arguments of a check.
@@ -44,6 +44,8 @@ pub(super) struct CheckArguments {
     report: Option<PathBuf>,
     #[command(flatten)]
     output: OutputArguments,
+    #[command(flatten)]
+    warnings: WarningArguments,
     /// Check a history while it is being written, until the first violation, its end, or Ctrl-C
     /// (docs/histories.md)
     #[arg(long)]
@@ -130,6 +132,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         && let FollowOutcome::Violation(judgement) =
             follow(&arguments.path, &settings).map_err(usage)?
     {
+        let judgement = RunVerdict::from(*judgement);
         show(arguments, &judgement);
         if arguments.report.is_some() {
             err!("faultline: the history is still growing: --report was not written");
@@ -155,13 +158,14 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
             .output
             .announce(&format!("checked as {model} (guessed; --model chooses another)"));
     }
-    show(arguments, &judged.judgement);
+    let verdict = RunVerdict::of(&analysis);
+    show(arguments, &verdict);
     arguments.judging.advise(&analysis);
     if judged.model.family() != Family::Transactions && arguments.drawings.is_some() {
         let model = judged.model;
         err!("faultline: --drawings is for transactions and has no effect on a {model}");
     }
-    write_beside(arguments, &settings, judged)
+    write_beside(arguments, &settings, judged, &verdict)
 }
 
 /// Offers a draft for a file in no native format.
@@ -174,9 +178,14 @@ fn with_hint(arguments: &CheckArguments, error: String) -> String {
 }
 
 /// Writes the report, the drawings and the certificate if they were requested.
-fn write_beside(arguments: &CheckArguments, settings: &Settings, judged: &Judged) -> Exit {
+fn write_beside(
+    arguments: &CheckArguments,
+    settings: &Settings,
+    judged: &Judged,
+    verdict: &RunVerdict,
+) -> Exit {
     if let Some(file) = &arguments.report {
-        report::write_page(&arguments.path, &judged.judgement, &settings.read_options(), file)
+        report::write_page(&arguments.path, verdict, &settings.read_options(), file)
             .map_err(run_failed)?;
     }
     if let Some(directory) = &arguments.drawings {
@@ -195,7 +204,7 @@ fn write_beside(arguments: &CheckArguments, settings: &Settings, judged: &Judged
         output_file::write(path, |out| certificate.write_to(out))
             .map_err(|error| run_failed(format!("cannot write {}: {error}", path.display())))?;
     }
-    Ok(judged.judgement.verdict.into())
+    Ok(arguments.warnings.exit_code(verdict.verdict.into(), !verdict.warnings.is_empty()))
 }
 
 fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {
@@ -211,7 +220,7 @@ fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {
     })
 }
 
-fn show(arguments: &CheckArguments, judgement: &Judgement) {
+fn show(arguments: &CheckArguments, judgement: &RunVerdict) {
     if arguments.output.json(judgement) {
         return;
     }
@@ -221,6 +230,7 @@ fn show(arguments: &CheckArguments, judgement: &Judgement) {
         out!("{}", report::terminal(None, directory, judgement, &screen).trim_end());
     } else {
         out!("{}", report::result_line(judgement, &path.display().to_string(), &screen));
+        super::output::warn(&judgement.warnings);
     }
 }
 

@@ -9,7 +9,7 @@ use faultline_search::campaign::{Archive, Known, Summary};
 use faultline_search::search::is_search;
 
 use super::campaign::{KnownArguments, report, warn_of_unmatched};
-use super::output::OutputArguments;
+use super::output::{OutputArguments, WarningArguments};
 use super::{Exit, usage};
 
 /// Arguments of a merge.
@@ -26,27 +26,34 @@ pub(super) struct MergeArguments {
     known: KnownArguments,
     #[command(flatten)]
     output: OutputArguments,
+    #[command(flatten)]
+    warnings: WarningArguments,
 }
 
 pub(super) fn merge(arguments: &MergeArguments) -> Exit {
-    let MergeArguments { parts, out, known, output } = arguments;
+    let MergeArguments { parts, out, known, output, warnings } = arguments;
     let known = known.read().map_err(usage)?;
     if parts.iter().any(|part| is_search(part)) {
         let out = out.as_deref().unwrap_or_else(|| Path::new("search"));
-        return super::search::merge(parts, out, &known, *output);
+        return super::search::merge(parts, out, &known, *output, *warnings);
     }
     let out = out.as_deref().unwrap_or_else(|| Path::new("campaign"));
-    let summary = merged(parts, out, &known).map_err(usage)?;
+    let summary = merged(parts, out, &known, *warnings).map_err(usage)?;
     if !output.json(&summary) {
         out!("{}", campaign_summary(&summary, &Screen::of(&std::io::stdout())));
     }
     Ok(summary.exit_code())
 }
 
-fn merged(parts: &[PathBuf], out: &Path, known: &Known) -> anyhow::Result<Summary> {
+fn merged(
+    parts: &[PathBuf],
+    out: &Path,
+    known: &Known,
+    warnings: WarningArguments,
+) -> anyhow::Result<Summary> {
     let mut archive = Archive::open(out, true)?;
     parts.iter().try_for_each(|part| archive.merge(part))?;
-    let summary = report(out, archive.results(), known, None)?;
+    let summary = report(out, archive.results(), known, None, warnings)?;
     warn_of_unmatched(known, archive.results());
     Ok(summary)
 }

@@ -1,7 +1,10 @@
 //! Arguments that choose what a command prints of its results.
 
+use checker::properties::warnings::Warning;
+use checker::verdict::ExitCode;
 use clap::Args;
-use faultline_base::console::{Screen, out};
+use faultline_base::console::{Screen, err, out};
+use faultline_base::sanitize;
 use faultline_results::report::{self, Invocation, Outcome, RunRecord};
 use serde::Serialize;
 
@@ -14,6 +17,25 @@ pub(super) struct OutputArguments {
     /// Print each result as a line of JSON (docs/formats.md)
     #[arg(long, conflicts_with = "quiet")]
     json: bool,
+}
+
+/// What warnings do.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub(super) struct WarningArguments {
+    /// Exit with 3 instead of 0 if a run has a warning (docs/verdicts.md)
+    #[arg(long)]
+    pub(super) deny_warnings: bool,
+}
+
+impl WarningArguments {
+    /// Returns the exit code of a command, and says so if warnings have changed it.
+    pub(super) fn exit_code(self, code: ExitCode, has_warnings: bool) -> ExitCode {
+        if !self.deny_warnings || !has_warnings || code != ExitCode::Valid {
+            return code;
+        }
+        err!("faultline: the checks hold, but --deny-warnings allows no warning");
+        ExitCode::Undecided
+    }
 }
 
 impl OutputArguments {
@@ -49,10 +71,16 @@ impl OutputArguments {
         }
         let screen = Screen::of(&std::io::stdout());
         match &run.outcome {
-            _ if self.quiet => out!("{}", run.line(&screen)),
+            _ if self.quiet => {
+                out!("{}", run.line(&screen));
+                warn(run.warnings());
+            }
             Outcome::Judged { directory, info, judgement } => {
                 let text = report::terminal(Some(info), Some(directory), judgement, &screen);
                 out!("{}", text.trim_end());
+                if run.is_flaky() || run.is_denied() {
+                    out!("\n{}", run.line(&screen));
+                }
             }
             // Standard error has the reason.
             Outcome::Failed(_) => {}
@@ -65,4 +93,9 @@ impl OutputArguments {
             out!("{}", invocation.table(&Screen::of(&std::io::stdout())));
         }
     }
+}
+
+/// Prints warnings beside a result of one line.
+pub(super) fn warn(warnings: &[Warning]) {
+    warnings.iter().for_each(|warning| err!("faultline: warning: {}", sanitize::line(warning)));
 }

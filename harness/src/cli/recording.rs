@@ -4,8 +4,7 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use checker::input::located;
-use checker::judge::JudgeOptions;
-use checker::verdict::Judgement;
+use checker::judge::{JudgeOptions, RunVerdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::run_directory::{RunInfo, read_judgement};
 use faultline_spec::objects;
@@ -41,7 +40,7 @@ pub(super) struct Recording {
     pub(super) schedule: Schedule,
     /// The text of `schedule.jsonl`.
     pub(super) schedule_text: String,
-    pub(super) judgement: Judgement,
+    pub(super) judgement: RunVerdict,
 }
 
 impl Recording {
@@ -130,7 +129,7 @@ impl Recording {
     pub(super) fn comparable_judgement(
         &self,
         limits: &LimitArguments,
-    ) -> Result<Judgement, String> {
+    ) -> Result<RunVerdict, String> {
         if located(&self.dir.join("history.jsonl")).exists() {
             return judge_now(&self.dir, limits);
         }
@@ -190,7 +189,7 @@ fn workload(
 }
 
 /// Returns the judgement of a run, or judges it now if it was killed before it was judged.
-pub(super) fn judgement(dir: &Path, limits: &LimitArguments) -> Result<Judgement, String> {
+pub(super) fn judgement(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
     match read_judgement(dir).map_err(|error| format!("{error:#}"))? {
         Some(judgement) => Ok(judgement),
         None => judge_now(dir, limits),
@@ -198,7 +197,9 @@ pub(super) fn judgement(dir: &Path, limits: &LimitArguments) -> Result<Judgement
 }
 
 /// Judges the recording of a run with this version.
-fn judge_now(dir: &Path, limits: &LimitArguments) -> Result<Judgement, String> {
+fn judge_now(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
     let options = JudgeOptions { limits: limits.limits(), ..JudgeOptions::default() };
-    objects::judge(dir, &options).map(|judged| judged.judgement).map_err(|error| error.to_string())
+    objects::analyze(dir, &options.into())
+        .map(|it| RunVerdict::of(&it))
+        .map_err(|error| error.to_string())
 }

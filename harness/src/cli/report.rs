@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use checker::judge::JudgeOptions;
-use checker::verdict::{ExitCode, Judgement};
+use checker::judge::{JudgeOptions, RunVerdict};
+use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::out;
 use faultline_base::run_directory::RunInfo;
@@ -71,7 +71,7 @@ fn campaign(arguments: &ReportArguments) -> Exit {
 }
 
 /// Returns the verdict of a run as it was, and judges a history file.
-fn judgement(arguments: &ReportArguments) -> Result<Judgement, String> {
+fn judgement(arguments: &ReportArguments) -> Result<RunVerdict, String> {
     let ReportArguments { path, out, junit, judging, .. } = arguments;
     if let Some(reason) = judging.contradiction(path) {
         return Err(reason);
@@ -97,11 +97,11 @@ fn judgement(arguments: &ReportArguments) -> Result<Judgement, String> {
     };
     let analysis = objects::analyze(path, &settings).map_err(|error| sanitize::line(&error))?;
     judging.advise(&analysis);
-    Ok(analysis.judged.judgement)
+    Ok(RunVerdict::of(&analysis))
 }
 
 /// Writes what was asked for. Returns the path of the page.
-fn write(arguments: &ReportArguments, judgement: &Judgement) -> anyhow::Result<PathBuf> {
+fn write(arguments: &ReportArguments, judgement: &RunVerdict) -> anyhow::Result<PathBuf> {
     let ReportArguments { path, out, junit, .. } = arguments;
     if let Some(file) = junit {
         report::write_junit(path, judgement, file)?;

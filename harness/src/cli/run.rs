@@ -26,7 +26,7 @@ use faultline_systems::raft::PlantedBug;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
-use super::output::OutputArguments;
+use super::output::{OutputArguments, WarningArguments};
 use super::{Exit, run_failed, usage};
 
 /// Arguments of a run.
@@ -74,11 +74,17 @@ pub(super) struct RunOptions {
     /// Number of consecutive seeds [default: the workload's, or 1]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     repeat: Option<u64>,
+    /// Repeat a run up to N times if it is unknown only for lack of evidence; a later pass is
+    /// reported as flaky
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    retries: u16,
     /// The directory of runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
     out: PathBuf,
     #[command(flatten)]
     output: OutputArguments,
+    #[command(flatten)]
+    warnings: WarningArguments,
     /// JUnit report of all runs [default: junit.xml in the directory of runs]
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -229,8 +235,17 @@ pub(super) async fn perform(
     };
     let (name, command) = (workload.name.clone(), options.command.clone());
     let took = clock.elapsed();
-    let run =
-        RunRecord { workload: name, file: file.into(), seed, command, started, took, outcome };
+    let run = RunRecord {
+        workload: name,
+        file: file.into(),
+        seed,
+        command,
+        started,
+        took,
+        outcome,
+        earlier: Vec::new(),
+        denies_warnings: false,
+    };
     match report::write_junit_of_run(&run) {
         Ok(()) => run,
         Err(error) => {
@@ -264,8 +279,11 @@ impl RunArguments {
         command += &workload_flags(&self.settings(), self.plant);
         command += &self.binaries.flags();
         command += &out_flag(&self.options.out);
-        for (flag, is_given) in [(" --fail-fast", self.options.fail_fast), (" --trust", self.trust)]
-        {
+        for (flag, is_given) in [
+            (" --fail-fast", self.options.fail_fast),
+            (" --trust", self.trust),
+            (" --deny-warnings", self.options.warnings.deny_warnings),
+        ] {
             command += if is_given { flag } else { "" };
         }
         if workload.runs.is_some() {
@@ -311,7 +329,7 @@ impl RunOptions {
                 }
                 self.output.announce(&format!("{} with seed {seed}", workload.name));
                 let options = self.options(request, file, (request.command)(file, workload, seed));
-                let run = perform(workload, (file, seed), &options, &interrupt).await;
+                let run = self.attempt(workload, (file, seed), &options, &interrupt).await;
                 self.output.show(&run);
                 invocation.push(run).map_err(run_failed)?;
             }
@@ -321,6 +339,27 @@ impl RunOptions {
             err!("faultline: cannot write the job summary: {error}");
         }
         Ok(invocation.exit_code())
+    }
+
+    /// Performs a run, and repeats it as `--retries` allows. Every attempt keeps its directory.
+    async fn attempt(
+        &self,
+        workload: &Workload,
+        case: (&Path, u64),
+        options: &Options,
+        interrupt: &CancellationToken,
+    ) -> RunRecord {
+        let mut earlier = Vec::new();
+        loop {
+            let run = perform(workload, case, options, interrupt).await;
+            let may_repeat = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
+            if !may_repeat || !run.only_lacks_evidence() {
+                return RunRecord { earlier, denies_warnings: self.warnings.deny_warnings, ..run };
+            }
+            let (number, reason) = (earlier.len() + 1, sanitize::line(&run.reason()));
+            err!("faultline: attempt {number} was unknown, and is repeated: {reason}");
+            earlier.push(run);
+        }
     }
 
     /// Returns how often a workload runs.

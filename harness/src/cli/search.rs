@@ -12,7 +12,7 @@ use faultline_base::console::{Screen, err, out};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_os::processes::executable;
-use faultline_results::report::{search_line, search_summary, write_search};
+use faultline_results::report::{GitHub, search_line, search_summary, write_search};
 use faultline_search::campaign::{Known, Shard};
 use faultline_search::runner::{MESSAGES, RunPlan, Runner, Variant};
 use faultline_search::search::{Archive, Finding, Search, Subject, Summary};
@@ -21,7 +21,7 @@ use faultline_systems::raft::PlantedBug;
 
 use super::campaign::KnownArguments;
 use super::doctor::{AssumedMissing, refuse, unavailable_faults};
-use super::output::OutputArguments;
+use super::output::{OutputArguments, WarningArguments};
 use super::run::{fresh_seed, interrupt_in_background};
 use super::{Exit, run_failed, usage, usage_in_lines};
 
@@ -68,6 +68,8 @@ pub(super) struct SearchArguments {
     #[command(flatten)]
     output: OutputArguments,
     #[command(flatten)]
+    warnings: WarningArguments,
+    #[command(flatten)]
     assumed: AssumedMissing,
 }
 
@@ -84,10 +86,16 @@ pub(super) fn search(arguments: &SearchArguments) -> Exit {
 }
 
 /// Merges the directories of searches.
-pub(super) fn merge(parts: &[PathBuf], out: &Path, known: &Known, output: OutputArguments) -> Exit {
+pub(super) fn merge(
+    parts: &[PathBuf],
+    out: &Path,
+    known: &Known,
+    output: OutputArguments,
+    warnings: WarningArguments,
+) -> Exit {
     let mut archive = Archive::open(out, true).map_err(usage)?;
     parts.iter().try_for_each(|part| archive.merge(part)).map_err(usage)?;
-    finish(&archive, known, output).map_err(run_failed)
+    finish(&archive, known, output, warnings).map_err(run_failed)
 }
 
 impl SearchArguments {
@@ -113,7 +121,7 @@ impl SearchArguments {
         let runner = Runner::new(self.jobs.map(usize::from), interrupt.clone());
         // What was found before an error is still reported.
         let ran = search.run(&mut archive, runner).map_or_else(run_failed, |()| ExitCode::Valid);
-        let code = finish(&archive, &search.known, self.output)?.merge(ran);
+        let code = finish(&archive, &search.known, self.output, self.warnings)?.merge(ran);
         if interrupt.is_cancelled() {
             let folder = archive.folder().display();
             err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
@@ -123,12 +131,19 @@ impl SearchArguments {
 }
 
 /// Writes the files of the findings and the reports, and prints the page.
-fn finish(archive: &Archive, known: &Known, output: OutputArguments) -> anyhow::Result<ExitCode> {
+fn finish(
+    archive: &Archive,
+    known: &Known,
+    output: OutputArguments,
+    warnings: WarningArguments,
+) -> anyhow::Result<ExitCode> {
     let (folder, mut summary) = (archive.folder(), Summary::of(archive, known));
     for (finding, number) in summary.findings.iter_mut().zip(1..) {
         write_finding(archive, finding, number)?;
     }
+    summary.exit_code = warnings.exit_code(summary.exit_code, !summary.warnings.is_empty());
     write_search(folder, &summary)?;
+    GitHub::warn(summary.warnings.iter().map(ToString::to_string));
     for warning in known.not_among(&summary.known_lines().iter().map(String::as_str).collect()) {
         err!("faultline: {}", sanitize::line(&warning));
     }
@@ -139,6 +154,7 @@ fn finish(archive: &Archive, known: &Known, output: OutputArguments) -> anyhow::
         out!("report  {}", folder.join("report.html").display());
     } else if !output.json(&summary) {
         out!("{}", search_line(&summary, &screen));
+        super::output::warn(&summary.warnings);
     }
     Ok(summary.exit_code)
 }

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
-use super::output::OutputArguments;
+use super::output::{OutputArguments, WarningArguments};
 use super::run::{check_out, fresh_seed, load};
 use super::{Exit, run_failed, usage};
 
@@ -46,6 +46,8 @@ pub(super) struct SimulateArguments {
     out: PathBuf,
     #[command(flatten)]
     output: OutputArguments,
+    #[command(flatten)]
+    warnings: WarningArguments,
     /// Write no report.html for runs that pass
     #[arg(long)]
     report_failures_only: bool,
@@ -82,8 +84,12 @@ impl SimulateArguments {
         if self.repeat == 1 {
             self.output.announce(&format!("{} with seed {first}, simulated", workload.name));
         }
-        let mut summary =
-            Summary { workload: &workload.name, first_seed: first, ..Summary::default() };
+        let mut summary = Summary {
+            workload: &workload.name,
+            first_seed: first,
+            denies_warnings: self.warnings.deny_warnings,
+            ..Summary::default()
+        };
         let began = Instant::now();
         let seeds = (0..self.repeat).map(|offset| first.wrapping_add(offset));
         let simulate = |seed| {
@@ -134,6 +140,8 @@ impl SimulateArguments {
             command: options.command.clone(),
             started: info.started.clone(),
             took,
+            earlier: Vec::new(),
+            denies_warnings: self.warnings.deny_warnings,
             outcome: Outcome::Judged {
                 directory: directory.path().into(),
                 info: info.into(),
@@ -182,6 +190,8 @@ struct Summary<'a> {
     runs: u64,
     invalid: u64,
     undecided: u64,
+    /// Whether a pass with a warning counts as unknown.
+    denies_warnings: bool,
     /// How many runs violated each check, and the first seed.
     violated: BTreeMap<String, (u64, u64)>,
     /// The time that passed in the simulations.
@@ -207,7 +217,10 @@ impl Summary<'_> {
         let (judgement, before) = (&simulated.finished.judgement, self.code());
         self.runs += 1;
         self.invalid += u64::from(judgement.verdict == Verdict::Invalid);
-        self.undecided += u64::from(judgement.verdict == Verdict::Unknown);
+        let is_denied = self.denies_warnings
+            && judgement.verdict == Verdict::Valid
+            && !judgement.warnings.is_empty();
+        self.undecided += u64::from(judgement.verdict == Verdict::Unknown || is_denied);
         for check in judgement.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
             self.violated.entry(check.name.clone()).or_insert((0, seed)).0 += 1;
         }

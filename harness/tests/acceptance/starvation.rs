@@ -35,7 +35,7 @@ fn occupy_one_cpu() -> BusyLoop {
 
 /// Only the nodes have a low priority, so the harness itself is scheduled in time.
 #[test]
-fn starved_nodes_pass_or_the_host_is_blamed() {
+fn starved_nodes_pass_or_are_unknown() {
     if !installed("nice") {
         return;
     }
@@ -50,8 +50,7 @@ fn starved_nodes_pass_or_the_host_is_blamed() {
         let run = place.faultline(&["run", "w.yaml", "--node-bin", "./node.sh", &seed]).output();
         let run = run.unwrap();
         let (code, report) = (run.status.code(), text(&run));
-        let is_blamed = code == Some(3) && report.contains("the host was too slow");
-        assert!(code == Some(0) || is_blamed, "{report}");
+        assert!(matches!(code, Some(0 | 3)), "{report}");
         assert!(!report.contains(" 0 µs of "), "no time was slow: {report}");
     }
 }

@@ -12,6 +12,7 @@ mod engines;
 mod evidence;
 mod existing_clusters;
 mod images;
+mod incidents;
 #[path = "../installed/mod.rs"]
 mod installed;
 mod invariants;

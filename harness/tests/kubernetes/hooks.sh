@@ -39,7 +39,7 @@ example() {
 expect_pass() { expect_run 0 '1 fault with effect' "$1"; }
 
 # expect_run EXIT_CODE PATTERN FAULT [ARGUMENT...]
-# As elsewhere in CI, only a run that a slow host left unknown is repeated, at most twice.
+# Only a run that is unexpectedly unknown is repeated, at most twice.
 expect_run() {
   local code
   sed "s/FAULT/$3/" "$here/one-fault.yaml" >test/workload.yaml
@@ -48,8 +48,8 @@ expect_run() {
     code=0
     kubectl exec faultline -- faultline run test/workload.yaml --trust --seed 1 "${@:4}" \
       >output 2>&1 || code=$?
-    grep -q '^verdict .*the host was too slow' output || break
-    say "$3: the host was too slow: $(grep '^UNKNOWN' output)"
+    if [ $code != 3 ] || { [ "$1" = 3 ] && grep -q "$2" output; }; then break; fi
+    say "$3: repeating: $(grep '^UNKNOWN' output)"
   done
   if [ $code != "$1" ] || ! grep -q "$2" output; then
     fail "$3: expected exit code $1 and '$2', got $code: $(cat output)"

@@ -45,24 +45,23 @@ pub(crate) fn run(command: &mut Command, load: usize) -> Output {
     command.output().unwrap()
 }
 
-/// Runs a command with real clusters. If it does not end as expected and a slow host made its
-/// verdict unknown, it is repeated with less beside it.
+/// Runs a command with real clusters. If it does not end as expected and its verdict is
+/// unknown, it is repeated with less beside it.
 pub(crate) fn run_cluster(command: &mut Command, is_expected: impl Fn(&Output) -> bool) -> Output {
     for load in [CLUSTER, CPU] {
         let output = run(command, load);
-        if is_expected(&output) || !blames_the_host(&output) {
+        if is_expected(&output) || !is_unknown(&output) {
             return output;
         }
         // Test runners hide what a passing test prints, but not what it writes itself.
-        let _ = writeln!(std::io::stderr(), "repeated on a slow host: {}", test_name());
+        let _ = writeln!(std::io::stderr(), "unknown, and repeated: {}", test_name());
     }
     run(command, HOST)
 }
 
-fn blames_the_host(output: &Output) -> bool {
-    let text = text(output);
-    text.contains("unknown: the host was too slow")
-        || output.status.code() == Some(3) && text.contains("the host was slow")
+/// Other tests can keep a run from gathering its evidence, even if no check blames the host.
+fn is_unknown(output: &Output) -> bool {
+    output.status.code() == Some(3) || text(output).contains("verdict      unknown")
 }
 
 /// Tests all cases at once. Their threads have the name of the test.

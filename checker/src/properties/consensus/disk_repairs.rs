@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use crate::history::History;
 use crate::nemesis::FaultLine;
-use crate::properties::runs::fault_reactions::FaultReactions;
+use crate::properties::runs::symptoms::Processes;
 use crate::text::counted;
 use crate::trace::{Event, Line, Trace};
 use crate::verdict::{CheckReport, Verdict, Violation};
@@ -44,13 +44,13 @@ fn repair(trace: &Trace) -> Option<&Line> {
 
 /// The nodes whose files a fault changed, each with the last incarnation before that.
 fn damaged(history: &History) -> BTreeMap<&str, u64> {
-    let reactions = FaultReactions::of(history);
+    let processes = Processes::of(history);
     let nodes = history.nemesis().iter().flat_map(|event| FaultLine::of(event).nodes());
     let mut damaged = BTreeMap::new();
     for line in nodes {
         let is_changed = line.damaged().as_array().is_some_and(|files| !files.is_empty());
         if let Some(node) = line.node().filter(|_| is_changed) {
-            damaged.entry(node).or_insert_with(|| reactions.incarnation(line));
+            damaged.entry(node).or_insert_with(|| processes.incarnation(line));
         }
     }
     damaged

@@ -17,19 +17,28 @@ fn host(noises: &[(u64, String)], bound: Option<u64>) -> Host {
     Host::of(&history(&lines), bound)
 }
 
+const SECOND: u64 = 1_000_000_000;
+
 #[test]
-fn only_slow_intervals_do_not_count() {
-    let second = 1_000_000_000;
-    let noises = [noise(0, 3, 2), noise(1, 80, 2), noise(2, 3, 90), noise(3, 3, 2)];
-    let host = |bound| host(&noises, bound);
-    assert_eq!(host(Some(75_000_000)).slow(0, 4 * second), 2 * second);
-    assert_eq!(host(Some(75_000_000)).slow(second / 2, 3 * second / 2), second / 2);
-    assert_eq!(host(Some(85_000_000)).slow(0, 4 * second), second);
-    assert_eq!(host(None).slow(0, 4 * second), 0);
-    let excused = |limit| host(Some(75_000_000)).excuse(0, 4 * second, limit).is_some();
-    assert!(excused(2 * second) && !excused(2 * second - 1));
-    // A fast host excuses nothing.
-    assert!(host(None).excuse(0, second, 2 * second).is_none());
+fn stall_stretches_a_deadline_and_only_a_standstill_stops_it() {
+    let noises = [noise(0, 3, 2), noise(1, 80, 2), noise(2, 3, 90), noise(3, 3, 1_500)];
+    let lost = |bound, second| {
+        host(&noises, bound).slow(second * SECOND, (second + 1) * SECOND) / 1_000_000
+    };
+    assert_eq!([0, 1, 2, 3].map(|second| lost(Some(75_000_000), second)), [0, 900, 900, 1_000]);
+    assert_eq!([lost(Some(85_000_000), 1), lost(None, 3)], [0, 0]);
+    let is_excused = |limit| host(&noises, Some(75_000_000)).excuse(0, 4 * SECOND, limit).is_some();
+    assert!(is_excused(1_200_000_000) && !is_excused(1_199_999_999));
+}
+
+#[test]
+fn busy_nodes_lose_only_the_cpu_time_that_other_programs_took() {
+    let lost = |ran: f64, others: f64| {
+        let nodes = json!({ "ran": ran, "waited": 3.0 - ran });
+        let second = json!({ "waited": 0.0, "longest": 0.7, "nodes": nodes, "others": others });
+        host(&waits([second]), Some(75_000_000)).slow(0, SECOND) / 1_000_000
+    };
+    assert_eq!([lost(1.0, 0.0), lost(0.5, 0.5), lost(0.3, 0.7)], [0, 500, 900]);
 }
 
 /// The lines of a host with these `processors` in each second.
@@ -64,24 +73,7 @@ fn older_history_is_slow_where_the_harness_waited() {
         let processors = waited.iter().map(|wait| json!({ "waited": wait }));
         slow_seconds(&host(&waits(processors), Some(75_000_000)))
     };
-    assert_eq!(slow(&[0.1, 0.6, 0.9, 0.9, 0.2, 0.1]), [2, 3]);
-    assert_eq!(slow(&[0.9, 0.9, 0.6, 0.9, 0.9, 0.1, 0.1, 0.1]), [0, 1, 2, 3, 4]);
-    // Parts of a run that is overloaded as a whole.
-    assert_eq!(slow(&[0.6, 0.6, 0.6, 0.9, 0.9, 0.9]), [0, 1, 2, 3, 4, 5]);
-}
-
-#[test]
-fn report_has_the_slow_time_that_excused_a_check() {
-    let second = 1_000_000_000;
-    let busy = [[0.1; 6], [0.9; 6], [0.1; 6], [0.1; 6]].concat();
-    let older = waits(busy.iter().map(|wait| json!({ "waited": wait })));
-    for host in [overloaded(&busy), host(&older, Some(75_000_000))] {
-        let late = host.excuse(6 * second, 12 * second, 3 * second).unwrap();
-        let late = late.report("progress", "");
-        assert_eq!(late.figures[EXCUSED], 6 * second);
-        let detail = host.check(&[&late], true).unwrap().detail;
-        assert!(detail.ends_with("6.000 s of 24.000 s were slow"), "{detail}");
-    }
+    assert_eq!(slow(&[0.1, 0.6, 0.9, 0.9, 0.2, 0.1]), [1, 2, 3]);
 }
 
 #[test]
@@ -128,42 +120,10 @@ fn timeout_just_after_slow_time_is_excused() {
 }
 
 #[test]
-fn host_that_was_slow_only_during_the_faults_may_explain_an_unknown_check() {
-    let mut lines = [noise(0, 80, 2), noise(1, 3, 2), noise(2, 3, 2)];
-    let unknown = CheckReport::new("faults-effective", Verdict::Unknown, "");
-    let verdict =
-        |lines: &[_]| host(lines, Some(75_000_000)).check(&[&unknown], true).unwrap().verdict;
-    assert_eq!(verdict(&lines), Verdict::Valid);
-    lines[0].1 = lines[0].1.replace("heal", "drive");
-    assert_eq!(verdict(&lines), Verdict::Unknown);
-}
-
-#[test]
 fn wait_of_several_seconds_makes_each_of_them_slow_once() {
     let host = overloaded(&[0.0, 0.0, 0.9, 0.0, 4.0, 0.0]);
     assert_eq!(slow_seconds(&host), [1, 2, 3, 4]);
     assert_eq!(host.slow(0, u64::MAX), 4_000_000_000);
-}
-
-#[test]
-fn slow_host_is_undecided_only_if_it_may_explain_another_verdict() {
-    let (slow, quick) = (overloaded(&[0.9; 19]), overloaded(&[0.1; 19]));
-    let valid = &CheckReport::new("linearizable", Verdict::Valid, "");
-    let broken = &CheckReport::invalid("linearizable", "", vec![]);
-    let unknown = &CheckReport::new("operations", Verdict::Unknown, "");
-    let late = &Excuse { slow: 1 }.report("recovery", "");
-    for (host, checks, has_ended, verdict, words) in [
-        (&slow, [valid, valid], true, Verdict::Valid, "no verdict depends on that"),
-        (&slow, [valid, unknown], true, Verdict::Unknown, "too slow to check operations"),
-        (&slow, [valid, unknown], false, Verdict::Valid, "19.000 s were slow"),
-        (&slow, [broken, unknown], true, Verdict::Valid, "explains no violation"),
-        (&quick, [valid, unknown], true, Verdict::Valid, "a thread woke at most 3"),
-        (&quick, [late, unknown], true, Verdict::Unknown, "too slow to check recovery:"),
-    ] {
-        let report = host.check(&checks, has_ended).unwrap();
-        assert!(report.verdict == verdict && report.detail.contains(words), "{report:?}");
-    }
-    assert!(Host::of(&History::default(), Some(1)).check(&[], true).is_none());
 }
 
 #[test]

@@ -1,23 +1,18 @@
 //! Measures the longest time without a success (over all operations, by operation and by node), and
 //! the time from the end of each fault to the next success.
 //!
-//! A *gap* begins with the first invocation after a success, or with the success itself if other
-//! operations are still open. It ends with the next success or with the recording, or with the last
-//! of those open operations if no other began. So time in which no client asks for anything is not
-//! part of a gap. It is unknown when a client gave up an operation without a completion: such an
-//! operation keeps a gap open beyond the next success, and not beyond the one after.
-//!
 //! The check only informs unless a limit is given. A limit of time holds for all operations or for
-//! one kind of operation, never for one node: a node that is cut off cannot serve. Time in which
-//! the host was slow ([`crate::properties::host`]) does not count against it. Another limit is the
-//! share of operations that must succeed, which a slow host lowers too.
+//! one kind of operation, never for one node: a node that is cut off cannot serve. A slow host
+//! ([`crate::properties::host`]) stretches it. Another limit is the share of operations that must
+//! succeed, which a slow host lowers too.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
 use super::faults_effective;
-use crate::history::{History, NEVER, Operation, Outcome};
+use super::gaps::{Gap, GapTracker, steps};
+use crate::history::{History, NEVER, Outcome, View};
 use crate::properties::Options;
 use crate::properties::findings::{Findings, evidence};
 use crate::properties::host::{Excuse, Host};
@@ -95,7 +90,7 @@ impl Limits {
     fn judge_gaps(&mut self, history: &History, name: &str, tracker: &GapTracker) {
         let Some(limit) = tracker.limit else { return };
         for gap in &tracker.too_long {
-            match self.host.excuse(gap.from, gap.to, limit) {
+            match self.host.excuse_outage(gap.from, gap.to, limit) {
                 None => {
                     self.findings.add("gap over the limit", || gap.violation(history, name, limit))
                 }
@@ -156,35 +151,22 @@ impl Limits {
     fn judge_recovery(&mut self, history: &History, recovery: &Recovery, limit: u64) {
         match recovery.is_in_time(history, limit) {
             Ok(true) => {}
-            Ok(false) => match self.host.excuse(recovery.ended, recovery.served(history), limit) {
-                None => self.findings.add("slow recovery", || recovery.violation(limit)),
-                Some(excuse) => {
-                    let late = format!("too slow to recover after {}", recovery.fault.id);
-                    self.doubts.push(excuse.doubt(&late));
-                    self.excuse = Some(excuse);
+            Ok(false) => {
+                match self.host.excuse_outage(recovery.ended, recovery.served(history), limit) {
+                    None => self.findings.add("slow recovery", || recovery.violation(limit)),
+                    Some(excuse) => {
+                        let late = format!("too slow to recover after {}", recovery.fault.id);
+                        self.doubts.push(excuse.doubt(&late));
+                        self.excuse = Some(excuse);
+                    }
                 }
-            },
+            }
             Err(doubt) => self.doubts.push(doubt),
         }
     }
 }
 
-/// A time in which clients waited and nothing succeeded. Numbers are positions of operations.
-#[derive(Clone, Copy)]
-struct Gap {
-    from: u64,
-    to: u64,
-    before: Option<u32>,
-    attempt: u32,
-    /// Nothing, if the recording ends first, or no client waits any longer.
-    after: Option<u32>,
-}
-
 impl Gap {
-    fn length(&self) -> u64 {
-        self.to - self.from
-    }
-
     /// `name` is the kind of operation that did not succeed, or `operation` for all.
     fn violation(&self, history: &History, name: &str, limit: u64) -> Violation {
         let [before, attempt, after] = [self.before, Some(self.attempt), self.after]
@@ -233,70 +215,6 @@ impl Gap {
     }
 }
 
-/// Finds the gaps among some operations.
-#[derive(Clone, Default)]
-struct GapTracker {
-    /// When the current gap began, and an operation that a client waits for.
-    since: Option<(u64, u32)>,
-    /// The open operation that completes last: the event of that, and its position.
-    open: Option<(u32, u32)>,
-    /// The last operation since the last success that never ended.
-    hanging: Option<u32>,
-    /// Whether the current gap lasts until a success: it has an attempt of its own.
-    has_attempt: bool,
-    last_success: Option<u32>,
-    longest: Option<Gap>,
-    limit: Option<u64>,
-    /// Every gap over the limit.
-    too_long: Vec<Gap>,
-}
-
-impl GapTracker {
-    fn new(limit: Option<u64>) -> Self {
-        Self { limit, ..Self::default() }
-    }
-
-    fn begin(&mut self, time: u64, place: u32, end: u32) {
-        self.has_attempt = true;
-        if end == NEVER {
-            self.hanging = Some(place);
-        } else {
-            self.open = self.open.max(Some((end, place)));
-        }
-        self.since.get_or_insert((time, place));
-    }
-
-    fn end(&mut self, time: u64, place: u32, operation: &Operation) {
-        self.open.take_if(|(_, last)| *last == place);
-        if operation.outcome != Outcome::Ok {
-            if self.open.is_none() && !self.has_attempt {
-                self.close(time, None);
-            }
-            return;
-        }
-        self.close(time, Some(place));
-        self.has_attempt = self.hanging.is_some();
-        self.last_success = Some(place);
-        let waiting = self.hanging.take().or_else(|| self.open.map(|(_, place)| place));
-        self.since = waiting.map(|waiting| (time, waiting));
-    }
-
-    fn close(&mut self, to: u64, after: Option<u32>) {
-        let Some((from, attempt)) = self.since.take() else { return };
-        let gap = Gap { from, to, before: self.last_success, attempt, after };
-        if self.longest.is_none_or(|longest| gap.length() > longest.length()) {
-            self.longest = Some(gap);
-        }
-        if self.limit.is_some_and(|limit| gap.length() > limit) {
-            self.too_long.push(gap);
-        }
-    }
-
-    fn length(&self) -> u64 {
-        self.longest.map_or(0, |gap| gap.length())
-    }
-}
-
 /// The gaps of all operations, by kind of operation and by node.
 struct Gaps<'a> {
     all: GapTracker,
@@ -306,20 +224,17 @@ struct Gaps<'a> {
 
 impl<'a> Gaps<'a> {
     fn of(history: &'a History, options: &Options) -> Self {
-        let limit = |f: &str| options.gap_max_by_operation.get(f).copied();
-        let by_function = history.functions().map(|f| (f, GapTracker::new(limit(f)))).collect();
         let all = GapTracker::new(options.gap_max);
-        let mut gaps = Self { all, by_function, by_node: Vec::new() };
+        let mut gaps = Self { all, by_function: Vec::new(), by_node: Vec::new() };
         let ends = history.ends();
         for (event, place) in steps(history, &ends) {
             let operation = &history.operations()[place as usize];
             let time = history.time(event as usize);
-            let node = history.view(place as usize).node();
-            for tracker in gaps.trackers(operation, node) {
+            for tracker in gaps.trackers(history.view(place as usize), options) {
                 if event == operation.invoked {
                     tracker.begin(time, place, ends[place as usize]);
                 } else {
-                    tracker.end(time, place, operation);
+                    tracker.end(time, place, operation.outcome == Outcome::Ok);
                 }
             }
         }
@@ -328,9 +243,6 @@ impl<'a> Gaps<'a> {
         let grouped = by_function.iter_mut().chain(by_node).map(|(_, tracker)| tracker);
         grouped.chain([all]).for_each(|tracker| tracker.close(end, None));
         gaps.by_node.sort_by_key(|(node, _)| *node);
-        // The history also knows the names of what the fault injector did.
-        let operations = history.counts();
-        gaps.by_function.retain(|(f, _)| operations.contains_key(*f));
         gaps
     }
 
@@ -342,19 +254,13 @@ impl<'a> Gaps<'a> {
 
     fn trackers(
         &mut self,
-        operation: &Operation,
-        node: Option<&'a str>,
+        operation: View<'a>,
+        options: &Options,
     ) -> impl Iterator<Item = &mut GapTracker> {
-        let by_node = node.map(|node| {
-            let known = self.by_node.iter().position(|(known, _)| *known == node);
-            let place = known.unwrap_or_else(|| {
-                self.by_node.push((node, GapTracker::default()));
-                self.by_node.len() - 1
-            });
-            &mut self.by_node[place].1
-        });
-        let by_function = &mut self.by_function[operation.function as usize - 1].1;
-        [&mut self.all, by_function].into_iter().chain(by_node)
+        let kind = operation.kind();
+        let limit = || options.gap_max_by_operation.get(kind).copied();
+        let by_node = operation.node().map(|node| tracker(&mut self.by_node, node, || None));
+        [&mut self.all, tracker(&mut self.by_function, kind, limit)].into_iter().chain(by_node)
     }
 
     fn describe(&self) -> String {
@@ -387,22 +293,22 @@ impl<'a> Gaps<'a> {
     }
 }
 
+/// Returns the tracker of a name, and adds it if it is new.
+fn tracker<'a, 'b>(
+    all: &'b mut Vec<(&'a str, GapTracker)>,
+    name: &'a str,
+    limit: impl FnOnce() -> Option<u64>,
+) -> &'b mut GapTracker {
+    let place = all.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
+        all.push((name, GapTracker::new(limit())));
+        all.len() - 1
+    });
+    &mut all[place].1
+}
+
 /// Returns the time of the last event.
 fn end_time(history: &History) -> u64 {
     history.events().checked_sub(1).map_or(0, |last| history.time(last))
-}
-
-/// The event and the position of each invocation and completion, in order.
-fn steps(history: &History, ends: &[u32]) -> Vec<(u32, u32)> {
-    let mut steps = Vec::with_capacity(2 * history.operations().len());
-    for (place, operation) in history.operations().iter().enumerate() {
-        steps.push((operation.invoked, place as u32));
-        if ends[place] != NEVER {
-            steps.push((ends[place], place as u32));
-        }
-    }
-    steps.sort_unstable();
-    steps
 }
 
 /// The time from the end of a fault to the next success.

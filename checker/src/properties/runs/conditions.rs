@@ -115,6 +115,23 @@ pub(super) fn periods(history: &History) -> Vec<Period> {
     periods
 }
 
+/// Whether the system began with a single voter.
+pub(super) fn has_one_voter(history: &History) -> bool {
+    let line = history.nemesis().iter().find(|event| event.f == "conditions");
+    let conditions = line.and_then(|line| Conditions::deserialize(&line.value).ok());
+    conditions.is_some_and(|conditions| conditions.all_voters().len() == 1)
+}
+
+/// Lists the nodes that no fault has stopped, from each moment at which that may change.
+pub(in crate::properties) fn running_nodes(history: &History) -> Vec<(u64, BTreeSet<String>)> {
+    let non_voters = non_voters(history);
+    let running = |Period { from, conditions }: Period| {
+        let all = conditions.all_voters().into_iter().chain(&non_voters);
+        (from, all.filter(|node| !conditions.outage.stopped.contains(*node)).cloned().collect())
+    };
+    periods(history).into_iter().map(running).collect()
+}
+
 /// The conditions at a moment. Older recordings do not tell them.
 pub(super) fn conditions_at(history: &History, time: u64) -> Option<Conditions> {
     let before = periods(history).into_iter().take_while(|period| period.from <= time);
@@ -300,6 +317,11 @@ impl Conditions {
     /// Whether the voters are known and none of them could lead.
     pub(super) fn leaves_no_leader(&self) -> bool {
         self.voters.is_some() && self.possible_leaders().next().is_none()
+    }
+
+    /// Whether a leader is stopped or cut off, while another node could take over.
+    pub(super) fn call_for_failover(&self, leader: &String) -> bool {
+        !self.can_lead(leader) && self.possible_leaders().next().is_some()
     }
 
     fn can_lead(&self, node: &String) -> bool {

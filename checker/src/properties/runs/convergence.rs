@@ -62,9 +62,14 @@ fn unknown(why: &str) -> CheckReport {
 
 fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckReport {
     let Logs { leader, nodes, waited_ns, judged } = logs;
+    let started = line.time.saturating_sub(waited_ns);
+    let silent = |what: &str| {
+        host.mostly_slow(started, line.time)
+            .map_or_else(|| unknown(what), |it| it.report(NAME, what))
+    };
     let leads = leader.and_then(|leader| Some((nodes.get(&leader).copied().flatten()?, leader)));
     let Some((whole, leader)) = leads else {
-        return unknown("no leader reported its last log index");
+        return silent("no leader reported its last log index");
     };
     let whole = LogEnds { commit: whole.last, ..whole };
     let in_force = conditions_at(history, line.time).unwrap_or_default();
@@ -84,7 +89,7 @@ fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckRepor
     if !judged {
         let waited = waited_ns as f64 / 1e9;
         if let Some((node, _)) = behind.iter().find(|(_, log)| log.is_none()) {
-            return unknown(&format!(
+            return silent(&format!(
                 "{node} did not respond {waited:.1} s after the last operation"
             ));
         }
@@ -94,7 +99,6 @@ fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckRepor
         let detail = format!("{detail}; how long these nodes may take is unknown");
         return CheckReport::new(NAME, Verdict::Valid, detail);
     }
-    let started = line.time.saturating_sub(waited_ns);
     if let Some(excuse) = host.excuse(started, line.time, LIMIT) {
         return excuse.report(NAME, "in the end not every member had the whole log");
     }

@@ -2,7 +2,8 @@
 //! the patterns, and the harness records the lines that match (`log-match`). Lines that a broken
 //! disk explains are no proof.
 
-use super::fault_reactions::{FaultReactions, Symptom};
+use super::excuses::{Excuses, first_doubt, violations};
+use super::symptoms::Symptom;
 use crate::history::{Event, History};
 use crate::nemesis::{NodeLine, Note};
 use crate::text::counted;
@@ -16,28 +17,19 @@ const BEFORE_SIGNATURE: &str = " and reports ";
 
 /// Judges a history. Returns nothing if no line matched, because then there may be no patterns.
 pub fn check(history: &History) -> Option<CheckReport> {
-    let matches: Vec<_> = Note::LogMatch.lines(history).collect();
-    let reactions = FaultReactions::of(history);
-    let judge = |event: &&Event| reactions.judge(&Symptom::of(event));
-    let verdict = matches.iter().map(judge).max()?;
-    let decisive: Vec<_> = matches.into_iter().filter(|event| judge(event) == verdict).collect();
-    let lines = counted(decisive.len(), "line");
-    Some(match verdict {
-        Verdict::Invalid => {
-            let detail = format!("nodes printed {lines} matching a failure pattern");
-            let violations = decisive.into_iter().map(|event| violation(event, history));
-            CheckReport::invalid(NAME, detail, violations.collect())
-        }
-        Verdict::Unknown => {
-            let detail = format!("{lines} about timeouts of nodes whose disk a fault made slow");
-            CheckReport::new(NAME, verdict, detail)
-        }
-        Verdict::Valid => {
-            let detail =
-                format!("{lines} of nodes whose disk a fault had broken, which explains them");
-            CheckReport::new(NAME, verdict, detail)
-        }
-    })
+    Note::LogMatch.lines(history).next()?;
+    let excuses = Excuses::of(history, false);
+    let finding = |event| (violation(event, history), excuses.blame(&Symptom::of(event)));
+    let findings: Vec<_> = Note::LogMatch.lines(history).map(finding).collect();
+    let violations = violations(&findings);
+    if !violations.is_empty() {
+        let lines = counted(violations.len(), "line");
+        let detail = format!("nodes printed {lines} matching a failure pattern");
+        return Some(CheckReport::invalid(NAME, detail, violations));
+    }
+    let lines = counted(findings.len(), "line");
+    let detail = format!("{lines} of nodes whose disk a fault had broken, which explains them");
+    first_doubt(NAME, &findings).or_else(|| Some(CheckReport::new(NAME, Verdict::Valid, detail)))
 }
 
 /// Returns a fingerprint without the signature of its crash, which covers all matches of a pattern.

@@ -2,12 +2,11 @@
 //! the fault injector killed do not count as long as they are down, and neither do those that end
 //! because a fault broke their disk. A node that runs and does not serve leaves the check unknown.
 
-use serde_json::Value;
-
-use super::fault_reactions::{FaultReactions, Symptom};
+use super::excuses::{Blame, Excuses, first_doubt, violations};
 use super::not_ready::NotReady;
-use crate::history::{History, Stage};
-use crate::nemesis::{FaultKind, FaultLine, NodeLine, Note};
+use super::symptoms::{FailedStart, Symptom};
+use crate::history::History;
+use crate::nemesis::{FaultKind, Note};
 use crate::properties::host::Host;
 use crate::properties::quantiles::duration;
 use crate::text::counted;
@@ -25,54 +24,68 @@ pub fn check(history: &History) -> CheckReport {
 /// Judges a history. `are_ours` says whether the nodes keep our contract for nodes: they end only
 /// with a certain status, and start on damaged data.
 pub(crate) fn check_on(history: &History, host: &Host, are_ours: bool) -> CheckReport {
-    let reactions = FaultReactions::of(history);
-    let died = Note::NodeDied.lines(history).map(Symptom::of);
-    // The harness takes an end of our own nodes for the work of a fault by its status alone.
-    let gave_up = reactions.gave_up(history).filter(|_| !are_ours);
-    let ends: Vec<_> = died.chain(gave_up).collect();
-    let judged = |verdict| {
-        let judge = |end| match are_ours {
-            true => reactions.judge_our_own(end),
-            false => reactions.judge(end),
-        };
-        ends.iter().filter(move |end| judge(end) == verdict).collect::<Vec<_>>()
-    };
-    let (deaths, doubtful) = (judged(Verdict::Invalid), judged(Verdict::Unknown));
-    let refusals =
-        refusals(history).filter(|refusal| are_ours || !reactions.explain_refusal(refusal.line));
+    let excuses = Excuses::of(history, are_ours);
+    let exits = exits(history, &excuses);
+    let starts = excuses.processes.failed_starts(history).filter(|start| !may_fail(start));
+    let starts = starts.map(|start| (start.symptom, excuses.blame(&start.symptom)));
     // Nobody knows how long a program may take to read its data.
-    let (late, refusals): (Vec<_>, Vec<_>) =
-        refusals.partition(|refusal| refusal.waited().is_some());
+    let (late, starts): (Vec<_>, Vec<_>) = starts
+        .filter(|(_, blame)| *blame != Blame::Fault)
+        .partition(|(start, _)| start.evidence.waited_ns().is_some());
+    let starts: Vec<_> = starts
+        .into_iter()
+        .map(|(start, blame)| (violation(&start, "did not start again on its own data"), blame))
+        .collect();
     let (damaged, not_ready): (Vec<_>, Vec<_>) =
-        NotReady::all(history).partition(|node| node.refuses_damaged_files(history, &reactions));
-    let mut details = Vec::new();
-    if !deaths.is_empty() {
-        details.push(format!("{} terminated unexpectedly", counted(deaths.len(), "node")));
-    }
-    if !refusals.is_empty() {
-        details.push(format!("{} did not start again", counted(refusals.len(), "node")));
-    }
-    let violations: Vec<_> =
-        deaths.into_iter().map(death).chain(refusals.iter().map(Refusal::violation)).collect();
-    if !violations.is_empty() {
-        CheckReport::invalid(NAME, details.join("; "), violations)
-    } else if let Some(end) = doubtful.first() {
-        let detail =
-            format!("{} terminated with a timeout on a disk that a fault had made slow", end.node);
-        CheckReport::new(NAME, Verdict::Unknown, detail)
-    } else if let Some(refusal) = late.first() {
-        refusal.is_late(host)
+        NotReady::all(history).partition(|node| excuses.refuses_damaged_files(&node.symptom()));
+    if let Some(report) = failure(&exits, &starts) {
+        report
+    } else if let Some((start, _)) = late.first() {
+        late_start(start, host)
     } else if let Some(first) = not_ready.first() {
         let all: Vec<_> = not_ready.iter().map(NotReady::describe).collect();
         unknown(all.join("; "), first.wait(), host)
     } else {
-        CheckReport::new(NAME, Verdict::Valid, all_alive(ends.len(), &damaged))
+        CheckReport::new(NAME, Verdict::Valid, all_alive(exits.len(), &damaged))
+    }
+}
+
+fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Vec<(Violation, Blame)> {
+    let died = Note::NodeDied.lines(history).map(Symptom::of);
+    // The system file expects these exits, but it cannot mean a segmentation fault.
+    let expected = Note::NodeExited.lines(history).map(Symptom::of);
+    let all = died
+        .chain(excuses.processes.gave_up(history))
+        .chain(expected.filter(Symptom::is_never_deliberate));
+    all.map(|exit| (violation(&exit, "terminated unexpectedly"), excuses.blame(&exit))).collect()
+}
+
+/// Whether a node may refuse to start: the fault took its data away (`aside`) or damaged it, or
+/// the next version may have changed it.
+fn may_fail(FailedStart { end, line, symptom }: &FailedStart<'_>) -> bool {
+    let has_other_data = end.f == FaultKind::Upgrade.stop()
+        || line.aside().is_some()
+        || line.refused_damaged_data().is_some();
+    has_other_data && !symptom.is_never_deliberate()
+}
+
+/// Reports the exits and failed starts that no fault excuses, if there are any.
+fn failure(exits: &[(Violation, Blame)], starts: &[(Violation, Blame)]) -> Option<CheckReport> {
+    let found = [exits, starts].map(violations);
+    let kinds = found.iter().zip(["terminated unexpectedly", "did not start again"]);
+    let details: Vec<_> = kinds
+        .filter(|(found, _)| !found.is_empty())
+        .map(|(found, what)| format!("{} {what}", counted(found.len(), "node")))
+        .collect();
+    match details.is_empty() {
+        true => first_doubt(NAME, exits).or_else(|| first_doubt(NAME, starts)),
+        false => Some(CheckReport::invalid(NAME, details.join("; "), found.concat())),
     }
 }
 
 /// The report on nodes that the harness awaited in vain, and that may only be slow.
 fn unknown(late: String, (from, to): (u64, u64), host: &Host) -> CheckReport {
-    match host.mostly_slow(from, to) {
+    match host.excuse_outage(from, to, (to - from) / 2) {
         None => CheckReport::new(NAME, Verdict::Unknown, late),
         Some(excuse) => excuse.report(NAME, &late),
     }
@@ -90,63 +103,23 @@ fn all_alive(explained: usize, damaged: &[NotReady<'_>]) -> String {
     detail
 }
 
-fn death(end: &Symptom<'_>) -> Violation {
-    let status = end.evidence.status().unwrap_or("for an unknown reason");
-    let summary = format!("{} terminated unexpectedly ({status})", end.node);
-    violation(summary, end.time, end.evidence)
-}
-
-/// A node that did not start again on its own data.
-struct Refusal<'a> {
-    node: &'a str,
-    /// When the fault ended.
-    time: u64,
-    /// What the fault did to the node.
-    line: NodeLine<&'a Value>,
-    /// The exit status, or the time that it was given; and the end of its log.
-    evidence: NodeLine<&'a Value>,
-}
-
-/// The nodes that faults ended and that did not start again. A fault that took the data of a node
-/// away (`aside`) proves nothing about it, and neither does an upgrade: the next version may have
-/// changed the data.
-fn refusals(history: &History) -> impl Iterator<Item = Refusal<'_>> {
-    let ends = history.nemesis().iter().filter(|event| event.stage == Some(Stage::End));
-    ends.filter(|end| end.f != FaultKind::Upgrade.stop()).flat_map(|end| {
-        FaultLine::of(end).nodes().filter(|node| node.aside().is_none()).filter_map(|node| {
-            let evidence = node.did_not_start()?;
-            Some(Refusal { node: node.node()?, time: end.time, line: node, evidence })
-        })
-    })
-}
-
-impl Refusal<'_> {
-    /// How long the harness waited in vain for a node that ran, in nanoseconds.
-    fn waited(&self) -> Option<u64> {
-        self.evidence.waited_ns()
-    }
-
-    /// The report if a node that ran was not ready in time.
-    fn is_late(&self, host: &Host) -> CheckReport {
-        let waited = self.waited().unwrap_or_default();
-        let late = format!("{} was not ready {} after its restart", self.node, duration(waited));
-        match host.mostly_slow(self.time.saturating_sub(waited), self.time) {
-            None => CheckReport::new(NAME, Verdict::Unknown, late + ", and may need longer"),
-            Some(excuse) => excuse.report(NAME, &late),
-        }
-    }
-
-    fn violation(&self) -> Violation {
-        let why = self.evidence.status().unwrap_or("for an unknown reason");
-        let summary = format!("{} did not start again on its own data ({why})", self.node);
-        violation(summary, self.time, self.evidence)
+/// The report if a node that ran was not ready in time.
+fn late_start(start: &Symptom<'_>, host: &Host) -> CheckReport {
+    let waited = start.evidence.waited_ns().unwrap_or_default();
+    let late = format!("{} was not ready {} after its restart", start.node, duration(waited));
+    match host.mostly_slow(start.time.saturating_sub(waited), start.time) {
+        None => CheckReport::new(NAME, Verdict::Unknown, late + ", and may need longer"),
+        Some(excuse) => excuse.report(NAME, &late),
     }
 }
 
-fn violation(summary: String, time: u64, evidence: NodeLine<&Value>) -> Violation {
+fn violation(Symptom { node, time, evidence, .. }: &Symptom<'_>, what: &str) -> Violation {
     Violation {
-        summary,
-        time: Some(time),
+        summary: format!(
+            "{node} {what} ({})",
+            evidence.status().unwrap_or("for an unknown reason")
+        ),
+        time: Some(*time),
         key: None,
         explanation: std::iter::once("Its log ends with:".to_string())
             .chain(evidence.log().map(str::to_string))
@@ -158,10 +131,12 @@ fn violation(summary: String, time: u64, evidence: NodeLine<&Value>) -> Violatio
 
 #[cfg(test)]
 mod tests {
+    use serde_json::Value;
+
     use super::super::faults_effective::tests::nemesis;
     use super::*;
-    use crate::history::Event;
     use crate::history::tests::of_nemesis;
+    use crate::history::{Event, Stage};
     use crate::properties::host::tests::noise;
 
     fn check(events: Vec<Event>) -> CheckReport {
@@ -246,7 +221,7 @@ mod tests {
                 ..nemesis(f, value)
             };
             let plan = format!(r#"{{"disk":{{"node":"n1","on":"fsync",{disturbance}}}}}"#);
-            let end = r#"{"nodes":[{"node":"n1","pid":7,"operations":{"disturbed":1},"status":"signal: 11 (SIGSEGV)","log":["segfault"]}]}"#;
+            let end = r#"{"nodes":[{"node":"n1","pid":7,"operations":{"disturbed":1},"status":"signal 6","log":["aborted"]}]}"#;
             check(vec![
                 fault("start-disk", Stage::Plan, &plan),
                 fault("start-disk", Stage::Done, r#"{"nodes":[{"node":"n1","pid":7}]}"#),
@@ -256,7 +231,7 @@ mod tests {
         assert_eq!(judged(r#""error":"EIO""#).verdict, Verdict::Valid);
         let report = judged(r#""delay":"100ms""#);
         assert_eq!(report.verdict, Verdict::Invalid);
-        assert!(report.violations[0].explanation.contains(&"segfault".to_string()));
+        assert!(report.violations[0].explanation.contains(&"aborted".to_string()));
     }
 
     #[test]
@@ -313,17 +288,6 @@ mod tests {
         };
         let history = History::pair(lines.enumerate().map(event).collect()).unwrap();
         check_on(&history, &Host::of(&history, Some(75_000_000)), false)
-    }
-
-    #[test]
-    fn damage_excuses_no_node_that_hangs_after_it_has_served_again() {
-        let damage = r#"nemesis info restart {"nodes":[{"node":"n1","damaged":[1]}]}"#;
-        let (invoke, ok) = ("0 invoke read null", "0 ok read 1");
-        let before = [(1, invoke), (2, ok), (3, damage)];
-        let after = [(1, damage), (2, invoke), (3, ok)];
-        assert_eq!(not_ready(&before, true).verdict, Verdict::Valid);
-        assert_eq!(not_ready(&after, true).verdict, Verdict::Unknown);
-        assert_eq!(not_ready(&after, false).verdict, Verdict::Valid, "it may end at any time");
     }
 
     #[test]

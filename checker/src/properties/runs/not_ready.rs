@@ -4,10 +4,9 @@
 //! That is no violation, because no finite wait tells a node that hangs from one that is slow. But
 //! the run does not pass.
 
-use super::fault_reactions::FaultReactions;
+use super::symptoms::Symptom;
 use crate::history::{Event, History};
-use crate::nemesis::{FaultLine, NodeLine, Note};
-use crate::properties::answers::is_served;
+use crate::nemesis::{NodeLine, Note};
 
 /// A `not-ready` line.
 pub(super) struct NotReady<'a>(&'a Event);
@@ -27,27 +26,8 @@ impl<'a> NotReady<'a> {
         (self.0.time.saturating_sub(waited), self.0.time)
     }
 
-    /// Whether files that a fault damaged explain it. A node may end of them at any time, but one
-    /// that has served from them does not refuse them.
-    pub(super) fn refuses_damaged_files(
-        &self,
-        history: &History,
-        reactions: &FaultReactions<'_>,
-    ) -> bool {
-        let incarnation = NodeLine::of(self.0).incarnation().unwrap_or_default();
-        reactions.has_damaged_files(self.node(), incarnation)
-            && (NodeLine::of(self.0).running() == Some(false)
-                || !self.has_served_since_damage(history))
-    }
-
-    fn has_served_since_damage(&self, history: &History) -> bool {
-        let damages = |event: &&Event| {
-            let mut nodes = FaultLine::of(event).nodes();
-            nodes.any(|line| line.node() == Some(self.node()) && line.damaged().is_array())
-        };
-        let since = history.nemesis().iter().rfind(damages).map_or(0, |event| event.time);
-        let mut own = history.views().filter(|operation| operation.node() == Some(self.node()));
-        own.any(|operation| operation.invoked_time() >= since && is_served(&operation))
+    pub(super) fn symptom(&self) -> Symptom<'a> {
+        Symptom::of(self.0)
     }
 
     pub(super) fn describe(&self) -> String {

@@ -1,4 +1,4 @@
-//! Progress: while a majority of the voters is healthy, something succeeds.
+//! Progress: while a majority of the voters is healthy, some operation succeeds, or some write.
 //!
 //! Healthy means that the voters run, reach each other over links that no fault touches, and are
 //! reached by clients (`conditions.rs`). Such a majority elects a leader within a few
@@ -16,6 +16,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::conditions::{HealthyStretch, Period, Premise, healthy_stretches, periods};
+use super::demands::{Demands, ProgressOf};
+use super::incidents::Leaders;
 use super::operator;
 use crate::history::{History, View};
 use crate::properties::answers::is_served;
@@ -46,17 +48,19 @@ pub(crate) fn check(
     host: &Host,
 ) -> Result<CheckReport, String> {
     let ProgressLimit { within_ns: within, premise } = limit;
-    let end = history.events().checked_sub(1).map_or(0, |last| history.time(last));
+    let goal = Goal(Demands::of(history));
+    let end = goal.end(history).ok_or("no client attempted a write")?;
     let periods = periods(history);
     if periods.is_empty() {
         return Err("the history does not record which nodes and links were healthy".into());
     }
     let mut stretches = healthy_stretches(&periods, premise, end);
-    stretches.retain(|stretch| stretch.to - stretch.from > within);
+    stretches.iter_mut().for_each(|stretch| stretch.to = stretch.to.min(end));
+    stretches.retain(|stretch| stretch.to.saturating_sub(stretch.from) > within);
     if stretches.is_empty() {
         return Err(format!("no majority was healthy for more than {}", duration(within)));
     }
-    let stalls = stalls(history, &periods, &stretches, within);
+    let stalls = stalls(history, &goal, &periods, &stretches, within);
     let longest = stalls.first().map_or(0, Stall::length);
     let healthy = healthy_time(&stretches);
     let figures = BTreeMap::from([
@@ -65,8 +69,9 @@ pub(crate) fn check(
         ("within_ns".to_string(), json!(within)),
     ]);
     let scope = format!(
-        "a majority was healthy for {}; longest time without a success in it: {}; the limit is {}",
+        "a majority was healthy for {}; longest time without a {} in it: {}; the limit is {}",
         duration(healthy),
+        if goal.needs_writes() { "write" } else { "success" },
         duration(longest),
         duration(within)
     );
@@ -84,7 +89,7 @@ fn conclude(
 ) -> CheckReport {
     let (mut violations, mut doubt) = (Vec::new(), None);
     for stall in too_long {
-        match host.excuse(stall.from, stall.to, within) {
+        match host.excuse_outage(stall.from, stall.to, within) {
             None if operator::was_needed(history, stall.from, stall.to) => {
                 let length = duration(stall.length());
                 doubt = Some(format!("the cluster waited for an operator for {length}"));
@@ -92,7 +97,8 @@ fn conclude(
             None => violations.push(stall.violation(history, within)),
             Some(excuse) => {
                 let length = duration(stall.length());
-                doubt = Some(excuse.doubt(&format!("nothing succeeded for {length}")));
+                doubt =
+                    Some(excuse.doubt(&format!("{} succeeded for {length}", stall.goal.none())));
                 figures.extend([excuse.figure()]);
             }
         }
@@ -105,22 +111,49 @@ fn conclude(
     CheckReport { figures, ..report }
 }
 
+/// What counts as progress.
+struct Goal(Demands);
+
+impl Goal {
+    fn needs_writes(&self) -> bool {
+        self.0.progress == ProgressOf::Writes
+    }
+
+    fn includes(&self, operation: &View<'_>) -> bool {
+        !self.needs_writes() || self.0.is_write(operation)
+    }
+
+    /// Returns until when progress can be expected. The final reads include no writes.
+    fn end(&self, history: &History) -> Option<u64> {
+        match self.needs_writes() {
+            true => history.views().rfind(|it| self.includes(it)).map(|it| it.invoked_time()),
+            false => Some(history.events().checked_sub(1).map_or(0, |last| history.time(last))),
+        }
+    }
+
+    fn none(&self) -> &'static str {
+        if self.needs_writes() { "no write" } else { "nothing" }
+    }
+}
+
 /// A time without a success in which a majority was healthy and clients asked.
 struct Stall<'a> {
     from: u64,
     to: u64,
     stretch: &'a HealthyStretch,
+    goal: &'a Goal,
 }
 
 /// The times between successes that lie in a healthy stretch, the longest first. Those over the
 /// limit do not overlap, and clients asked in them.
 fn stalls<'a>(
     history: &History,
+    goal: &'a Goal,
     periods: &[Period],
     stretches: &'a [HealthyStretch],
     within: u64,
 ) -> Vec<Stall<'a>> {
-    let served = history.views().filter(is_served);
+    let served = history.views().filter(|it| goal.includes(it) && is_served(it));
     let mut times: Vec<_> = served.filter_map(|operation| operation.completed_time()).collect();
     times.extend([0, u64::MAX]);
     times.sort_unstable();
@@ -129,13 +162,14 @@ fn stalls<'a>(
         from: stretch.from.max(pair[0]),
         to: stretch.to.min(pair[1]),
         stretch,
+        goal,
     };
     let all = times.windows(2).flat_map(|pair| {
         let stretches = covering(stretches, [pair[0], pair[1]], within);
         stretches.iter().map(|stretch| overlap(pair, stretch))
     });
     let mut stalls: Vec<_> = all.filter(|stall| stall.from < stall.to).collect();
-    let asked = Asked::of(history);
+    let asked = Asked::of(history, goal);
     // Silence begins when somebody asks, not with the last success.
     for stall in stalls.iter_mut().filter(|stall| stall.length() > within) {
         stall.from = asked.since(periods, stall).clamp(stall.from, stall.to);
@@ -172,17 +206,14 @@ struct Asked<'a> {
     by_node: BTreeMap<&'a str, Vec<u64>>,
     /// By operations that do not name a node.
     any: Vec<u64>,
-    /// When which node was first seen to lead.
-    leaders: Vec<(u64, &'a str)>,
+    leaders: Leaders<'a>,
 }
 
 impl<'a> Asked<'a> {
-    fn of(history: &'a History) -> Self {
-        let elected = history.nemesis().iter().filter(|event| event.f == "leader");
-        let leaders = elected.filter_map(|event| Some((event.time, event.node.as_deref()?)));
-        let leaders = leaders.collect();
+    fn of(history: &'a History, goal: &Goal) -> Self {
+        let leaders = Leaders::of(history);
         let mut asked = Self { by_node: BTreeMap::new(), any: Vec::new(), leaders };
-        for operation in history.views() {
+        for operation in history.views().filter(|it| goal.includes(it)) {
             let times = match operation.node() {
                 Some(node) => asked.by_node.entry(node).or_default(),
                 None => &mut asked.any,
@@ -214,9 +245,9 @@ impl<'a> Asked<'a> {
         };
         let first = periods.partition_point(|period| period.from <= from).saturating_sub(1);
         let mut during = periods[first..].iter().take_while(|period| period.from < stall.to);
-        let leader = self.leaders.iter().rev().find(|(elected, _)| *elected < stall.to);
+        let leader = self.leaders.at(stall.to - 1);
         let is_leader_asked =
-            leader.is_some_and(|(_, node)| self.by_node.get(node).is_some_and(is_asked));
+            leader.is_some_and(|node| self.by_node.get(node.as_str()).is_some_and(is_asked));
         is_asked(&self.any)
             || is_leader_asked
             || during.all(|period| {
@@ -236,10 +267,12 @@ impl Stall<'_> {
         let (from, to) = (seconds(self.from), seconds(self.to));
         let during =
             |operation: &View<'_>| (self.from..self.to).contains(&operation.invoked_time());
-        let asked: Vec<_> = history.views().filter(during).collect();
+        let asked: Vec<_> =
+            history.views().filter(during).filter(|it| self.goal.includes(it)).collect();
         Violation {
             summary: format!(
-                "nothing succeeded for {}, from {from} to {to}, though a majority was healthy; the limit is {}",
+                "{} succeeded for {}, from {from} to {to}, though a majority was healthy; the limit is {}",
+                self.goal.none(),
                 duration(self.length()),
                 duration(within)
             ),

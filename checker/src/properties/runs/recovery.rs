@@ -17,8 +17,7 @@ pub const NAME: &str = "recovery";
 
 /// Checks that every kind of operation that was served during the faults is served within the limit
 /// after them: a system that answers reads while writes hang has not recovered. The time counts
-/// from the first request of that kind after the heal; time in which the host was slow does not
-/// count.
+/// from the first request of that kind after the heal; a slow host stretches the limit.
 ///
 /// A run that stopped its clients before the limit, as soon as anything was served, says nothing of
 /// the kinds that were not. Runs wait for every kind today, but their recordings outlive them.
@@ -158,6 +157,13 @@ impl<'a> Wait<'a> {
         self.asked.unwrap_or(self.heal)
     }
 
+    /// Returns when the last request of this kind ended. Writes end before the final reads.
+    fn asked_until(&self, history: &History) -> u64 {
+        let last = history.views().rfind(|it| self.kind.is_none_or(|kind| it.kind() == kind));
+        let stopped = history.phase("final-reads").map_or(self.end, |phase| phase.time);
+        stopped.max(last.map_or(0, |it| it.completed_time().unwrap_or_else(|| it.invoked_time())))
+    }
+
     fn describe(&self) -> String {
         let length = self.length().as_secs_f64();
         let what = match self.kind {
@@ -187,8 +193,8 @@ impl<'a> Wait<'a> {
         if let Some(why) = no_majority.or_else(|| no_healthy_majority(history, self.heal)) {
             return unknown(&why);
         }
-        let to = self.served.unwrap_or(self.end);
-        let excuse = host.excuse(self.since(), to, within.as_nanos() as u64)?;
+        let to = self.served.unwrap_or_else(|| self.asked_until(history));
+        let excuse = host.excuse_outage(self.since(), to, within.as_nanos() as u64)?;
         let mut report =
             unknown(&excuse.doubt(&format!("after the heal the system {}", self.describe())))?;
         report.figures.extend([excuse.figure()]);

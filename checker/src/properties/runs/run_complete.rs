@@ -49,6 +49,11 @@ pub fn check_files(history: &History, missing: Vec<String>) -> CheckReport {
     }
 }
 
+/// Whether the clients never began, and the harness knows of no other reason than the election.
+pub(crate) fn lacks_only_a_leader(history: &History) -> bool {
+    history.phase("drive").is_none() && Note::Problem.lines(history).next().is_none()
+}
+
 #[cfg(test)]
 mod tests {
     use super::super::faults_effective::tests::nemesis;

@@ -1,4 +1,4 @@
-//! Deadlines that do not count the time in which the host was slow, as the checks do not.
+//! Deadlines that a slow host stretches, as it does those of the checks.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// The total of the slow intervals of a run so far.
+/// The time that a run has lost to its host so far.
 #[derive(Clone, Debug, Default)]
 pub struct SlowTime(Arc<AtomicU64>);
 
@@ -21,12 +21,15 @@ pub struct Deadline {
 }
 
 impl SlowTime {
+    /// How often the host is measured.
+    pub const INTERVAL: Duration = Duration::from_secs(1);
+
     /// Starts a wait.
     pub fn deadline(&self, limit: Duration) -> Deadline {
         Deadline { start: Instant::now(), limit, slow: self.clone(), slow_at_start: self.total() }
     }
 
-    /// Adds an interval that was slow.
+    /// Adds the time that an interval has lost.
     pub fn add(&self, interval: Duration) {
         self.0.fetch_add(interval.as_nanos() as u64, Ordering::Relaxed);
     }
@@ -47,7 +50,10 @@ impl Deadline {
 
     /// The limit with its extension so far.
     pub fn length(&self) -> Duration {
-        self.limit + (self.slow.total() - self.slow_at_start).min(self.limit)
+        let lost = self.slow.total() - self.slow_at_start;
+        // The checks will also know what the current interval loses.
+        let unmeasured = if lost.is_zero() { lost } else { SlowTime::INTERVAL };
+        self.limit + (lost + unmeasured).min(self.limit)
     }
 }
 
@@ -62,7 +68,7 @@ mod tests {
         let deadline = slow.deadline(seconds(10));
         assert_eq!(deadline.length(), seconds(10));
         slow.add(seconds(3));
-        assert_eq!(deadline.length(), seconds(13));
+        assert_eq!(deadline.length(), seconds(13) + SlowTime::INTERVAL);
         slow.add(seconds(30));
         assert_eq!(deadline.length(), seconds(20));
     }

@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use anyhow::{Context, ensure};
+use checker::nemesis::dropped::PROXIED_UDP;
 use faultline_base::recorder::Recorder;
 use faultline_spec::plan::CLIENTS;
 use tokio::sync::watch;
@@ -85,7 +86,7 @@ impl StreamRelays {
             let Ok(socket) = listen_for_datagrams((address, *port).into()) else { continue };
             self.relays.push(AbortOnDropHandle::new(tokio::spawn(async move {
                 if socket.recv(&mut [0]).await.is_ok() {
-                    recorder.record_unsupported(&node, "UDP between nodes with `links: proxy`");
+                    recorder.record_unsupported(&node, PROXIED_UDP);
                 }
             })));
         }

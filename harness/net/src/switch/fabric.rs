@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 
+use checker::nemesis::dropped::{TUNNEL_OFFLOAD, UNKNOWN_OFFLOAD};
 use faultline_base::recorder::Recorder;
 
 use super::super::engine::{Concern, Gone, Link, Passage, Rule, Tally};
@@ -22,9 +23,6 @@ use super::relayed::RelayedPort;
 const NO_PANIC: &str = "no thread panics while it holds a link";
 /// How many frames a port forwards before it looks for delayed ones that are due.
 const BURST: usize = 64;
-/// The frames that a packet socket cannot receive, and those that it cannot send.
-const UNKNOWN_OFFLOAD: &str = "segmentation offload for SCTP, or for UDP before Linux 6.2";
-const TUNNEL_OFFLOAD: &str = "segmentation offload in a tunnel between nodes, such as VXLAN";
 
 /// The ports of the switch and the directed links between them.
 #[derive(Debug)]

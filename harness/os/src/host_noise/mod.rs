@@ -1,7 +1,7 @@
 //! Measures the host: how late the kernel wakes a thread, how long threads wait for a processor,
 //! and how long a small write takes to reach the disk.
 //!
-//! A slow host excuses a late system. So all three are measured during the whole run, in the
+//! A slow host stretches deadlines. So all three are measured during the whole run, in the
 //! process and the directory of the run, and recorded each second. The checker draws the
 //! conclusions (`checker/src/properties/host.rs`).
 
@@ -16,7 +16,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use checker::properties::host;
-use faultline_base::recorder::{Line, Recorder};
+use faultline_base::recorder::{Line, Recorder, SlowTime};
 use serde_json::{Value, json};
 
 use self::processors::Waits;
@@ -25,8 +25,6 @@ use self::processors::Waits;
 const NAP: Duration = Duration::from_millis(5);
 /// Pause between two syncs.
 const SYNC_PAUSE: Duration = Duration::from_millis(250);
-/// Interval between two records.
-const STRETCH: Duration = Duration::from_secs(1);
 /// The data written before each sync, less than a block.
 const SYNCED: [u8; 512] = [0x5a; 512];
 const NO_PANIC: &str = "no thread panics while it measures";
@@ -93,7 +91,7 @@ fn measure_naps(recorder: &Recorder, syncs: &Mutex<Syncs>, stop: &AtomicBool, li
         late.push(begin.elapsed().saturating_sub(NAP));
         let ends = stop.load(Ordering::Relaxed);
         let to = recorder.now();
-        if ends || to - from >= STRETCH {
+        if ends || to - from >= SlowTime::INTERVAL {
             let next = waits.next();
             let earlier = std::mem::replace(&mut waits, next);
             let value = json!({
@@ -102,9 +100,9 @@ fn measure_naps(recorder: &Recorder, syncs: &Mutex<Syncs>, stop: &AtomicBool, li
                 "fsync": summary(&syncs.lock().expect(NO_PANIC).take()),
                 "processors": waits.since(&earlier, to - from),
             });
-            if host::is_slow(&value, limit.as_nanos() as u64) {
-                recorder.slow.add(to - from);
-            }
+            recorder
+                .slow
+                .add(Duration::from_nanos(host::lost_time(&value, limit.as_nanos() as u64)));
             recorder.record(Line::nemesis("host-noise", value));
             from = to;
         }

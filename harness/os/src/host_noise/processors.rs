@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread::available_parallelism;
 use std::time::Duration;
 
+use rustix::param::clock_ticks_per_second;
+use rustix::thread::{CpuSet, sched_getaffinity};
 use serde_json::{Value, json};
 
 use crate::processes::kernel::descendants;
@@ -25,13 +27,15 @@ pub(super) struct Waits {
     /// A node can starve while the harness, which mostly sleeps, is scheduled at once.
     descendants: Threads,
     pids: BTreeSet<u32>,
+    /// The seconds for which the CPUs of this process have been idle, and their number.
+    idle: Option<(f64, f64)>,
 }
 
 impl Waits {
     /// Reads the times again. A kernel without scheduler statistics gives none.
     pub(super) fn next(&self) -> Self {
         let own = std::process::id();
-        let mut next = Self { harness: threads(own), ..Self::default() };
+        let mut next = Self { harness: threads(own), idle: idle_time(), ..Self::default() };
         // The kernel may omit a child while another one exits. It would then seem new next time.
         for pid in &self.pids | &descendants(own) {
             let threads = threads(pid);
@@ -60,12 +64,36 @@ impl Waits {
         let sum = |threads: &[Times], of: fn(&Times) -> f64| {
             threads.iter().fold(0.0, |sum, it| sum + of(it))
         };
+        // What is not idle includes the time that a hypervisor took.
+        let others = self.idle.zip(earlier.idle).map(|((idle, cpus), (before, _))| {
+            let idle = (idle - before) / interval.as_secs_f64().max(1e-9);
+            (cpus - idle - sum(&nodes, |it| it.ran)).max(sum(&harness, |it| it.ran))
+        });
         json!({
+            "others": others,
             "waited": sum(&harness, |it| it.waited) / cpus,
             "longest": harness.iter().chain(&nodes).map(|it| it.waited).fold(0.0, f64::max),
             "nodes": { "ran": sum(&nodes, |it| it.ran), "waited": sum(&nodes, |it| it.waited) },
         })
     }
+}
+
+fn idle_time() -> Option<(f64, f64)> {
+    let (stat, allowed) =
+        (std::fs::read_to_string("/proc/stat").ok()?, sched_getaffinity(None).ok()?);
+    let ticks = idle_ticks(&stat, |cpu| cpu < CpuSet::MAX_CPU && allowed.is_set(cpu));
+    let seconds = ticks.iter().sum::<u64>() as f64 / clock_ticks_per_second() as f64;
+    (!ticks.is_empty()).then_some((seconds, ticks.len() as f64))
+}
+
+/// Parses `/proc/stat`: the fourth and fifth number of a CPU are `idle` and `iowait`.
+fn idle_ticks(stat: &str, is_allowed: impl Fn(usize) -> bool) -> Vec<u64> {
+    let of_cpu = |line: &str| {
+        let (cpu, times) = line.strip_prefix("cpu")?.split_once(' ')?;
+        cpu.parse().ok().filter(|cpu| is_allowed(*cpu))?;
+        times.split(' ').skip(3).take(2).map(|ticks| ticks.parse::<u64>().ok()).sum()
+    };
+    stat.lines().filter_map(of_cpu).collect()
 }
 
 fn threads(pid: u32) -> Threads {
@@ -97,18 +125,30 @@ mod tests {
         let earlier = Waits {
             harness: threads(&[("1", 0.0, 1.0), ("2", 0.0, 9.0)]),
             descendants: threads(&[("7", 2.0, 5.0)]),
+            idle: Some((10.0, 2.0)),
             ..Waits::default()
         };
         // Thread 2 has ended, and threads 3 and 8 are new.
         let now = Waits {
             harness: threads(&[("1", 0.0, 1.25), ("3", 0.0, 0.25)]),
             descendants: threads(&[("7", 2.25, 5.75), ("8", 0.25, 0.5)]),
+            idle: Some((10.25, 2.0)),
             ..Waits::default()
         };
         let waited = 0.5 / available_parallelism().unwrap().get() as f64;
         let nodes = json!({ "ran": 0.5, "waited": 1.25 });
         let processors = now.since(&earlier, Duration::from_secs(1));
-        assert_eq!(processors, json!({ "waited": waited, "longest": 0.75, "nodes": nodes }));
+        assert_eq!(
+            processors,
+            json!({ "waited": waited, "longest": 0.75, "nodes": nodes, "others": 1.25 })
+        );
+    }
+
+    #[test]
+    fn only_the_cpus_of_this_process_count() {
+        let stat = "cpu  9 9 9 9 9 9\ncpu0 1 2 3 40 5 6\ncpu1 1 2 3 70 8 6\nctxt 5\n";
+        assert_eq!(idle_ticks(stat, |cpu| cpu == 1), [78]);
+        assert!(idle_time().is_some());
     }
 
     #[test]

@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, ensure};
-use checker::verdict::Judgement;
+use checker::judge::RunVerdict;
 use faultline_base::bounded_file::read_text;
 use faultline_base::output_file;
 use faultline_base::run_directory::RunInfo;
@@ -138,9 +138,9 @@ impl Bundle {
         &mut self,
         run: &Path,
         info: &RunInfo,
-        judgement: &Judgement,
+        judgement: &RunVerdict,
         command: &str,
-    ) -> anyhow::Result<(RunInfo, Judgement)> {
+    ) -> anyhow::Result<(RunInfo, RunVerdict)> {
         let hosts = read_text(&run.join("hosts"), HOSTS_MIB_MAX).unwrap_or_default();
         self.folder.redactor.know_folder(run, RECORDING);
         self.folder.redactor.know_nodes(&hosts);
@@ -178,7 +178,7 @@ impl Bundle {
         &mut self,
         about: &About,
         repetition: &Repetition,
-        (info, judgement): &(RunInfo, Judgement),
+        (info, judgement): &(RunInfo, RunVerdict),
     ) -> anyhow::Result<()> {
         let programs = repetition.programs.iter();
         let programs =

@@ -14,14 +14,17 @@ use faultline_base::sanitize::{line, markdown, markdown_code};
 use faultline_search::campaign::{Assertions, Gap, Known, Record, Results, RunOutcome, Summary};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
+use super::junit::rerun;
 use super::terminal::{painted_rows, table};
 use super::{code_word, html};
 
 /// Returns a trial in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
 pub fn record_line(record: &Record, screen: &Screen) -> String {
-    let (word, title) = (code_word(record.outcome.into()), record.plan.title());
+    let word = if record.is_flaky() { "FLAKY" } else { code_word(record.outcome.into()) };
+    let title = record.plan.title();
     let mut text = format!("{word}  {title}, seed {}", record.plan.seed);
-    let found = record.violations.iter().chain(&record.reason);
+    let first = record.earlier.first().filter(|_| record.is_flaky()).map(|it| &it.reason);
+    let found = record.violations.iter().chain(&record.reason).chain(first);
     let found = found.map(String::as_str).collect::<Vec<_>>().join("; ");
     if !found.is_empty() {
         text += &format!(": {found}");
@@ -105,7 +108,7 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
     let mut suites: BTreeMap<String, TestSuite> = BTreeMap::new();
     for record in results.trials() {
         let name = line(&record.plan.title());
-        let mut case = TestCase::new(format!("seed {}", record.plan.seed), status(record, known));
+        let mut case = test_case(record, known, summary.denies_warnings);
         case.set_classname(name.as_str());
         case.set_time(Duration::from_millis(record.took_ms));
         suites.entry(name.clone()).or_insert_with(|| TestSuite::new(name)).add_test_case(case);
@@ -121,6 +124,22 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
     let mut report = Report::new("faultline campaign");
     report.add_test_suites(suites.into_values());
     Ok(report.to_string()?)
+}
+
+fn test_case(record: &Record, known: &Known, denies_warnings: bool) -> TestCase {
+    let mut case = TestCase::new(format!("seed {}", record.plan.seed), status(record, known));
+    let warnings: Vec<_> =
+        record.warnings.iter().map(|it| format!("warning: {}", line(it))).collect();
+    if !warnings.is_empty() {
+        case.set_system_err(warnings.join("\n"));
+        if denies_warnings && matches!(case.status, TestCaseStatus::Success { .. }) {
+            case.status = TestCaseStatus::non_success(NonSuccessKind::Error);
+            case.status.set_message(warnings.join("; "));
+        }
+    }
+    let earlier = record.earlier.iter();
+    case.status.add_reruns(earlier.map(|it| rerun(&it.reason, Duration::from_millis(it.took_ms))));
+    case
 }
 
 fn status(record: &Record, known: &Known) -> TestCaseStatus {

@@ -1,5 +1,5 @@
 //! What GitHub Actions shows without being told: an annotation at the workload of each run that did
-//! not pass, and a summary below the job.
+//! not pass or has a warning, and a summary below the job.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -46,6 +46,11 @@ impl GitHub {
     pub fn show(&self, invocation: &Invocation) -> io::Result<()> {
         let annotations = invocation.runs.iter().filter_map(|run| self.annotation(run));
         annotations.take(ANNOTATIONS_MAX).for_each(|command| write_workflow_command(&command));
+        let warnings = invocation
+            .runs
+            .iter()
+            .flat_map(|run| run.notes().map(move |note| self.command("warning", run, &note)));
+        warnings.take(ANNOTATIONS_MAX).for_each(|command| write_workflow_command(&command));
         let Some(summary) = &self.summary else { return Ok(()) };
         let mut summary = File::options().append(true).create(true).open(summary)?;
         let written = usize::try_from(summary.metadata()?.len()).unwrap_or(usize::MAX);
@@ -55,19 +60,27 @@ impl GitHub {
         summary.write_all(text.as_bytes())
     }
 
+    /// Annotates the job with the warnings of a campaign or a search, if this runs in one.
+    pub fn warn(warnings: impl Iterator<Item = String>) {
+        for warning in warnings.take(ANNOTATIONS_MAX).filter(|_| Self::detect().is_some()) {
+            write_workflow_command(&format!("::warning::{}", workflow_message(&line(&warning))));
+        }
+    }
+
     /// Returns the command that puts the result of a run at its workload. None if it passed.
     fn annotation(&self, run: &RunRecord) -> Option<String> {
-        if run.exit_code() == ExitCode::Valid {
-            return None;
-        }
+        (run.exit_code() != ExitCode::Valid).then(|| self.command("error", run, &run.reason()))
+    }
+
+    fn command(&self, level: &str, run: &RunRecord, text: &str) -> String {
         let file = std::fs::canonicalize(&run.file).unwrap_or_else(|_| run.file.clone());
         let file = file.strip_prefix(&self.workspace).unwrap_or(&run.file);
         let file = workflow_property(&line(&file.display()));
         let title = format!("{}: {}, seed {}", run.word(), run.workload, run.seed);
         let title = workflow_property(&line(&title));
-        let message = format!("{}\nagain with: {}", line(&run.reason()), line(&run.command));
+        let message = format!("{}\nagain with: {}", line(&text), line(&run.command));
         let (at, message) = (line_of(run), workflow_message(&message));
-        Some(format!("::error file={file},line={at},title={title}::{message}"))
+        format!("::{level} file={file},line={at},title={title}::{message}")
     }
 }
 

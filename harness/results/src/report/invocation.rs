@@ -74,6 +74,11 @@ impl Invocation {
             count(ExitCode::Undecided),
             count(ExitCode::RunFailed)
         );
+        let flaky = self.runs.iter().filter(|run| run.is_flaky()).count();
+        let warned = self.runs.iter().filter(|run| !run.warnings().is_empty()).count();
+        for (count, what) in [(flaky, "flaky"), (warned, "with warnings")] {
+            text.extend((count > 0).then(|| format!("\n  {count} {what}")));
+        }
         let mut violated = BTreeMap::new();
         for check in self.runs.iter().flat_map(RunRecord::violated) {
             *violated.entry(check).or_insert(0) += 1;

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use checker::judge::RunVerdict;
 use checker::properties::{run_complete, skipped_checks};
-use checker::verdict::{CheckReport, Judgement, Verdict};
+use checker::verdict::{CheckReport, Verdict};
 use faultline_base::sanitize;
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestRerun, TestSuite};
 
 use super::run_record::{Outcome, RunRecord};
-use super::{NO_FAULTS, cause, had_no_faults, not_started, skipped};
+use super::{NO_FAULTS, cause, decisive, had_no_faults, not_started, skipped};
 
 /// A recording as a suite of tests.
 struct Recording<'a> {
@@ -21,7 +22,7 @@ struct Recording<'a> {
     command: String,
     took: Duration,
     /// The judgement, or why there is none.
-    outcome: Result<&'a Judgement, &'a str>,
+    outcome: Result<&'a RunVerdict, &'a str>,
 }
 
 /// Returns JUnit with a suite for each run. `left` runs have not started.
@@ -56,7 +57,7 @@ pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
 }
 
 /// Returns JUnit for the judgement of a history file.
-pub(super) fn of_history(path: &Path, judgement: &Judgement) -> anyhow::Result<String> {
+pub(super) fn of_history(path: &Path, judgement: &RunVerdict) -> anyhow::Result<String> {
     let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let path = path.to_string_lossy();
     let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.clone());
@@ -66,6 +67,14 @@ pub(super) fn of_history(path: &Path, judgement: &Judgement) -> anyhow::Result<S
     let mut report = Report::new("faultline");
     report.add_test_suite(recording.suite());
     text(&report)
+}
+
+/// Describes an earlier attempt. It becomes a `flakyError` of a test that passed, and a `rerunError`
+/// of any other.
+pub(super) fn rerun(reason: &str, took: Duration) -> TestRerun {
+    let mut rerun = TestRerun::new(NonSuccessKind::Error);
+    rerun.set_type("unknown").set_message(sanitize::line(&reason)).set_time(took);
+    rerun
 }
 
 /// Formats a report. The schema of Jenkins allows no count of skipped tests at the top.
@@ -84,6 +93,7 @@ impl Recording<'_> {
         suite.add_property(("command", sanitize::line(&self.command).as_str()));
         match self.outcome {
             Ok(judgement) => {
+                self.add_warnings(&mut suite, judgement);
                 suite.add_property(("verdict", cause(judgement).as_str()));
                 if had_no_faults(judgement) {
                     suite.add_property(("faults", NO_FAULTS));
@@ -105,17 +115,43 @@ impl Recording<'_> {
     }
 
     fn case(&self, check: &CheckReport) -> TestCase {
-        let status = match check.verdict {
+        let mut status = match check.verdict {
             Verdict::Valid => TestCaseStatus::success(),
             Verdict::Invalid => self.non_success(NonSuccessKind::Failure, check),
             Verdict::Unknown => self.non_success(NonSuccessKind::Error, check),
         };
+        let earlier = self.run.iter().flat_map(|run| &run.earlier);
+        let unknown_here = earlier.filter(|attempt| self.case_of(attempt) == check.name);
+        status.add_reruns(unknown_here.map(|attempt| rerun(&attempt.reason(), attempt.took)));
         let mut case = TestCase::new(check.name.as_str(), status);
         case.set_classname(sanitize::line(&self.name));
         // CI adds the times of all cases up, and only the run as a whole has one.
         let is_whole = check.name == run_complete::NAME;
         case.set_time(if is_whole { self.took } else { Duration::ZERO });
         case
+    }
+
+    /// Returns the test that an earlier attempt makes flaky: the check that was unknown, if this
+    /// attempt has it too.
+    fn case_of<'a>(&self, attempt: &'a RunRecord) -> &'a str {
+        let is_here = |name: &&str| {
+            self.outcome.is_ok_and(|it| it.checks.iter().any(|check| check.name == *name))
+        };
+        let name = attempt.judgement().and_then(decisive).map(|check| check.name.as_str());
+        name.filter(is_here).unwrap_or(run_complete::NAME)
+    }
+
+    /// JUnit has no warnings, so they are properties and output, and a test if they are denied.
+    fn add_warnings(&self, suite: &mut TestSuite, verdict: &RunVerdict) {
+        let lines: Vec<_> = verdict.warnings.iter().map(|it| sanitize::line(&it)).collect();
+        suite.add_properties(lines.iter().map(|line| ("warning", line.as_str())));
+        if !lines.is_empty() {
+            suite.set_system_err(format!("warning: {}", lines.join("\nwarning: ")));
+        }
+        if self.run.is_some_and(|run| run.denies_warnings) {
+            let result = if lines.is_empty() { Verdict::Valid } else { Verdict::Unknown };
+            suite.add_test_case(self.case(&CheckReport::new("warnings", result, lines.join("; "))));
+        }
     }
 
     fn skipped_case(&self, check: &CheckReport) -> TestCase {

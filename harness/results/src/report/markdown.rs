@@ -3,12 +3,13 @@
 
 use std::fmt::Write;
 
-use checker::verdict::{Judgement, Verdict};
+use checker::judge::RunVerdict;
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{markdown, markdown_code};
 
 use super::run_record::{Outcome, RunRecord};
-use super::{NO_FAULTS, cause, had_no_faults, not_started, reason, skipped, span, word};
+use super::{NO_FAULTS, cause, had_no_faults, not_started, reason, remarks, skipped, span, word};
 
 /// How many runs that did not pass are described in full.
 const RUNS_IN_FULL_MAX: usize = 10;
@@ -21,7 +22,7 @@ pub(super) fn overview(runs: &[RunRecord], left: u64) -> String {
 /// Returns the summary in at most so many bytes. Half of them are for the table.
 pub(super) fn overview_within(runs: &[RunRecord], left: u64, bytes: usize) -> String {
     let mut text = shortened(table(runs, left), bytes / 2);
-    let failed = runs.iter().filter(|run| run.word() != word(Verdict::Valid));
+    let failed = runs.iter().filter(|run| run.exit_code() != ExitCode::Valid);
     for run in failed.take(RUNS_IN_FULL_MAX) {
         text += &shortened(format!("\n{}", in_full(run)), bytes / 2 / RUNS_IN_FULL_MAX);
     }
@@ -46,7 +47,8 @@ const LEFT_OUT_BYTES: usize = 100;
 fn table(runs: &[RunRecord], left: u64) -> String {
     let mut text = "| result | workload | seed | reason |\n|---|---|---|---|\n".to_string();
     for run in runs {
-        let (workload, reason) = (markdown(&run.workload), markdown(&run.reason()));
+        let notes: String = run.notes().map(|note| format!("; {}", markdown(&note))).collect();
+        let (workload, reason) = (markdown(&run.workload), markdown(&run.reason()) + &notes);
         let _ = writeln!(text, "| {} | {workload} | {} | {reason} |", run.word(), run.seed);
     }
     if left > 0 {
@@ -67,10 +69,13 @@ fn in_full(run: &RunRecord) -> String {
 }
 
 /// Returns the content of `summary.md`.
-pub(super) fn summary(info: &RunInfo, judgement: &Judgement) -> String {
+pub(super) fn summary(info: &RunInfo, judgement: &RunVerdict) -> String {
     let mut text = format!("## {}: {}\n\n", word(judgement.verdict), markdown(&info.workload));
     if judgement.verdict != Verdict::Valid {
         let _ = writeln!(text, "{}\n", markdown(&reason(judgement)));
+    }
+    for (label, remark) in remarks(judgement) {
+        let _ = writeln!(text, "**{label}:** {}\n", markdown(&remark));
     }
     if let Some(bug) = &info.planted {
         let _ = writeln!(text, "Planted bug: {}\n", markdown_code(bug));

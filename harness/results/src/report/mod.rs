@@ -21,9 +21,10 @@ use std::time::Duration;
 use anyhow::Context;
 use checker::history::{History, ReadOptions};
 use checker::input::{InputLimits, located};
+use checker::judge::{RunVerdict, Unknown};
 use checker::mutation;
 use checker::properties::{
-    self, availability, convergence, faults_effective, host, nodes_alive, operations, recovery,
+    self, availability, convergence, faults_effective, nodes_alive, operations, recovery,
     run_complete,
 };
 use checker::verdict::{CheckReport, ExitCode, Judgement, Verdict};
@@ -42,7 +43,7 @@ pub use search::{search_line, search_summary, write_search};
 pub use terminal::{table, terminal};
 
 /// Writes `report.html` and `summary.md` into a run directory.
-pub fn write(directory: &Path, info: &RunInfo, judgement: &Judgement) -> anyhow::Result<()> {
+pub fn write(directory: &Path, info: &RunInfo, judgement: &RunVerdict) -> anyhow::Result<()> {
     let (info, judgement) = (&sanitize::texts(info), &sanitize::texts(judgement));
     let page = html::page(directory, Some(info), "", judgement, &ReadOptions::default())?;
     for (name, text) in [("report.html", page), ("summary.md", markdown::summary(info, judgement))]
@@ -63,7 +64,7 @@ pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
 }
 
 /// Writes JUnit for one recording, a run directory or a bare history.
-pub fn write_junit(recording: &Path, judgement: &Judgement, file: &Path) -> anyhow::Result<()> {
+pub fn write_junit(recording: &Path, judgement: &RunVerdict, file: &Path) -> anyhow::Result<()> {
     let text = match recording.is_dir() {
         true => junit::junit(&[recorded(recording, judgement)?], 0)?,
         false => junit::of_history(recording, judgement)?,
@@ -73,7 +74,7 @@ pub fn write_junit(recording: &Path, judgement: &Judgement, file: &Path) -> anyh
 }
 
 /// Returns the run of a directory. Its time is that of the recording.
-fn recorded(directory: &Path, judgement: &Judgement) -> anyhow::Result<RunRecord> {
+fn recorded(directory: &Path, judgement: &RunVerdict) -> anyhow::Result<RunRecord> {
     let info = RunInfo::read(directory)?;
     let history = History::read(&directory.join("history.jsonl"))?;
     let took = history.nemesis().last().map_or(0, |event| event.time);
@@ -84,6 +85,8 @@ fn recorded(directory: &Path, judgement: &Judgement) -> anyhow::Result<RunRecord
         command: info.command.clone(),
         started: info.started.clone(),
         took: Duration::from_nanos(took),
+        earlier: Vec::new(),
+        denies_warnings: false,
         outcome: Outcome::Judged {
             directory: directory.to_path_buf(),
             info: Box::new(info),
@@ -96,7 +99,7 @@ fn recorded(directory: &Path, judgement: &Judgement) -> anyhow::Result<RunRecord
 /// names.
 pub fn write_page(
     recording: &Path,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     options: &ReadOptions,
     file: &Path,
 ) -> anyhow::Result<()> {
@@ -138,7 +141,7 @@ pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyho
         let run: &OldRun = run;
         let judgement = read_judgement(&run.path)?;
         let judgement = judgement.with_context(|| format!("{} has no verdict yet", run.name()))?;
-        Ok((run, sanitize::texts(&judgement)))
+        Ok((run, sanitize::texts(&judgement.judgement)))
     };
     let [first, second] = runs;
     html::comparison_page([judged(first)?, judged(second)?], limits)
@@ -171,25 +174,26 @@ fn not_started(left: u64) -> String {
     }
 }
 
-/// Returns the check that decided the verdict: the first one with the same verdict as the whole. An
-/// interrupted run or a slow host comes before other undecided checks, because it explains them.
+/// Returns the check that decided the verdict: the first violated one, or the most specific reason
+/// for an unknown.
 fn decisive(judgement: &Judgement) -> Option<&CheckReport> {
-    let worst = judgement.verdict;
-    let mut as_bad = judgement.checks.iter().filter(|check| check.verdict == worst);
-    match worst {
-        Verdict::Valid => None,
-        Verdict::Invalid => as_bad.next(),
-        Verdict::Unknown => {
-            let named = |name: &str| as_bad.clone().find(|check| check.name == name);
-            let host = named(host::NAME).filter(|_| is_late_on_slow_host(judgement));
-            named(run_complete::NAME).or(host).or_else(|| as_bad.next())
-        }
-    }
+    let violated = judgement.checks.iter().find(|check| check.verdict == Verdict::Invalid);
+    violated.or_else(|| Some(Unknown::of(judgement)?.check))
 }
 
-/// Whether a check would be violated if the time counted in which the host was slow.
-fn is_late_on_slow_host(judgement: &Judgement) -> bool {
-    judgement.checks.iter().any(|check| check.figures.contains_key(host::EXCUSED))
+/// Says what to do about a run whose verdict is unknown.
+fn next_step(judgement: &Judgement) -> Option<&'static str> {
+    Unknown::of(judgement).filter(|_| is_run(judgement)).map(|unknown| unknown.next_step())
+}
+
+/// Returns what every report shows beside the verdict, each with a label.
+fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)> {
+    let next = next_step(verdict).map(|step| ("next", step.to_string()));
+    next.into_iter().chain(verdict.warnings.iter().map(|it| ("warning", it.to_string())))
+}
+
+fn is_run(judgement: &Judgement) -> bool {
+    judgement.checks.iter().any(|check| check.name == faults_effective::NAME)
 }
 
 /// Names the checks that could not judge the run, if there are any.
@@ -204,8 +208,7 @@ const NO_FAULTS: &str = "no faults were injected";
 
 /// Whether a run had no faults. Of a history that stands alone, nobody knows that.
 fn had_no_faults(judgement: &Judgement) -> bool {
-    let is_run = judgement.checks.iter().any(|check| check.name == faults_effective::NAME);
-    is_run && judgement.faults.is_empty()
+    is_run(judgement) && judgement.faults.is_empty()
 }
 
 /// Summarises the reason for the verdict in a line.
@@ -254,15 +257,13 @@ fn culprit(judgement: &Judgement) -> &'static str {
                 false => "fail",
             }
         }
-        // A faster host would not help a suite that did no work.
-        Verdict::Unknown if has(host::NAME) && has(properties::commands::NAME) => {
-            "unknown: the host was too slow, and the check `commands` is unknown too"
-        }
-        Verdict::Unknown if has(host::NAME) => match is_late_on_slow_host(judgement) {
-            true => "unknown: the host was too slow to check timing",
-            false => "unknown: the host was too slow",
+        Verdict::Unknown => match Unknown::of(judgement).filter(Unknown::is_due_to_host) {
+            Some(it) if it.check.figures.contains_key(properties::host::EXCUSED) => {
+                "unknown: the host was too slow to check timing"
+            }
+            Some(_) => "unknown: the host was too slow",
+            None => "unknown",
         },
-        Verdict::Unknown => "unknown",
     }
 }
 
@@ -324,7 +325,7 @@ mod tests {
     }
 
     /// A judgement with this verdict, by a check that is called `linearizable`.
-    pub(super) fn judgement(verdict: Verdict) -> Judgement {
+    pub(super) fn judgement(verdict: Verdict) -> RunVerdict {
         let mut linearizable = check("linearizable", verdict, "8 keys, 2 <b> & \"more\"");
         if verdict == Verdict::Invalid {
             linearizable.violations.push(Violation {
@@ -368,6 +369,7 @@ mod tests {
                 operations: BTreeMap::from([("read".to_string(), 2)]),
             }],
         }
+        .into()
     }
 
     #[test]
@@ -425,7 +427,7 @@ mod tests {
         let idle = judgement.clone();
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("history.jsonl"), "").unwrap();
-        let reports = |judgement: &Judgement| {
+        let reports = |judgement: &RunVerdict| {
             let limits = InputLimits::default();
             let page = html::page(dir.path(), Some(&info), "", judgement, &limits.into()).unwrap();
             let shown = terminal(Some(&info), None, judgement, &screen);
@@ -453,7 +455,6 @@ mod tests {
         assert_eq!(died, "fail: the system was unavailable (a node exited or did not restart)");
         let slow = told(Verdict::Unknown, &["operations", "host"]);
         assert_eq!(slow, "unknown: the host was too slow");
-        assert!(told(Verdict::Unknown, &["commands", "host"]).contains("`commands` is unknown"));
         assert_eq!(told(Verdict::Unknown, &["operations"]), "unknown");
         assert_eq!(told(Verdict::Invalid, &["progress"]), "fail: the system was unavailable");
     }

@@ -3,6 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use checker::judge::{RunVerdict, Unknown};
+use checker::properties::warnings::Warning;
 use checker::verdict::{ExitCode, Judgement, Verdict};
 use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
@@ -10,7 +12,7 @@ use faultline_base::sanitize;
 use serde_json::{Value, json};
 
 use super::terminal::painted_rows;
-use super::{NO_FAULTS, cause, had_no_faults, qualified_pass, reason, word};
+use super::{NO_FAULTS, cause, code_word, had_no_faults, next_step, qualified_pass, reason, word};
 
 /// One run of a command.
 #[derive(Debug)]
@@ -27,6 +29,10 @@ pub struct RunRecord {
     /// How long the run and its judgement took.
     pub took: Duration,
     pub outcome: Outcome,
+    /// The attempts before this one, which lacked evidence (`--retries`).
+    pub earlier: Vec<Self>,
+    /// Whether a warning changes the exit code (`--deny-warnings`).
+    pub denies_warnings: bool,
 }
 
 /// How a run ended.
@@ -37,7 +43,7 @@ pub enum Outcome {
         /// The run directory.
         directory: PathBuf,
         info: Box<RunInfo>,
-        judgement: Judgement,
+        judgement: RunVerdict,
     },
     /// The run itself failed, for this reason.
     Failed(String),
@@ -49,24 +55,55 @@ impl RunRecord {
         Some(judgement)
     }
 
+    pub fn warnings(&self) -> &[Warning] {
+        let Outcome::Judged { judgement, .. } = &self.outcome else { return &[] };
+        &judgement.warnings
+    }
+
+    /// Whether another attempt may take its place.
+    pub fn only_lacks_evidence(&self) -> bool {
+        self.judgement().and_then(Unknown::of).is_some_and(|it| it.only_lacks_evidence())
+    }
+
+    /// Whether it passed, but not at the first attempt.
+    pub fn is_flaky(&self) -> bool {
+        !self.earlier.is_empty() && self.exit_code() == ExitCode::Valid
+    }
+
+    /// Whether only its warnings keep it from passing.
+    pub fn is_denied(&self) -> bool {
+        let has_passed = self.judgement().is_some_and(|it| it.verdict == Verdict::Valid);
+        has_passed && self.denies_warnings && !self.warnings().is_empty()
+    }
+
+    /// Describes its earlier attempts and its warnings.
+    pub(super) fn notes(&self) -> impl Iterator<Item = String> {
+        let attempts = self.earlier.iter().zip(1..);
+        let attempts =
+            attempts.map(|(run, number)| format!("attempt {number} was unknown: {}", run.reason()));
+        attempts.chain(self.warnings().iter().map(|warning| format!("warning: {warning}")))
+    }
+
     pub fn exit_code(&self) -> ExitCode {
         match &self.outcome {
+            _ if self.is_denied() => ExitCode::Undecided,
             Outcome::Judged { judgement, .. } => judgement.verdict.into(),
             Outcome::Failed(_) => ExitCode::RunFailed,
         }
     }
 
-    /// Returns the word for the result: PASS, FAIL, UNKNOWN, or ERROR if the run itself failed.
+    /// Returns the word for the result: PASS, FLAKY, FAIL, UNKNOWN, or ERROR if the run failed.
     pub(super) fn word(&self) -> &'static str {
-        match &self.outcome {
-            Outcome::Judged { judgement, .. } => word(judgement.verdict),
-            Outcome::Failed(_) => "ERROR",
-        }
+        if self.is_flaky() { "FLAKY" } else { code_word(self.exit_code()) }
     }
 
     /// Summarises the reason for the result in a line.
     pub fn reason(&self) -> String {
         match &self.outcome {
+            _ if self.is_denied() => {
+                "the checks hold, but --deny-warnings allows no warning".into()
+            }
+            _ if self.is_flaky() => format!("passed at attempt {}", self.earlier.len() + 1),
             Outcome::Judged { judgement, .. } => reason(judgement),
             Outcome::Failed(reason) => reason.clone(),
         }
@@ -83,6 +120,10 @@ impl RunRecord {
     pub fn line(&self, screen: &Screen) -> String {
         let run = format!("{}, seed {}", self.workload, self.seed);
         match &self.outcome {
+            _ if self.is_flaky() || self.is_denied() => painted_rows(
+                &sanitize::line(&format!("{}  {run}: {}", self.word(), self.reason())),
+                screen,
+            ),
             Outcome::Judged { judgement, .. } => result_line(judgement, &run, screen),
             Outcome::Failed(reason) => painted_rows(&format!("ERROR  {run}: {reason}"), screen),
         }
@@ -104,8 +145,15 @@ impl RunRecord {
                 record["directory"] = json!(directory);
                 record["cause"] = cause(judgement).into();
                 record["judgement"] = json!(judgement);
+                if let Some(step) = next_step(judgement) {
+                    (record["reason"], record["next"]) = (reason(judgement).into(), step.into());
+                }
             }
             Outcome::Failed(reason) => record["error"] = reason.clone().into(),
+        }
+        if !self.earlier.is_empty() {
+            record["flaky"] = self.is_flaky().into();
+            record["earlier"] = self.earlier.iter().map(Self::json).collect();
         }
         record
     }
@@ -149,6 +197,8 @@ pub(super) mod tests {
             started: info.started,
             took: Duration::from_millis(12_500),
             outcome,
+            earlier: Vec::new(),
+            denies_warnings: false,
         }
     }
 

@@ -107,6 +107,8 @@ pub(super) fn lists(summary: &Summary, figures: bool) -> Vec<Section<'_>> {
     if !summary.coverage.is_empty() {
         sections.push(list("To search more", summary.gaps.iter().cloned().map(plain).collect()));
     }
+    sections
+        .push(list("Warnings", summary.warnings.iter().map(|it| plain(it.to_string())).collect()));
     sections.retain(|section| !section.items.is_empty());
     sections
 }

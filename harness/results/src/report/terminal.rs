@@ -3,6 +3,7 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use checker::judge::RunVerdict;
 use checker::verdict::{Judgement, Violation};
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
 use faultline_base::console::Screen;
@@ -10,7 +11,8 @@ use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 
 use super::{
-    NO_FAULTS, blind_checks, cause, finding, had_no_faults, reason, seconds, skipped, span, word,
+    NO_FAULTS, blind_checks, cause, finding, had_no_faults, reason, remarks, seconds, skipped,
+    span, word,
 };
 
 /// How many violations of one check are shown in full.
@@ -23,7 +25,7 @@ const REASONS_MAX: usize = 5;
 pub fn terminal(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     screen: &Screen,
 ) -> String {
     let (info, judgement) = (info.map(sanitize::texts), &sanitize::texts(judgement));
@@ -78,8 +80,8 @@ pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
 }
 
 /// The words for results, each with its colour.
-const WORDS: [(&str, &str); 4] =
-    [("PASS", "1;32"), ("FAIL", "1;31"), ("UNKNOWN", "1;33"), ("ERROR", "1;31")];
+const WORDS: [(&str, &str); 5] =
+    [("PASS", "1;32"), ("FAIL", "1;31"), ("UNKNOWN", "1;33"), ("FLAKY", "1;33"), ("ERROR", "1;31")];
 
 fn faults(judgement: &Judgement, screen: &Screen) -> String {
     let mut table = table(&["id", "fault", "active", "effect"], screen);
@@ -161,11 +163,14 @@ fn violation_text(violation: &Violation, screen: &Screen) -> String {
 fn closing(
     info: Option<&RunInfo>,
     directory: Option<&Path>,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     screen: &Screen,
 ) -> String {
     let verdict = format!("{}  {}", word(judgement.verdict), reason(judgement));
     let mut text = format!("\n{}\n", painted_rows(&verdict, screen));
+    for (label, remark) in remarks(judgement) {
+        let _ = writeln!(text, "{label:13}{remark}");
+    }
     if let Some(info) = info {
         if let Some(bug) = &info.planted {
             let _ = writeln!(text, "planted bug  {bug}");

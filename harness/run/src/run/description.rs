@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use checker::judge::{Expectations, JudgePlan, RUN_FORMAT, RuleExpectation};
 use checker::properties;
+use checker::properties::demands::{Demands, ProgressOf};
 use checker::properties::progress::ProgressLimit;
 use checker::properties::skipped_checks::Skipped;
 use faultline_base::run_directory::RunInfo;
@@ -155,6 +156,17 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
     }
 }
 
+/// Returns what the checker needs of a workload beyond its plan.
+pub(super) fn demands(workload: &Workload) -> Demands {
+    let progress = match workload.expect.progress {
+        Progress::Off => ProgressOf::Off,
+        Progress::On { of_writes: true, .. } => ProgressOf::Writes,
+        Progress::On { .. } => ProgressOf::Operations,
+    };
+    let reads = workload.workload.custom.iter().flat_map(|object| object.reads());
+    Demands { rate: workload.clients.rate, progress, reads: reads.map(String::from).collect() }
+}
+
 fn skipped(workload: &Workload) -> Skipped {
     let mut skipped = Skipped::default();
     [skipped.checks, skipped.optional_checks] =
@@ -200,7 +212,7 @@ fn rule_expectations(workload: &Workload) -> Vec<RuleExpectation> {
 /// election timeouts, and at least 5 s. Without a limit of the workload, a system whose election
 /// timeout nobody knows has none.
 fn progress_limit(workload: &Workload, options: &Options) -> Option<ProgressLimit> {
-    let Progress::On { within, premise } = workload.expect.progress else { return None };
+    let Progress::On { within, premise, .. } = workload.expect.progress else { return None };
     let default = || (20 * election_timeout(workload)).max(Duration::from_secs(5));
     let within = within.or_else(|| knows_election_timeout(workload, options).then(default))?;
     Some(ProgressLimit { within_ns: nanoseconds(within), premise })

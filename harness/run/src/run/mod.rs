@@ -17,10 +17,10 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use checker::judge::{JudgeOptions, Judged, Limits};
+use checker::judge::{JudgeOptions, Limits, RunVerdict};
 use checker::nemesis::{FaultLine, Note};
 use checker::online::Judge;
-use checker::verdict::{Judgement, Verdict};
+use checker::verdict::Verdict;
 use faultline_base::console::err;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::{RunDirectory, RunInfo, write_json};
@@ -98,7 +98,7 @@ pub struct Options {
 
 impl Options {
     /// Whether a run with this judgement gets a report page.
-    pub fn reports(&self, judgement: &Judgement) -> bool {
+    pub fn reports(&self, judgement: &RunVerdict) -> bool {
         self.reports_passes || judgement.verdict != Verdict::Valid
     }
 }
@@ -107,7 +107,7 @@ impl Options {
 pub struct Finished {
     pub directory: RunDirectory,
     pub info: RunInfo,
-    pub judgement: Judgement,
+    pub judgement: RunVerdict,
 }
 
 /// Runs a workload and judges the recording. Returns an error if the run itself failed (exit 4).
@@ -210,10 +210,11 @@ pub fn judge_run(
     directory: &Path,
     info: &mut RunInfo,
     question: &JudgeOptions,
-) -> anyhow::Result<Judgement> {
-    let Judged { judgement, coverage, .. } =
-        with_status("checking…", || objects::judge(directory, question))?;
-    info.coverage = coverage;
+) -> anyhow::Result<RunVerdict> {
+    let analysis =
+        with_status("checking…", || objects::analyze(directory, &question.clone().into()))?;
+    let judgement = RunVerdict::of(&analysis);
+    info.coverage = analysis.judged.coverage;
     let is_judged = |name: &String| judgement.checks.iter().any(|check| check.name == *name);
     info.blind_checks.retain(|name| !is_judged(name));
     write_json(&directory.join("run.json"), info)?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
+use checker::properties::demands::Demands;
 use faultline_base::recorder::{Line, STALLED};
 use faultline_net::LinkName;
 use faultline_spec::plan::{CLIENTS, Schedule};
@@ -15,7 +16,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::description::required_successes;
+use super::description::{demands, required_successes};
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
 use super::{
@@ -84,6 +85,7 @@ impl TestBed {
         schedule: Schedule,
         interrupt: &CancellationToken,
     ) -> Driving {
+        self.recorder.record(Line::nemesis(Demands::F, json!(demands(workload))));
         let stop = CancellationToken::new();
         let clients = AbortOnDropHandle::new(if let Some(suite) = &self.suite {
             phase(&self.recorder, "drive");

@@ -132,7 +132,7 @@ mod tests {
                 operations: Default::default(),
                 failures: vec![],
             };
-            RunResult { directory: PathBuf::new(), judgement }
+            RunResult { directory: PathBuf::new(), judgement: judgement.into() }
         });
         let (took, folder) = (Duration::from_secs(10), PathBuf::new());
         Run {
@@ -143,7 +143,7 @@ mod tests {
             result,
             error: None,
             was_interrupted: false,
-            discarded: Default::default(),
+            earlier: Default::default(),
         }
     }
 

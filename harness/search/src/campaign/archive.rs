@@ -44,13 +44,16 @@ impl Archive {
         self.append(&Line::Plan(plan))
     }
 
-    /// Records a run. Its directory is kept if it did not pass and there is room.
+    /// Records a run. Its directory is kept if an attempt did not pass and there is room.
     pub(super) fn add_run(&mut self, run: &Run) -> anyhow::Result<Record> {
         let mut record = Record::new(run);
         let kept = self.state.kept.iter().filter_map(|id| self.state.trials.get(id));
-        let keeps = record.outcome != RunOutcome::Valid
+        let keeps = (record.outcome != RunOutcome::Valid || record.is_flaky())
             && self.state.kept.len() < KEPT_MAX
-            && kept.filter(|it| it.cause() == record.cause()).count() < SAME_KEPT_MAX;
+            && kept
+                .filter(|it| (it.outcome, it.cause()) == (record.outcome, record.cause()))
+                .count()
+                < SAME_KEPT_MAX;
         record.recording.take_if(|_| !keeps);
         self.append(&Line::Trial(Box::new(record.clone())))?;
         if !keeps {

@@ -35,6 +35,8 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         assertions: BTreeMap::new(),
         reached: BTreeSet::new(),
         recording: None,
+        warnings: Vec::new(),
+        earlier: Vec::new(),
     }
 }
 

@@ -6,13 +6,14 @@ use std::path::{Path, PathBuf};
 use checker::History;
 use checker::fingerprint::first_fingerprint;
 use checker::mutation::{self, Noticed};
-use checker::properties::{availability, commands, host, latency, skipped_checks};
+use checker::properties::warnings::Warning;
+use checker::properties::{availability, commands, latency, skipped_checks};
 use checker::verdict::{CheckReport, ExitCode, Judgement, Verdict};
 use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::runner::{Run, RunPlan};
+use crate::runner::{Attempt, Run, RunPlan};
 
 /// The result of a run, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -61,18 +62,18 @@ pub struct Record {
     /// The run directory, if it was kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recording: Option<PathBuf>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Warning>,
+    /// The attempts before this one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<Attempt>,
 }
 
 impl Record {
     pub(super) fn new(run: &Run) -> Self {
-        let judgement = run.result.as_ref().map(|result| &result.judgement);
-        let undecided = judgement.filter(|judged| judged.verdict == Verdict::Unknown);
-        let reason = undecided.and_then(|judgement| {
-            let unknown = judgement.checks.iter().filter(|it| it.verdict == Verdict::Unknown);
-            // A slow host explains the others.
-            let check = unknown.min_by_key(|check| check.name != host::NAME)?;
-            Some(format!("{}: {}", check.name, check.detail))
-        });
+        let judgement = run.result.as_ref().map(|result| &*result.judgement);
+        let reason = run.unknown().map(|unknown| unknown.to_string());
+        let warnings = run.result.as_ref().map(|result| result.judgement.warnings.clone());
         let recording = run.result.as_ref().map(|result| result.directory.clone());
         let info = recording.as_deref().and_then(|directory| RunInfo::read(directory).ok());
         let faults = judgement.into_iter().flat_map(|judgement| &judgement.faults);
@@ -90,11 +91,18 @@ impl Record {
             reached: info.map(|info| info.coverage).unwrap_or_default(),
             assertions: judgement.map(commands::reached).unwrap_or_default(),
             recording,
+            warnings: warnings.unwrap_or_default(),
+            earlier: run.earlier.clone(),
         }
     }
 
+    /// Whether it passed, but not at the first attempt.
+    pub fn is_flaky(&self) -> bool {
+        self.outcome == RunOutcome::Valid && !self.earlier.is_empty()
+    }
+
     /// Returns what the run has in common with others of the same cause: the fingerprint of its
-    /// first violation, or the check that was undecided.
+    /// first violation, or the check that was unknown in this or the first attempt.
     pub fn cause(&self) -> &str {
         let check = |reason: &'_ String| reason.split(':').next().map(str::len).unwrap_or_default();
         match (self.violations.first(), &self.reason) {
@@ -103,7 +111,7 @@ impl Record {
                 &reason[..check(reason)]
             }
             (None, Some(reason)) => reason,
-            (None, None) => "",
+            (None, None) => self.earlier.first().map_or("", |it| &it.reason[..check(&it.reason)]),
         }
     }
 }

@@ -38,6 +38,13 @@ pub struct Summary {
     pub undecided: Vec<Group>,
     /// Runs that failed themselves, by the reason.
     pub errors: Vec<Group>,
+    /// Runs that passed at a later attempt, by the check that was unknown in the first.
+    pub flaky: Vec<Group>,
+    /// Runs with warnings, by their kind. The cause is the warning of the example.
+    pub warnings: Vec<Group>,
+    /// Whether a warning changes the exit code.
+    #[serde(skip)]
+    pub denies_warnings: bool,
     /// The situations that no trial reached.
     pub never: Vec<Gap>,
     #[serde(skip_serializing_if = "Assertions::is_empty")]
@@ -62,6 +69,9 @@ pub struct Counts {
     pub failed: u64,
     /// Planned trials without a result.
     pub missing: u64,
+    /// The attempts that were unknown and repeated. The other numbers count last attempts.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub repeated: u64,
 }
 
 /// Trials with the same cause.
@@ -93,6 +103,7 @@ impl Summary {
             undecided: with(RunOutcome::Undecided).count() as u64,
             failed: with(RunOutcome::Failed).count() as u64,
             missing: results.missing(part),
+            repeated: trials.iter().map(|record| record.earlier.len() as u64).sum(),
         };
         Self {
             format: FORMAT,
@@ -102,6 +113,9 @@ impl Summary {
             undecided: groups(with(RunOutcome::Undecided).copied()),
             errors: groups(with(RunOutcome::Failed).copied()),
             assertions: Assertions::sum(trials.iter().map(|trial| trial.assertions.clone())),
+            flaky: groups(trials.iter().copied().filter(|record| record.is_flaky())),
+            warnings: warnings(&trials),
+            denies_warnings: false,
             never: Gap::all(&trials),
             notices: notices(with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied()),
             skipped_violations: skipped_violations(&trials),
@@ -112,11 +126,12 @@ impl Summary {
     /// Returns the exit code of the campaign: the worst of its trials. A trial without a result is
     /// undecided, and so is a campaign without trials.
     pub fn exit_code(&self) -> ExitCode {
-        let Counts { valid, violation, known, undecided, failed, missing } = self.trials;
+        let Counts { valid, violation, known, undecided, failed, missing, .. } = self.trials;
         let codes = [
             (violation, ExitCode::Violation),
             (failed, ExitCode::RunFailed),
             (undecided + missing + u64::from(valid + known == 0), ExitCode::Undecided),
+            (u64::from(self.denies_warnings && !self.warnings.is_empty()), ExitCode::Undecided),
         ];
         let codes = codes.into_iter().filter(|(trials, _)| *trials > 0).map(|(_, code)| code);
         codes.fold(ExitCode::Valid, ExitCode::merge)
@@ -132,6 +147,10 @@ impl Summary {
     /// Returns what the campaign means: what it found, and what its clean trials are worth.
     pub fn meaning(&self) -> String {
         let found = match (self.failures.len(), self.missed_share_max()) {
+            // Any of the unknown runs may have been one, so the passes bound nothing.
+            (0, Some(_)) if self.trials.undecided > 0 => {
+                "No new violation, but an unknown run may hide one.".into()
+            }
             (0, Some(share)) => format!(
                 "No new violation. One that occurs in more than {:.2} % of such runs would have \
                  been seen with {} % confidence.",
@@ -165,13 +184,22 @@ impl Summary {
 
     /// Returns the groups of trials that have any, with their titles.
     pub fn sections(&self) -> impl Iterator<Item = (&'static str, &[Group])> {
-        let sections: [(_, &[Group]); 4] = [
+        let sections: [(_, &[Group]); 6] = [
             ("Violations", &self.failures),
             ("Known violations", &self.known),
             ("Unknown", &self.undecided),
             ("Failed runs", &self.errors),
+            ("Flaky", &self.flaky),
+            ("Warnings", &self.warnings),
         ];
         sections.into_iter().filter(|(_, groups)| !groups.is_empty())
+    }
+}
+
+impl Group {
+    fn new(cause: String, example: &Record) -> Self {
+        let (command, example) = (example.plan.command(), example.clone());
+        Self { cause, trials: 0, also: BTreeSet::new(), command, example }
     }
 }
 
@@ -184,11 +212,29 @@ impl fmt::Display for Counts {
             (self.undecided, "unknown"),
             (self.failed, "failed to run"),
             (self.missing, "missing"),
+            (self.repeated, "unknown and repeated"),
         ];
         let named = named.iter().filter(|(count, _)| *count > 0);
         let named: Vec<_> = named.map(|(count, what)| format!("{count} {what}")).collect();
         f.write_str(&if named.is_empty() { "no runs".into() } else { named.join(", ") })
     }
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
+fn warnings(trials: &[&Record]) -> Vec<Group> {
+    let mut groups = BTreeMap::new();
+    for record in trials {
+        for warning in &record.warnings {
+            groups
+                .entry(&warning.name)
+                .or_insert_with(|| Group::new(warning.to_string(), record))
+                .trials += 1;
+        }
+    }
+    groups.into_values().collect()
 }
 
 fn skipped_violations(trials: &[&Record]) -> BTreeMap<String, u64> {
@@ -230,13 +276,9 @@ fn notices<'a>(records: impl Iterator<Item = &'a Record>) -> BTreeMap<String, No
 fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
     let mut groups: BTreeMap<&str, Group> = BTreeMap::new();
     for record in records {
-        let group = groups.entry(record.cause()).or_insert_with(|| Group {
-            cause: record.cause().into(),
-            trials: 0,
-            also: BTreeSet::new(),
-            command: record.plan.command(),
-            example: record.clone(),
-        });
+        let group = groups
+            .entry(record.cause())
+            .or_insert_with(|| Group::new(record.cause().into(), record));
         group.trials += 1;
         group.also.extend(record.violations.iter().skip(1).cloned());
         if group.example.recording.is_none() && record.recording.is_some() {

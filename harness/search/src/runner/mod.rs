@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 pub use archive::{Archive, Contents, Owner, TRIALS};
 pub(crate) use log::Log;
 pub use plan::{RunPlan, Variant};
-pub use process::{MESSAGES, Run, RunResult};
+pub use process::{Attempt, MESSAGES, Run, RunResult};
 pub(crate) use progress::Progress;
 
 /// Chooses the runs to execute.
@@ -36,7 +36,7 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
     /// Takes the result of a run, also of one that was interrupted. An error stops the runner.
     fn record(&mut self, output: Output) -> anyhow::Result<()>;
 
-    /// Whether a run for which the host was too slow is worth repeating.
+    /// Whether a run that lacked evidence on a slow host is worth repeating.
     fn needs_verdict(&self, _: &Output) -> bool {
         true
     }

@@ -1,8 +1,9 @@
-//! Adapts the number of parallel processes to the host, and repeats runs for which it was too slow.
+//! Adapts the number of parallel processes to the host, and repeats runs that lacked evidence on it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::Duration;
+
+use checker::verdict::ExitCode;
 
 use super::process::PREPARED;
 use super::{Planner, Run, RunPlan, Runner};
@@ -16,22 +17,23 @@ impl Runner {
     /// Executes the runs of a planner as child processes, in directories below `out`. They can run
     /// in parallel because the kernel chooses their ports and addresses.
     ///
-    /// If the host was too slow to check a run, the run is repeated with fewer beside it, and the
-    /// planner does not see the first attempt.
+    /// A run that only lacked evidence on a slow host is repeated with fewer beside it, and the
+    /// planner gets all attempts together. One that missed a deadline is never repeated.
     pub(crate) fn run_processes(
         &self,
         planner: &mut dyn Planner,
         out: &Path,
     ) -> anyhow::Result<()> {
         let pace = Pace::new(self.jobs);
-        let (again, discarded) = Default::default();
-        let mut paced = Paced { planner, runner: self, pace, running: 0, again, discarded };
+        let (again, pending) = Default::default();
+        let mut paced = Paced { planner, runner: self, pace, running: 0, again, pending };
         // No cluster outlives a command: libraries may change, or the host may crash.
         let forget_clusters = || drop(std::fs::remove_dir_all(out.join(PREPARED)));
         forget_clusters();
         let ran = self.run(&mut paced, |plan: RunPlan, stop| Ok(plan.execute(out, stop)?));
         forget_clusters();
-        ran
+        // The runner has stopped before it repeated these.
+        ran.and(paced.pending.into_values().try_for_each(|run| paced.planner.record(run)))
     }
 }
 
@@ -41,8 +43,8 @@ struct Paced<'a> {
     pace: Pace,
     running: usize,
     again: Vec<RunPlan>,
-    /// The time of the attempts that the planner has not seen.
-    discarded: BTreeMap<RunPlan, Duration>,
+    /// The last attempt of each run that is being repeated.
+    pending: BTreeMap<RunPlan, Run>,
 }
 
 impl Planner for Paced<'_> {
@@ -57,19 +59,27 @@ impl Planner for Paced<'_> {
 
     fn record(&mut self, mut run: Run) -> anyhow::Result<()> {
         self.running -= 1;
-        let can_repeat = !run.was_interrupted && !self.runner.is_past_deadline();
-        run.discarded = self.discarded.remove(&run.plan).unwrap_or_default();
-        if run.host_was_too_slow()
-            && can_repeat
-            && self.pace.repeats(run.plan.id())
-            && self.planner.needs_verdict(&run)
-        {
-            self.discarded.insert(run.plan.clone(), run.discarded + run.took);
-            run.discard()?;
-            self.again.push(run.plan);
+        if let Some(earlier) = self.pending.remove(&run.plan) {
+            if run.was_interrupted
+                && !matches!(run.exit_code, ExitCode::Valid | ExitCode::Violation)
+            {
+                // An interrupted run does not count, but the attempt before it does.
+                return self.planner.record(earlier);
+            }
+            run.earlier = earlier.into_attempts();
+        }
+        let can_repeat = !run.was_interrupted
+            && !self.runner.is_past_deadline()
+            && run.unknown().is_some_and(|unknown| unknown.only_lacks_evidence());
+        if !run.is_unknown_on_slow_host() {
+            self.pace.judged();
+        } else if !can_repeat {
+            self.pace.slower();
+        } else if self.pace.repeats(run.plan.id()) && self.planner.needs_verdict(&run) {
+            self.again.push(run.plan.clone());
+            self.pending.insert(run.plan.clone(), run);
             return Ok(());
         }
-        self.pace.judged();
         self.planner.record(run)
     }
 
@@ -123,7 +133,58 @@ impl Pace {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+    use tokio_util::sync::CancellationToken;
+
     use super::*;
+
+    impl Planner for Vec<Run> {
+        fn next(&mut self) -> Option<RunPlan> {
+            None
+        }
+
+        fn record(&mut self, run: Run) -> anyhow::Result<()> {
+            self.push(run);
+            Ok(())
+        }
+    }
+
+    /// Returns a run on a slow host in which a check is unknown, or none.
+    fn attempt(unknown: Option<&str>, was_interrupted: bool) -> Run {
+        let verdict = if unknown.is_some() { "unknown" } else { "valid" };
+        let checks = json!([
+            { "name": unknown.unwrap_or("operations"), "verdict": verdict, "detail": "why" },
+            { "name": "host", "verdict": "valid", "detail": "", "figures": { "lost_ns": 9 } },
+        ]);
+        let results =
+            json!({ "verdict": verdict, "checks": checks, "faults": [], "operations": {} });
+        let result = serde_json::from_value(json!({ "directory": "", "judgement": results })).ok();
+        let exit_code = if unknown.is_some() { ExitCode::Undecided } else { ExitCode::Valid };
+        let plan = RunPlan { workload: "w.yaml".into(), seed: 1, variant: Default::default() };
+        let (took, earlier, folder, error) = Default::default();
+        Run { plan, exit_code, took, earlier, folder, result, error, was_interrupted }
+    }
+
+    /// Returns the one run that the planner sees of some attempts.
+    fn seen(attempts: Vec<Run>) -> Run {
+        let (mut seen, runner) = (Vec::new(), &Runner::new(Some(1), CancellationToken::new()));
+        let ((again, pending), running) = (Default::default(), attempts.len());
+        let mut paced =
+            Paced { planner: &mut seen, runner, pace: Pace::new(1), running, again, pending };
+        attempts.into_iter().for_each(|run| paced.record(run).unwrap());
+        assert_eq!(seen.len(), 1);
+        seen.remove(0)
+    }
+
+    #[test]
+    fn every_attempt_reaches_the_planner_and_a_missed_deadline_is_not_repeated() {
+        let lacking = || attempt(Some("operations"), false);
+        let flaky = seen(vec![lacking(), lacking(), attempt(None, false)]);
+        assert_eq!((flaky.exit_code, flaky.earlier.len()), (ExitCode::Valid, 2));
+        assert_eq!(flaky.earlier[0].reason, "operations: why");
+        assert_eq!(seen(vec![attempt(Some("recovery"), false)]).exit_code, ExitCode::Undecided);
+        assert!(!seen(vec![lacking(), attempt(Some("run-complete"), true)]).was_interrupted);
+    }
 
     #[test]
     fn slow_host_gets_fewer_jobs_until_it_keeps_up() {

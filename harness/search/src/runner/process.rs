@@ -10,15 +10,16 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
 use checker::fingerprint::fingerprints;
+use checker::judge::{RunVerdict, Unknown};
 use checker::properties::host;
-use checker::verdict::{ExitCode, Judgement, Verdict};
+use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::sanitize;
 use faultline_os::ledger::cleanup;
 use faultline_os::processes::{OURSELVES, fingerprint, guarded};
 use rustix::process::{Pid, Signal, kill_process};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 
 use super::plan::RunPlan;
@@ -31,6 +32,8 @@ pub const MESSAGES: &str = "messages.txt";
 const POLL: Duration = Duration::from_millis(10);
 /// How much of the messages of a failed run is read, in bytes.
 const MESSAGES_MAX: u64 = 4096;
+/// The host counts as slow for a run that lost this share of its time.
+const LOST_SHARE_MIN: f64 = 0.1;
 /// Variables that make a run report to CI. The parent process reports for all runs.
 const CI_VARIABLES: [&str; 2] = ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"];
 
@@ -42,8 +45,8 @@ pub struct Run {
     pub(crate) exit_code: ExitCode,
     /// How long the process took.
     pub(crate) took: Duration,
-    /// How long earlier attempts took, for which the host was too slow.
-    pub(crate) discarded: Duration,
+    /// The attempts before it. Their run directories are in the same folder.
+    pub(crate) earlier: Vec<Attempt>,
     /// The folder of this run alone.
     pub(crate) folder: PathBuf,
     /// The run directory, and the judgement with its checks, violations and figures. None if the
@@ -55,12 +58,20 @@ pub struct Run {
     pub(crate) was_interrupted: bool,
 }
 
+/// An attempt that lacked evidence on a slow host, and was repeated.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Attempt {
+    /// Why it was unknown.
+    pub reason: String,
+    pub took_ms: u64,
+}
+
 /// What `faultline run --json` says of a run.
 #[derive(Debug, Deserialize)]
 pub struct RunResult {
     /// The run directory.
     pub directory: PathBuf,
-    pub judgement: Judgement,
+    pub judgement: RunVerdict,
 }
 
 impl RunPlan {
@@ -92,8 +103,8 @@ impl RunPlan {
             (ExitCode::Valid | ExitCode::Violation, None) => ExitCode::RunFailed,
             (code, _) => code,
         };
-        let discarded = Duration::ZERO;
-        Ok(Run { plan: self, exit_code, took, discarded, folder, result, error, was_interrupted })
+        let earlier = Vec::new();
+        Ok(Run { plan: self, exit_code, took, earlier, folder, result, error, was_interrupted })
     }
 
     fn child(&self, folder: &Path, prepared: &Path) -> io::Result<Command> {
@@ -123,11 +134,26 @@ impl Run {
         self.result.as_ref().map(|result| fingerprints(&result.judgement)).unwrap_or_default()
     }
 
-    /// Whether nothing was decided because the host was too slow.
-    pub(super) fn host_was_too_slow(&self) -> bool {
+    /// Returns why the verdict is unknown, if it is.
+    pub(crate) fn unknown(&self) -> Option<Unknown<'_>> {
+        Unknown::of(&self.result.as_ref()?.judgement)
+    }
+
+    /// Whether the verdict is unknown, and fewer parallel runs might have helped.
+    pub(super) fn is_unknown_on_slow_host(&self) -> bool {
         let mut checks = self.result.iter().flat_map(|result| &result.judgement.checks);
-        self.exit_code == ExitCode::Undecided
-            && checks.any(|check| check.name == host::NAME && check.verdict == Verdict::Unknown)
+        let lost = checks
+            .find(|it| it.name == host::NAME)
+            .and_then(|it| it.figures.get(host::LOST)?.as_u64());
+        let was_slow = lost.map(Duration::from_nanos) > Some(self.took.mul_f64(LOST_SHARE_MIN));
+        self.unknown().is_some_and(|unknown| was_slow || unknown.is_due_to_host())
+    }
+
+    /// Returns all attempts up to this one.
+    pub(super) fn into_attempts(mut self) -> Vec<Attempt> {
+        let reason = self.unknown().map(|it| it.to_string()).unwrap_or_default();
+        self.earlier.push(Attempt { reason, took_ms: self.took.as_millis() as u64 });
+        self.earlier
     }
 
     /// Returns the run directory, also of a run that failed.

@@ -90,12 +90,11 @@ impl Archive {
                 .and_then(|it| Some((it.parent()?.file_name()?, it.file_name()?)));
             record.directory = within.map(|(trial, run)| Path::new(TRIALS).join(trial).join(run));
         }
-        let kept = record.directory.as_ref().map(|run| self.folder().join(run));
+        let is_kept = record.directory.is_some();
         self.append(&Line::Run(Box::new(record)))?;
-        let removed = match kept.map(|run| run.join(DATA)) {
-            Some(data) if data.exists() => std::fs::remove_dir_all(data),
-            Some(_) => Ok(()),
-            None => run.discard().and_then(|()| std::fs::remove_file(&run.plan.workload)),
+        let removed = match is_kept {
+            true => remove_data(&run.folder),
+            false => run.discard().and_then(|()| std::fs::remove_file(&run.plan.workload)),
         };
         removed.context("cannot remove the files of a run")
     }
@@ -129,6 +128,14 @@ fn directory(line: &Line) -> anyhow::Result<Option<&Path>> {
     };
     ensure!(run.is_none_or(is_plain), "a run directory is outside that of the search");
     Ok(run)
+}
+
+/// Removes the disks of all attempts of a run.
+fn remove_data(attempts: &Path) -> std::io::Result<()> {
+    std::fs::read_dir(attempts)?.try_for_each(|attempt| {
+        let data = attempt?.path().join(DATA);
+        if data.exists() { std::fs::remove_dir_all(data) } else { Ok(()) }
+    })
 }
 
 fn copy_run(from: &Path, to: &Path) -> anyhow::Result<()> {

@@ -5,8 +5,11 @@ use std::ops::Range;
 use std::path::Path;
 
 use checker::history::{Access, Event, History, Recorder, Stage};
+use checker::judge::Unknown;
 use checker::nemesis::{FaultLine, Note};
-use checker::properties::{commands, durable_copies, evidence, host, nodes_alive, recovery};
+use checker::properties::{
+    commands, convergence, durable_copies, evidence, nodes_alive, progress, recovery,
+};
 use checker::verdict::{CheckReport, Judgement, Verdict};
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::recorder::STALLED;
@@ -45,7 +48,8 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         outcome: Outcome::Failed(run.error.clone().unwrap_or_default()),
         ended,
         took: run.took.as_secs_f64(),
-        discarded: run.discarded.as_secs_f64(),
+        discarded: run.earlier.iter().map(|attempt| attempt.took_ms).sum::<u64>() as f64 / 1e3,
+        earlier: run.earlier.iter().map(|attempt| attempt.reason.clone()).collect(),
         timing: Timing::default(),
         scenarios: Vec::new(),
         violations: Vec::new(),
@@ -104,7 +108,12 @@ impl Observed<'_> {
     fn fill(&self, record: &mut Record) {
         record.violations = sightings(self.job, self.judgement, &self.spans);
         let outcome = if record.violations.is_empty() { self.outcome() } else { Outcome::Checked };
-        record.outcome = match self.judgement.checks.iter().find_map(verdict::withheld) {
+        record.outcome = match self
+            .judgement
+            .checks
+            .iter()
+            .find_map(|it| verdict::withheld(it, self.is_users_limit(it)))
+        {
             Some(why) if !matches!(outcome, Outcome::Failed(_)) => Outcome::Unknown(why),
             _ => outcome,
         };
@@ -143,6 +152,16 @@ impl Observed<'_> {
         }
     }
 
+    /// A limit that the search has chosen counts only if the stall repeats (`stalls.rs`).
+    fn is_users_limit(&self, check: &CheckReport) -> bool {
+        match check.name.as_str() {
+            recovery::NAME => self.job.requires_recovery,
+            progress::NAME => self.job.requires_progress,
+            convergence::NAME | nodes_alive::NAME => false,
+            _ => true,
+        }
+    }
+
     fn is_swarm(&self) -> bool {
         self.job.workload["swarm"] == true
     }
@@ -168,11 +187,14 @@ impl Observed<'_> {
         let is_open = |check: &&CheckReport| {
             check.verdict != Verdict::Valid && check.name != durable_copies::NAME
         };
-        // Missing evidence decides the search. A slow host explains the others, and so does a
-        // cluster that did not recover.
+        // Missing evidence decides the search. A cluster that did not recover explains the others.
+        let cause = Unknown::of(self.judgement).map(|unknown| &unknown.check.name);
         let rank = |check: &&CheckReport| {
-            let is_not = |name| check.name != name;
-            (is_not(evidence::NAME), is_not(host::NAME), check.verdict != Verdict::Invalid)
+            (
+                check.name != evidence::NAME,
+                check.verdict != Verdict::Invalid,
+                Some(&check.name) != cause,
+            )
         };
         let Some(check) = self.judgement.checks.iter().filter(is_open).min_by_key(rank) else {
             return Outcome::Checked;

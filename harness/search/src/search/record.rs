@@ -102,9 +102,12 @@ pub(super) struct Record {
     pub(super) ended: f64,
     /// How long it took, in seconds.
     pub(super) took: f64,
-    /// The seconds of earlier attempts, for which the host was too slow.
+    /// The seconds of earlier attempts, which lacked evidence on a slow host.
     #[serde(default)]
     pub(super) discarded: f64,
+    /// Why each of them was unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) earlier: Vec<String>,
     /// The start of every run, and what a learning run is for.
     pub(super) timing: Timing,
     /// The scenarios that began.

@@ -45,7 +45,8 @@ pub struct State {
     /// The seconds since the search began, and those of runs before their first operation.
     pub(super) clock: f64,
     pub(super) starting: f64,
-    /// The seconds of runs that were repeated because the host was too slow.
+    /// The attempts that were repeated on a slow host, and their seconds.
+    pub(super) repeated: u64,
     pub(super) discarded: f64,
     pub(super) next_number: u64,
     pub(super) scenarios: BTreeMap<String, Plays>,
@@ -155,7 +156,7 @@ impl State {
         let is_new = |groups: &BTreeMap<_, _>, group: &String| {
             groups.len() < GROUPS_MAX && !groups.contains_key(group)
         };
-        reason(record).is_some_and(|it| is_new(&self.reasons, &it.group))
+        reasons(record).any(|it| is_new(&self.reasons, &it.group))
             || self.suspicions_of(record).iter().any(|it| is_new(&self.suspicions, &it.group))
             || !record.violations.is_empty() && self.findings.wants(record)
     }
@@ -164,6 +165,7 @@ impl State {
         self.clock = self.clock.max(record.ended);
         self.next_number = self.next_number.max(record.number.saturating_add(1));
         self.starting += record.timing.start;
+        self.repeated += record.earlier.len() as u64;
         self.discarded += record.discarded;
         self.findings.add(record);
         self.assertions.add(record.assertions.clone());
@@ -188,7 +190,7 @@ impl State {
         for suspicion in self.suspicions_of(record) {
             tally(&mut self.suspicions, suspicion, record);
         }
-        if let Some(reason) = reason(record) {
+        for reason in reasons(record) {
             tally(&mut self.reasons, reason, record);
         }
         self.learn(record);
@@ -281,6 +283,15 @@ impl State {
         });
         record.suspicions.iter().cloned().chain(fewer).collect()
     }
+}
+
+/// Returns why the attempts of a run had no verdict.
+fn reasons(record: &Record) -> impl Iterator<Item = Suspicion> {
+    let repeated = |why| Suspicion {
+        group: "repeated".into(),
+        text: format!("repeated on a slow host: {why}"),
+    };
+    record.earlier.iter().map(repeated).chain(reason(record))
 }
 
 /// Returns why a run has no verdict. Those of one check, or with one error, form a group.

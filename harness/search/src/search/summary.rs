@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use checker::properties::warnings::Warning;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
 use serde::Serialize;
@@ -39,6 +40,7 @@ pub struct Summary {
     pub learned: String,
     pub findings: Vec<Finding>,
     pub suspicions: Vec<Note>,
+    pub warnings: Vec<Warning>,
     pub coverage: Vec<Coverage>,
     /// The values that clusters had, by their key in a workload.
     pub setups: BTreeMap<String, Vec<String>>,
@@ -140,12 +142,13 @@ impl Summary {
             exit_code,
             conclusion,
             seconds: state.clock.round(),
-            runs: state.spent.values().map(|spent| spent.runs).sum(),
+            runs: state.spent.values().map(|spent| spent.runs).sum::<u64>() + state.repeated,
             scenarios: state.scenarios.values().map(|plays| plays.complete).sum(),
             starting: state.starting / busy.max(1.0),
             learned: state.timing.to_string(),
             findings: findings.collect(),
             suspicions: state.suspicions.values().map(note).chain(doubtful).collect(),
+            warnings: Vec::from_iter(no_failover(state)),
             coverage: coverage(state),
             setups: setups(state),
             not_reached: not_reached(state),
@@ -201,6 +204,15 @@ fn suspicion(group: Group) -> Note {
         _ => format!("reproduced by {}: {summary}", group.needs),
     };
     Note { text, count: group.count, run: group.example.directory }
+}
+
+/// The other warnings of runs are about workloads, which the search has written itself.
+fn no_failover(state: &State) -> Option<Warning> {
+    let failover = &state.timing.failover;
+    let faults = Vec::from_iter(failover.keys().map(String::as_str)).join(", ");
+    let message = format!("no other node took over after any fault of the leader ({faults})");
+    (!failover.is_empty() && failover.values().all(Option::is_none))
+        .then(|| Warning::no_failover(message))
 }
 
 /// Returns what every shard has left out.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use checker::properties::evidence;
+use checker::properties::{evidence, host};
 use checker::verdict::{CheckReport, ExitCode, POSSIBLE_VIOLATION, Verdict};
 use faultline_base::console::counted;
 
@@ -70,9 +70,11 @@ fn open_question(group: &Group) -> Option<String> {
 
 /// Describes a violation that a check saw, but could not blame on the system. Bugs are rare, so
 /// other runs that pass do not outweigh it.
-pub(super) fn withheld(check: &CheckReport) -> Option<String> {
-    (check.verdict == Verdict::Unknown && check.figures.contains_key(POSSIBLE_VIOLATION))
-        .then(|| format!("{WITHHELD}: {}: {}", check.name, check.detail))
+pub(super) fn withheld(check: &CheckReport, is_users_limit: bool) -> Option<String> {
+    let is_late = is_users_limit && check.figures.contains_key(host::EXCUSED);
+    (check.verdict == Verdict::Unknown
+        && (is_late || check.figures.contains_key(POSSIBLE_VIOLATION)))
+    .then(|| format!("{WITHHELD}: {}: {}", check.name, check.detail))
 }
 
 /// Returns why the runs of one shard prove too little, if so.

@@ -168,6 +168,11 @@ impl ObjectFile {
         chosen.map(|(name, rules)| (*name, !rules.changes.is_empty()))
     }
 
+    /// Lists the operations that change nothing.
+    pub fn reads(&self) -> impl Iterator<Item = &'static str> {
+        self.operations.iter().filter(|(_, rules)| rules.changes.is_empty()).map(|(name, _)| *name)
+    }
+
     /// Whether the result of an operation is judged or becomes a part of the state, so that it must
     /// be known.
     pub fn needs_result(&self, f: &str) -> bool {

@@ -35,6 +35,8 @@ pub enum Progress {
         within: Option<Duration>,
         /// What must be healthy for progress to be expected.
         premise: Premise,
+        /// Whether only writes count.
+        of_writes: bool,
     },
 }
 
@@ -113,7 +115,7 @@ impl StableLatency {
 
 impl Default for Progress {
     fn default() -> Self {
-        Self::On { within: None, premise: Premise::default() }
+        Self::On { within: None, premise: Premise::default(), of_writes: false }
     }
 }
 
@@ -125,12 +127,13 @@ schema!(GapMax, |generator| {
 schema!(Progress, |generator| {
     let within = generator.subschema_for::<Time>();
     let premise = json_schema!({ "enum": ["majority", "one_voter"] });
+    let of = json_schema!({ "enum": ["operations", "writes"] });
     json_schema!({
         "anyOf": [
             { "const": "off" },
             {
                 "type": "object",
-                "properties": { "within": within, "premise": premise },
+                "properties": { "within": within, "of": of, "premise": premise },
                 "additionalProperties": false
             }
         ]
@@ -173,6 +176,13 @@ impl<'de> Deserialize<'de> for Progress {
             within: Option<Time>,
             #[serde(default)]
             premise: Premise,
+            of: Option<Of>,
+        }
+        #[derive(Deserialize, PartialEq)]
+        #[serde(rename_all = "snake_case")]
+        enum Of {
+            Operations,
+            Writes,
         }
         struct ProgressVisitor;
         impl<'de> Visitor<'de> for ProgressVisitor {
@@ -190,9 +200,10 @@ impl<'de> Deserialize<'de> for Progress {
             }
 
             fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Progress, A::Error> {
-                let RawProgress { within, premise } =
+                let RawProgress { within, premise, of } =
                     RawProgress::deserialize(MapAccessDeserializer::new(map))?;
-                Ok(Progress::On { within: within.map(|time| time.0), premise })
+                let of_writes = of == Some(Of::Writes);
+                Ok(Progress::On { within: within.map(|time| time.0), premise, of_writes })
             }
         }
         deserializer.deserialize_any(ProgressVisitor)
@@ -223,8 +234,8 @@ mod tests {
         assert_eq!(progress("off"), Some(Progress::Off));
         assert_eq!(progress("{}"), Some(Progress::default()));
         let (within, premise) = (Some(Duration::from_secs(8)), Premise::OneVoter);
-        let written = "{ within: 8s, premise: one_voter }";
-        assert_eq!(progress(written), Some(Progress::On { within, premise }));
+        let written = "{ within: 8s, of: writes, premise: one_voter }";
+        assert_eq!(progress(written), Some(Progress::On { within, premise, of_writes: true }));
         for wrong in ["on", "8s", "{ witin: 8s }", "{ premise: all }"] {
             assert_eq!(progress(wrong), None, "{wrong}");
         }

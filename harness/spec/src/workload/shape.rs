@@ -343,7 +343,8 @@ pub struct Expectations {
     /// for each operation.
     #[serde(default)]
     pub messages_per_operation: Option<f64>,
-    /// The maximum time until an operation succeeds while a majority is healthy.
+    /// The maximum time until an operation succeeds while a majority is healthy. With `of: writes`,
+    /// reads do not count.
     #[serde(default)]
     pub progress: Progress,
     /// The maximum staleness of reads of a `register`. Without it, reads must be linearizable.

@@ -67,6 +67,8 @@ impl Draft {
             }
             _ => "",
         };
+        // The reference node keeps its default limit.
+        let progress = if system == "raft" { "5s" } else { "10s" };
         let key = if is_file(system) { "file" } else { "kind" };
         if kind == "commands" {
             let example = "  drivers: [[pytest, -x, tests]]   # replace it by your command\n";
@@ -99,6 +101,7 @@ system:
 {mix}duration: {duration}
 {faults}expect:
   recovers_within: 10s   # from the end of the last fault to the next success
+  progress: {{ within: {progress}, of: writes }} # while a majority is healthy
 {redelivers}"
         )
     }

@@ -15,7 +15,8 @@ use self::lines::read;
 pub use self::lines::{Assertion, End, Execution, Outline, State};
 pub use self::work::missing_work;
 use super::conditions::conditions_at;
-use super::evidence::{lost_shared_disk, printable, unsupported};
+use super::evidence::printable;
+use super::excuses::setup::{lost_shared_disk, open_refusals};
 use crate::history::{Event, History, Stage};
 use crate::nemesis::Note;
 use crate::properties::findings::Findings;
@@ -130,10 +131,8 @@ impl<'a> Suite<'a> {
     fn excuse(&self, failed: &Execution) -> Option<String> {
         let has_died =
             |line: &Event| Note::NodeDied.lines(self.history).any(|it| it.node == line.node);
-        let counts = |line: &Event| {
-            line.time <= failed.ended && (line.node == failed.node || has_died(line))
-        };
-        (self.outage_during(failed).or_else(|| unsupported(self.history, counts)))
+        let counts = |line: &Event| line.node == failed.node || has_died(line);
+        (self.outage_during(failed).or_else(|| open_refusals(self.history, failed.ended, counts)))
             .or_else(|| self.lost_disk(failed, failed.ended))
             .or_else(|| self.broken(failed))
     }

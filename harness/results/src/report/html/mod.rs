@@ -29,6 +29,7 @@ use std::path::Path;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::history::ReadOptions;
+use checker::judge::RunVerdict;
 use checker::verdict::{ExitCode, Judgement, Verdict};
 use faultline_base::bounded_file::read_text;
 use faultline_base::run_directory::RunInfo;
@@ -77,7 +78,7 @@ pub(super) fn page(
     path: &Path,
     info: Option<&RunInfo>,
     links: &str,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     options: &ReadOptions,
 ) -> anyhow::Result<String> {
     let recording = Recording::read(path, options)?;
@@ -143,9 +144,11 @@ fn class(verdict: Verdict) -> &'static str {
     }
 }
 
-fn banner(name: &str, info: Option<&RunInfo>, judgement: &Judgement) -> String {
+fn banner(name: &str, info: Option<&RunInfo>, judgement: &RunVerdict) -> String {
     let (class, word) = (class(judgement.verdict), word(judgement.verdict));
     let reason = escape(&super::reason(judgement));
+    let remark = |(label, text): (_, String)| format!("<p><b>{label}:</b> {}</p>", escape(&text));
+    let remarks: String = super::remarks(judgement).map(remark).collect();
     let about = match info {
         None => format!("<p>Verdict: {}.</p>", escape(&super::finding(judgement))),
         Some(info) => {
@@ -157,7 +160,7 @@ fn banner(name: &str, info: Option<&RunInfo>, judgement: &Judgement) -> String {
         }
     };
     format!(
-        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1><p>{reason}</p><p>{}</p>{about}</header>\n",
+        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1><p>{reason}</p>{remarks}<p>{}</p>{about}</header>\n",
         escape(name),
         evidence(judgement),
     )

@@ -210,12 +210,22 @@ fn outage_that_ended_does_not_hide_another_with_the_same_faults() {
 #[test]
 fn one_withheld_violation_keeps_a_search_from_passing() {
     let mut check = CheckReport::new("commands", Verdict::Unknown, "required, but not reached: a");
-    assert_eq!(withheld(&check), None);
+    assert_eq!(withheld(&check, false), None);
     check.figures.insert(POSSIBLE_VIOLATION.into(), true.into());
-    let why = withheld(&check);
+    let why = withheld(&check, false);
     let mut state = search(&vec![workload(&[]); 9], |_| vec![]);
     let mut run = record(EXPLORE, &Value::Null, &[]);
     run.outcome = Outcome::Unknown(why.clone().unwrap());
     state.add(&Line::Run(Box::new(run)));
     assert_eq!(doubt(&state), why);
+}
+
+#[test]
+fn limit_of_the_user_that_a_slow_host_excused_is_a_possible_violation() {
+    use crate::search::verdict;
+    use checker::verdict::{CheckReport, Verdict};
+    let mut late = CheckReport::new("recovery", Verdict::Unknown, "late");
+    late.figures.insert(checker::properties::host::EXCUSED.into(), 1.into());
+    assert_eq!(verdict::withheld(&late, true).unwrap(), "possible violation: recovery: late");
+    assert_eq!(verdict::withheld(&late, false), None);
 }

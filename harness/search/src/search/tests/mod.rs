@@ -46,6 +46,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         ended: 1.0,
         took: 1.0,
         discarded: 0.0,
+        earlier: Vec::new(),
         timing: timing(),
         scenarios: Vec::new(),
         violations: fingerprints.iter().map(sighting).collect(),

@@ -1,0 +1,47 @@
+//! What a workload asks for beyond the plan in `run.json`, whose type is released and cannot grow.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::history::{Access, History, View};
+
+/// The value of the line `workload`. Older histories have none.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Demands {
+    /// The requested operations per second.
+    pub rate: f64,
+    /// What must succeed while a majority is healthy.
+    pub progress: ProgressOf,
+    /// The operations of a custom object that change nothing.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub reads: BTreeSet<String>,
+}
+
+/// What counts as progress.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ProgressOf {
+    /// Any operation.
+    #[default]
+    Operations,
+    /// Only writes.
+    Writes,
+    /// The workload expects no progress during faults.
+    Off,
+}
+
+impl Demands {
+    /// The `f` of the line.
+    pub const F: &str = "workload";
+
+    pub(super) fn of(history: &History) -> Self {
+        let line = history.nemesis().iter().find(|line| line.f == Self::F);
+        line.and_then(|line| Self::deserialize(&line.value).ok()).unwrap_or_default()
+    }
+
+    pub(super) fn is_write(&self, operation: &View<'_>) -> bool {
+        Access::of(operation.kind()).may_write() && !self.reads.contains(operation.f())
+    }
+}

@@ -1,0 +1,153 @@
+//! Failures that the test setup can have caused. They are unknown, never a pass.
+
+use std::collections::BTreeSet;
+
+use super::super::demands::Demands;
+use super::super::evidence::{self, SHARED_DISK_LOST, last_error};
+use super::super::{availability, convergence, nodes_alive, progress, recovery, state_digests};
+use super::completed_between;
+use crate::history::{Event, History, View};
+use crate::nemesis::{FaultLine, Note};
+use crate::properties::answers::is_served;
+use crate::properties::host::EXCUSED;
+use crate::text::{escaped, name};
+use crate::verdict::{CheckReport, POSSIBLE_VIOLATION, Verdict};
+
+/// The checks that an outage violates.
+const OF_OUTAGES: [&str; 3] = [availability::NAME, progress::NAME, recovery::NAME];
+
+/// Makes an outage or a lag unknown if the test setup can have caused it, and names that cause.
+/// `is_eventual`: the check requires changes to spread. `may_be_misaddressed`: the user wrote the
+/// requests.
+pub(crate) fn attribute(
+    report: &mut CheckReport,
+    history: &History,
+    is_eventual: bool,
+    may_be_misaddressed: bool,
+) {
+    if report.verdict == Verdict::Valid || report.figures.contains_key(POSSIBLE_VIOLATION) {
+        return;
+    }
+    let is_outage = OF_OUTAGES.contains(&report.name.as_str());
+    let is_lag = is_eventual || report.name == convergence::NAME || is_digest_lag(report, history);
+    let is_silent_node = report.name == nodes_alive::NAME && report.verdict == Verdict::Unknown;
+    let refused = if is_outage || report.name == evidence::NAME {
+        // Only writes may need the call, so reads do not show that it was harmless.
+        let demands = Demands::of(history);
+        let is_write = |it: View<'_>| demands.is_write(&it) && is_served(&it);
+        unsupported(history, |line| {
+            is_lasting(line) || !completed_between(history, line.time, u64::MAX).any(is_write)
+        })
+    } else if is_lag || is_silent_node {
+        open_refusals(history, u64::MAX, |_| true)
+    } else {
+        return;
+    };
+    let is_late = report.verdict == Verdict::Invalid || report.figures.contains_key(EXCUSED);
+    let misaddressed =
+        || never_served(history).filter(|_| is_outage && is_late && may_be_misaddressed);
+    if let Some(cause) = refused.or_else(|| outage_by_shared_disk(history)).or_else(misaddressed) {
+        let summary = report.violations.first().map(|violation| &violation.summary);
+        report.detail = format!("{}, but {cause}", summary.unwrap_or(&report.detail));
+        // This cause is more specific than a slow host.
+        report.figures.remove(EXCUSED);
+        report.figures.extend(is_late.then(|| (POSSIBLE_VIOLATION.into(), true.into())));
+        report.verdict = Verdict::Unknown;
+        report.violations.clear();
+    }
+}
+
+/// Names what in the setup can have made a node crash.
+pub(super) fn cause_of_crash(history: &History, node: &str, time: u64) -> Option<String> {
+    open_refusals(history, time, |line| line.node.as_deref() == Some(node))
+        .or_else(|| lost_shared_disk(history, Some(node), 0, time))
+}
+
+/// Names what the harness had refused nodes before a time, unless they have served since.
+pub(crate) fn open_refusals(
+    history: &History,
+    time: u64,
+    counts: impl Fn(&Event) -> bool,
+) -> Option<String> {
+    let is_open = |line: &Event| is_lasting(line) || !has_served_since(history, line, time);
+    unsupported(history, |line| line.time <= time && counts(line) && is_open(line))
+}
+
+/// A node that never serves clients itself, such as one behind a proxy, serves with its cluster.
+fn has_served_since(history: &History, refusal: &Event, until: u64) -> bool {
+    let is_own = |operation: &View<'_>| operation.node() == refusal.node.as_deref();
+    let mut served = completed_between(history, refusal.time, until).filter(is_served);
+    match history.views().any(|operation| is_own(&operation) && is_served(&operation)) {
+        true => served.any(|operation| is_own(&operation)),
+        false => served.next().is_some(),
+    }
+}
+
+/// Whether a refusal is a fault that never heals. A node gets no error for a dropped packet, so it
+/// cannot do without it as it can without a call.
+fn is_lasting(refusal: &Event) -> bool {
+    FaultLine::of(refusal).what().is_some_and(|what| crate::nemesis::dropped::ALL.contains(&what))
+}
+
+fn unsupported(history: &History, counts: impl Fn(&Event) -> bool) -> Option<String> {
+    let lines = Note::Unsupported.lines(history).filter(|line| counts(line));
+    let what: BTreeSet<_> = lines.filter_map(|event| FaultLine::of(event).what()).collect();
+    let what: Vec<_> = what.into_iter().map(escaped).collect();
+    (!what.is_empty()).then(|| format!("Faultline does not support {}", what.join("; ")))
+}
+
+/// Whether a report compares digests without an index, which differ if a node is behind.
+fn is_digest_lag(report: &CheckReport, history: &History) -> bool {
+    report.name == state_digests::NAME && state_digests::are_without_index(history)
+}
+
+/// Says so if a node, or any node, lost a shared disk between two times. A process that survives
+/// the power loss of its disk gets I/O errors that no real machine would show it.
+pub(crate) fn lost_shared_disk(
+    history: &History,
+    node: Option<&str>,
+    from: u64,
+    to: u64,
+) -> Option<String> {
+    let line = history.nemesis().iter().filter(|line| line.f == SHARED_DISK_LOST).find(|line| {
+        let overlaps = from <= line.time && line.value["since"].as_u64() <= Some(to);
+        overlaps && (node.is_none() || node == line.node.as_deref())
+    })?;
+    let (node, owner) = (name(line.node.as_deref()?), name(line.value["owner"].as_str()?));
+    Some(format!("{node} shares the data of {owner}, whose power loss can cause I/O errors there"))
+}
+
+/// The same for any node whose errors can cause an outage. A test client that survives starts new
+/// commands, which see a working disk.
+fn outage_by_shared_disk(history: &History) -> Option<String> {
+    let has_died = |line: &Event| Note::NodeDied.lines(history).any(|it| it.node == line.node);
+    let mut lines = history.nemesis().iter().filter(|line| line.f == SHARED_DISK_LOST);
+    let line = lines.find(|line| line.value["is_client"] != true || has_died(line))?;
+    lost_shared_disk(history, line.node.as_deref(), 0, u64::MAX)
+}
+
+/// Says so if nothing shows that the requests can succeed at all.
+fn never_served(history: &History) -> Option<String> {
+    let last = history.views().last().filter(|_| !history.views().any(|it| is_served(&it)))?;
+    Some(format!(
+        "it served nothing before either{}: check the addresses and requests of the clients",
+        last_error(&last)
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::super::faults_effective::tests::nemesis;
+    use super::*;
+    use crate::history::tests::of_nemesis;
+
+    #[test]
+    fn disk_that_only_a_test_client_shares_explains_no_outage() {
+        let cause = |value| {
+            let line = Event { node: Some("n1".into()), ..nemesis(SHARED_DISK_LOST, value) };
+            outage_by_shared_disk(&of_nemesis(vec![line]))
+        };
+        assert!(cause(r#"{"owner":"db","since":0,"is_client":false}"#).is_some());
+        assert!(cause(r#"{"owner":"db","since":0,"is_client":true}"#).is_none());
+    }
+}

@@ -1,0 +1,130 @@
+//! Finds the times in which clients waited and nothing succeeded.
+//!
+//! A *gap* begins with the first invocation after a success, or with the success itself if other
+//! operations are still open. It ends with the next success or with the recording, or with the last
+//! of those open operations if no other began. So time in which no client asks for anything is not
+//! part of a gap. It is unknown when a client gave up an operation without a completion: such an
+//! operation keeps a gap open beyond the next success, and not beyond the one after.
+
+use crate::history::{History, NEVER, View};
+
+/// A time in which clients waited and nothing succeeded. Numbers are positions of operations.
+#[derive(Clone, Copy)]
+pub(super) struct Gap {
+    pub(super) from: u64,
+    pub(super) to: u64,
+    pub(super) before: Option<u32>,
+    pub(super) attempt: u32,
+    /// Nothing, if the recording ends first, or no client waits any longer.
+    pub(super) after: Option<u32>,
+}
+
+impl Gap {
+    pub(super) fn length(&self) -> u64 {
+        self.to - self.from
+    }
+}
+
+/// Lists the gaps among some operations, in order. The last ends with the last of them.
+pub(super) fn among(
+    history: &History,
+    is_included: impl Fn(&View<'_>) -> bool,
+    is_success: impl Fn(&View<'_>) -> bool,
+) -> Vec<Gap> {
+    let (ends, mut tracker, mut time) = (history.ends(), GapTracker::new(Some(0)), 0);
+    for (event, place) in steps(history, &ends) {
+        let operation = history.view(place as usize);
+        if !is_included(&operation) {
+            continue;
+        }
+        time = history.time(event as usize);
+        match operation.invoked() == event as usize {
+            true => tracker.begin(time, place, ends[place as usize]),
+            false => tracker.end(time, place, is_success(&operation)),
+        }
+    }
+    tracker.close(time, None);
+    tracker.too_long
+}
+
+/// Returns those of a list of gaps that overlap a time.
+pub(super) fn overlapping(gaps: &[Gap], from: u64, to: u64) -> impl Iterator<Item = &Gap> {
+    gaps[gaps.partition_point(|gap| gap.to <= from)..].iter().take_while(move |gap| gap.from < to)
+}
+
+/// Finds the gaps among some operations.
+#[derive(Clone, Default)]
+pub(super) struct GapTracker {
+    /// When the current gap began, and an operation that a client waits for.
+    since: Option<(u64, u32)>,
+    /// The open operation that completes last: the event of that, and its position.
+    open: Option<(u32, u32)>,
+    /// The last operation since the last success that never ended.
+    hanging: Option<u32>,
+    /// Whether the current gap lasts until a success: it has an attempt of its own.
+    has_attempt: bool,
+    pub(super) last_success: Option<u32>,
+    pub(super) longest: Option<Gap>,
+    pub(super) limit: Option<u64>,
+    /// Every gap over the limit.
+    pub(super) too_long: Vec<Gap>,
+}
+
+impl GapTracker {
+    pub(super) fn new(limit: Option<u64>) -> Self {
+        Self { limit, ..Self::default() }
+    }
+
+    pub(super) fn begin(&mut self, time: u64, place: u32, end: u32) {
+        self.has_attempt = true;
+        if end == NEVER {
+            self.hanging = Some(place);
+        } else {
+            self.open = self.open.max(Some((end, place)));
+        }
+        self.since.get_or_insert((time, place));
+    }
+
+    pub(super) fn end(&mut self, time: u64, place: u32, is_success: bool) {
+        self.open.take_if(|(_, last)| *last == place);
+        if !is_success {
+            if self.open.is_none() && !self.has_attempt {
+                self.close(time, None);
+            }
+            return;
+        }
+        self.close(time, Some(place));
+        self.has_attempt = self.hanging.is_some();
+        self.last_success = Some(place);
+        let waiting = self.hanging.take().or_else(|| self.open.map(|(_, place)| place));
+        self.since = waiting.map(|waiting| (time, waiting));
+    }
+
+    pub(super) fn close(&mut self, to: u64, after: Option<u32>) {
+        let Some((from, attempt)) = self.since.take() else { return };
+        let gap = Gap { from, to, before: self.last_success, attempt, after };
+        if self.longest.is_none_or(|longest| gap.length() > longest.length()) {
+            self.longest = Some(gap);
+        }
+        if self.limit.is_some_and(|limit| gap.length() > limit) {
+            self.too_long.push(gap);
+        }
+    }
+
+    pub(super) fn length(&self) -> u64 {
+        self.longest.map_or(0, |gap| gap.length())
+    }
+}
+
+/// The event and the position of each invocation and completion, in order.
+pub(super) fn steps(history: &History, ends: &[u32]) -> Vec<(u32, u32)> {
+    let mut steps = Vec::with_capacity(2 * history.operations().len());
+    for (place, operation) in history.operations().iter().enumerate() {
+        steps.push((operation.invoked, place as u32));
+        if ends[place] != NEVER {
+            steps.push((ends[place], place as u32));
+        }
+    }
+    steps.sort_unstable();
+    steps
+}

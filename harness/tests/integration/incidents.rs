@@ -1,0 +1,100 @@
+//! Excuses that end, retries and warnings.
+
+use serde_json::{Value, json};
+
+use crate::installed::installed;
+use crate::support::{Place, check, text};
+
+const SYSTEM: &str = r#"
+node:
+  program: python3
+  arguments: ["{{ here }}/server.py", "{{ node.data }}", DEFECT, "{{ here }}/marker"]
+ready: { tcp: { port: 8000 }, within: 10s }
+leader: none
+clients:
+  counter:
+    read: { http: { url: "URL" }, ok: status == 200, value: text | int }
+    add:
+      http: { method: POST, url: "URL", text: "{{ value }}" }
+      ok: status == 200
+      fail: status == 503
+      error: text
+"#;
+
+/// The only fault begins before the first write.
+const WARNED: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 20/s }\n\
+     workload: { kind: register, keys: 2 }\nduration: 2s\n\
+     faults: [{ at: 0s, for: 1s, all_of: [packets: { delay: 5ms }] }]\n";
+
+/// Prepares `w.yaml` for `programs/relapse.py`. A fault lasts for a second.
+fn server(defect: &str, fault: Option<&str>) -> Option<Place> {
+    let place = installed("python3").then(Place::new)?;
+    place.file("server.py", include_str!("../programs/relapse.py"));
+    let system = SYSTEM.replace("DEFECT", defect).replace("URL", "http://{{ node.address }}:8000/");
+    place.file("system.yaml", &system);
+    let rule = fault.map(|fault| format!("{{ at: 1s, for: 1s, all_of: [{fault}] }}"));
+    let workload = format!(
+        "system: {{ file: system.yaml, nodes: 1 }}\nclients: {{ count: 2, rate: 20/s }}\n\
+         workload: {{ kind: counter, keys: 1 }}\nduration: 3s\nfaults: [{}]\n\
+         expect: {{ recovers_within: 2s }}\n",
+        rule.unwrap_or_default()
+    );
+    place.file("w.yaml", &workload);
+    Some(place)
+}
+
+#[test]
+fn rejected_writes_are_an_outage_whatever_their_message() {
+    let Some(place) = server("overflow", Some("kill: { node: n1 }")) else { return };
+    check(&place, &["run", "w.yaml", "--retries=2"], 1, &["never served an add again"]);
+    let incident = &place.json("verdict.json")["incidents"][0];
+    assert_eq!((&incident["faults"], &incident["recovered"]), (&json!(["f1"]), &Value::Null));
+    assert!(!place.read("runs/junit.xml").contains("rerun"));
+}
+
+#[test]
+fn livelock_does_not_excuse_itself() {
+    let Some(place) = server("spin", Some("kill: { node: n1 }")) else { return };
+    check(&place, &["run", "w.yaml", "--set=expect.stall_limit=4s"], 1, &["never served"]);
+}
+
+#[test]
+fn disk_error_excuses_no_segmentation_fault() {
+    let fault = "disk: { node: n1, on: write, error: ENOSPC }";
+    let Some(place) = server("segfault", Some(fault)) else { return };
+    check(&place, &["run", "w.yaml"], 1, &["n1 terminated unexpectedly (signal 11)"]);
+}
+
+#[test]
+fn pass_after_a_retry_is_flaky_and_keeps_the_first_attempt() {
+    let Some(place) = server("cold", None) else { return };
+    let output = place.output(&["run", "w.yaml", "--retries=3", "--json", "--summary=summary.md"]);
+    let run: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!((output.status.code(), &run["flaky"]), (Some(0), &json!(true)), "{}", text(&output));
+    let first = &run["earlier"][0];
+    assert!(first["reason"].as_str().unwrap().starts_with("operations: "), "{first}");
+    check(&place, &["check", first["directory"].as_str().unwrap()], 3, &["\nnext  "]);
+    assert!(place.read("runs/junit.xml").contains("<flakyError"));
+    assert!(place.read("summary.md").contains("| FLAKY | w |"));
+}
+
+#[test]
+fn warning_is_in_every_report_and_changes_the_exit_code_only_if_denied() {
+    const WARNING: &str = "no write was acknowledged before the last fault";
+    let place = Place::new();
+    place.file("w.yaml", WARNED);
+    check(&place, &["simulate", "w.yaml", "--seed=1"], 0, &[WARNING]);
+    for file in ["verdict.json", "junit.xml", "summary.md", "report.html"] {
+        assert!(place.read(&format!("runs/latest/{file}")).contains(WARNING), "{file}");
+    }
+    check(&place, &["check", "runs/latest", "--deny-warnings", "--quiet"], 3, &[WARNING]);
+    check(&place, &["campaign", "w.yaml", "--simulate", "--seeds=1..2"], 0, &[WARNING]);
+    check(&place, &["merge", "campaign", "--out=all", "--deny-warnings"], 3, &[WARNING]);
+    assert!(place.read("all/junit.xml").contains("<error"));
+    // Three clients cannot reach this rate.
+    let mut run =
+        place.faultline(&["run", "w.yaml", "--deny-warnings", "--set=clients.rate=50000/s"]);
+    let output = run.env("GITHUB_ACTIONS", "true").output().unwrap();
+    assert_eq!(output.status.code(), Some(3), "{}", text(&output));
+    assert!(text(&output).contains("::warning file="), "{}", text(&output));
+}

@@ -82,9 +82,15 @@ impl<'a> Unknown<'a> {
             _ if check.figures.contains_key(host::EXCUSED) => false,
             // The clients never began, so every check is unknown.
             _ if self.judgement.operations.is_empty() && self.is_due_to_host() => true,
+            // A server that rejects every write has not merely been unlucky.
+            operations::NAME if self.has_kind_without_success() => self.is_due_to_host(),
             name => name == host::NAME || is_of_evidence(name),
         };
         unknown_checks(self.judgement).all(is_harmless)
+    }
+
+    fn has_kind_without_success(&self) -> bool {
+        self.judgement.operations.values().any(|counts| counts.ok == 0)
     }
 
     /// Says what to do.

@@ -258,7 +258,9 @@ impl<'a> Gaps<'a> {
         options: &Options,
     ) -> impl Iterator<Item = &mut GapTracker> {
         let kind = operation.kind();
-        let limit = || options.gap_max_by_operation.get(kind).copied();
+        // The limit of `txn` also holds for read-only transactions, whose kind is `read`.
+        let limits = &options.gap_max_by_operation;
+        let limit = || limits.get(kind).or_else(|| limits.get(operation.f())).copied();
         let by_node = operation.node().map(|node| tracker(&mut self.by_node, node, || None));
         [&mut self.all, tracker(&mut self.by_function, kind, limit)].into_iter().chain(by_node)
     }

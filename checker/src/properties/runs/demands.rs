@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::history::{Access, History, View};
+use crate::history::{Access, Cause, History, View};
 
 /// The value of the line `workload`. Older histories have none.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -42,6 +42,15 @@ impl Demands {
     }
 
     pub(super) fn is_write(&self, operation: &View<'_>) -> bool {
-        Access::of(operation.kind()).may_write() && !self.reads.contains(operation.f())
+        match self.reads.is_empty() {
+            true => Access::of(operation.kind()).may_write(),
+            false => !self.reads.contains(operation.f()),
+        }
+    }
+
+    /// Whether its outcome shows if writes work. A `cas` of the wrong value does not, because a
+    /// read-only replica can refuse it too.
+    pub(super) fn tests_writing(&self, operation: &View<'_>) -> bool {
+        self.is_write(operation) && operation.cause() != Some(Cause::State)
     }
 }

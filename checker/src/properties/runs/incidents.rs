@@ -46,7 +46,7 @@ impl Incident {
         self.recovered.unwrap_or(u64::MAX)
     }
 
-    /// A gap that begins in the incident counts until the `next` one: reads may return after writes.
+    /// A gap that begins in it counts until the `next` incident: reads may return after writes.
     fn longest(&self, gaps: &[Gap], next: u64) -> Option<u64> {
         let length = |gap: &Gap| gap.to.min(next).saturating_sub(gap.from.max(self.began));
         gaps::overlapping(gaps, self.began, self.end()).map(length).max()
@@ -87,7 +87,7 @@ pub(super) fn spans(history: &History) -> Vec<Incident> {
         return Vec::new();
     }
     let demands = Demands::of(history);
-    let writes = FirstServed::among(history, |it| demands.is_write(it));
+    let writes = FirstServed::among(history, |it| demands.tests_writing(it));
     let all = FirstServed::among(history, |_| true);
     let mut incidents: Vec<Incident> = Vec::new();
     for fault in faults(history).into_iter().filter(|fault| fault.began.is_some()) {

@@ -56,7 +56,7 @@ fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Vec<(Violation, Bla
     let expected = Note::NodeExited.lines(history).map(Symptom::of);
     let all = died
         .chain(excuses.processes.gave_up(history))
-        .chain(expected.filter(Symptom::is_never_deliberate));
+        .chain(expected.filter(Symptom::has_fatal_signal));
     all.map(|exit| (violation(&exit, "terminated unexpectedly"), excuses.blame(&exit))).collect()
 }
 
@@ -66,7 +66,7 @@ fn may_fail(FailedStart { end, line, symptom }: &FailedStart<'_>) -> bool {
     let has_other_data = end.f == FaultKind::Upgrade.stop()
         || line.aside().is_some()
         || line.refused_damaged_data().is_some();
-    has_other_data && !symptom.is_never_deliberate()
+    has_other_data && !symptom.has_fatal_signal()
 }
 
 /// Reports the exits and failed starts that no fault excuses, if there are any.

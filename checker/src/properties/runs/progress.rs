@@ -120,7 +120,7 @@ impl Goal {
     }
 
     fn includes(&self, operation: &View<'_>) -> bool {
-        !self.needs_writes() || self.0.is_write(operation)
+        !self.needs_writes() || self.0.tests_writing(operation)
     }
 
     /// Returns until when progress can be expected. The final reads include no writes.

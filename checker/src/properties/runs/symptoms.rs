@@ -8,12 +8,14 @@ use crate::history::{Event, History, Stage};
 use crate::nemesis::Effect::DisturbsCalls;
 use crate::nemesis::{FaultLine, NodeLine, Note};
 
-/// SIGILL, SIGFPE and SIGSEGV. SIGBUS is how Linux reports a disk error in a mapped file.
-const FATAL_SIGNALS: [u32; 3] = [4, 8, 11];
+/// SIGFPE and SIGSEGV. SIGBUS is how Linux reports a disk error in a mapped file.
+const FATAL_SIGNALS: [u32; 2] = [8, 11];
 /// A shell reports the signal that ended its child as an exit status of this much more.
 const SHELL_OFFSET: u32 = 128;
 /// Marks of errors in the use of memory or threads, in lower case.
-const MEMORY_ERRORS: [&str; 9] = [
+const MEMORY_ERRORS: [&str; 10] = [
+    // Go and the JVM catch the signal, and print its name.
+    "sigsegv",
     "data race",
     "concurrent map",
     "sanitizer",
@@ -57,13 +59,17 @@ impl<'a> Symptom<'a> {
 
     /// Whether no program does this on purpose: a segmentation fault, or a sanitizer's report.
     pub(super) fn is_never_deliberate(&self) -> bool {
+        self.has_fatal_signal()
+            || self.lines().any(|line| MEMORY_ERRORS.iter().any(|mark| line.contains(mark)))
+    }
+
+    pub(super) fn has_fatal_signal(&self) -> bool {
         let status = self.evidence.status().unwrap_or_default();
         let is_killed_by = |signal: &u32| {
             status == format!("signal {signal}")
                 || status == format!("exit status: {}", SHELL_OFFSET + signal)
         };
         FATAL_SIGNALS.iter().any(is_killed_by)
-            || self.lines().any(|line| MEMORY_ERRORS.iter().any(|mark| line.contains(mark)))
     }
 
     /// Whether the last line of the process was about a timeout, and no signal ended it.

@@ -79,7 +79,7 @@ fn write_outage(
     limit: Option<u64>,
 ) -> Option<Warning> {
     let allowed = limit.unwrap_or_default().max(OUTAGE_MAX);
-    let mut gaps = gaps::among(history, |it| demands.is_write(it), is_served);
+    let mut gaps = gaps::among(history, |it| demands.tests_writing(it), is_served);
     gaps.retain(|gap| gap.length() > allowed);
     if gaps.is_empty() || demands.progress == ProgressOf::Off {
         return None;

@@ -262,8 +262,8 @@ fn deadline(workload: &Workload) -> Duration {
                 + 3 * digests
         })
         + workload.duration
-// A rare kind of operation may first be requested near the end of the wait.
- + 4 * recovery
+        // A rare kind of operation may first be requested near the end of the wait.
+        + 4 * recovery
         + retrying
         + final_reads_limit(workload)
         + if workload.workload.has_queues() { 2 * workload.drains_within() } else { Duration::ZERO }

@@ -17,6 +17,7 @@ use super::demands::Demands;
 use super::incidents::{self, Incident};
 use super::symptoms::{Processes, Symptom};
 use crate::history::{History, Outcome, View};
+use crate::properties::answers::is_served;
 use crate::verdict::{CheckReport, POSSIBLE_VIOLATION, Verdict, Violation};
 
 /// The exit status of a reference node that cannot continue, by our table of exit codes.
@@ -61,10 +62,12 @@ impl<'a> Excuses<'a> {
         self.blame_disk(symptom).or_else(by_setup).unwrap_or(Blame::System)
     }
 
-    /// Whether a node runs on files that a fault damaged, and has not served writes from them.
+    /// Whether a node runs on files that a fault damaged, and has served nothing from them.
     pub(super) fn refuses_damaged_files(&self, symptom: &Symptom<'_>) -> bool {
         let damage = self.disks.damage(symptom.process());
-        damage.is_some_and(|it| !it.is_wiped && !self.has_written(symptom, it.healed))
+        damage.is_some_and(|it| {
+            !it.is_wiped && !self.responses(symptom, it.healed).any(|it| is_served(&it))
+        })
     }
 
     fn blame_disk(&self, symptom: &Symptom<'_>) -> Option<Blame> {
@@ -99,13 +102,15 @@ impl<'a> Excuses<'a> {
 
     /// Whether the node acknowledged a write between a heal and its symptom.
     fn has_written(&self, symptom: &Symptom<'_>, healed: u64) -> bool {
+        self.responses(symptom, healed)
+            .any(|it| it.outcome() == Outcome::Ok && self.demands.is_write(&it))
+    }
+
+    fn responses(&self, symptom: &Symptom<'_>, since: u64) -> impl Iterator<Item = View<'a>> {
         // Test commands do not say which node they asked.
         let (node, is_alone) = (symptom.process().0, has_one_voter(self.history));
-        completed_between(self.history, healed, symptom.time).any(|operation| {
-            operation.node().map_or(is_alone, |asked| asked == node)
-                && operation.outcome() == Outcome::Ok
-                && self.demands.is_write(&operation)
-        })
+        completed_between(self.history, since, symptom.time)
+            .filter(move |operation| operation.node().map_or(is_alone, |asked| asked == node))
     }
 }
 

@@ -16,6 +16,9 @@ use crate::verdict::{CheckReport, POSSIBLE_VIOLATION, Verdict};
 /// The checks that an outage violates.
 const OF_OUTAGES: [&str; 3] = [availability::NAME, progress::NAME, recovery::NAME];
 
+/// A process needs a moment to exit, in which its other threads still serve. In nanoseconds.
+const TIME_TO_EXIT: u64 = 100_000_000;
+
 /// Makes an outage or a lag unknown if the test setup can have caused it, and names that cause.
 /// `is_eventual`: the check requires changes to spread. `may_be_misaddressed`: the user wrote the
 /// requests.
@@ -76,7 +79,8 @@ pub(crate) fn open_refusals(
 /// A node that never serves clients itself, such as one behind a proxy, serves with its cluster.
 fn has_served_since(history: &History, refusal: &Event, until: u64) -> bool {
     let is_own = |operation: &View<'_>| operation.node() == refusal.node.as_deref();
-    let mut served = completed_between(history, refusal.time, until).filter(is_served);
+    let since = refusal.time.saturating_add(TIME_TO_EXIT);
+    let mut served = completed_between(history, since, until).filter(is_served);
     match history.views().any(|operation| is_own(&operation) && is_served(&operation)) {
         true => served.any(|operation| is_own(&operation)),
         false => served.next().is_some(),

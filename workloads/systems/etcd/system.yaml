@@ -147,7 +147,7 @@ clients:
           success: [{ request_put: { key: "{{ key | base64 }}", value: "{{ owner | base64 }}" } }]
       ok: status == 200 and body.succeeded is true
       value: body.header.revision | int
-      fail: status == 200 and body.header is defined   # another client holds it
+      mismatch: status == 200 and body.header is defined   # another client holds it
     release:
       http:
         method: POST
@@ -156,7 +156,7 @@ clients:
           compare: [{ key: "{{ key | base64 }}", target: VALUE, value: "{{ owner | base64 }}" }]
           success: [{ request_delete_range: { key: "{{ key | base64 }}" } }]
       ok: status == 200 and body.succeeded is true
-      fail: status == 200 and body.header is defined
+      mismatch: status == 200 and body.header is defined
 
   rw-register: { stdio: { program: python3, arguments: ["{{ here }}/transactions.py"] } }
 

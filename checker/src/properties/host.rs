@@ -3,7 +3,7 @@
 //!
 //! For example, a limit of 3 s becomes one of 12 s while other programs slow the nodes down four
 //! times. A system that misses only the plain deadline is unknown, and one that misses the
-//! stretched deadline fails. `noise.rs` computes the lost time, once for all checks and the harness.
+//! stretched deadline fails. `noise.rs` computes the lost time, for the checks and the harness.
 //!
 //! Nodes that respond quickly were not held up, so their waits for a CPU excuse no outage
 //! (`responses.rs`).

@@ -106,7 +106,8 @@ pub(super) fn report(
     warnings: WarningArguments,
 ) -> anyhow::Result<Summary> {
     let mut summary = Summary::of(results, known, shard);
-    summary.denies_warnings = warnings.deny_warnings;
+    let code = summary.exit_code();
+    summary.denies_warnings = warnings.exit_code(code, !summary.warnings.is_empty()) != code;
     write_campaign(folder, results, known, &summary)?;
     Ok(summary)
 }

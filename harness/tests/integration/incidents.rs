@@ -27,7 +27,7 @@ const WARNED: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rat
      faults: [{ at: 0s, for: 1s, all_of: [packets: { delay: 5ms }] }]\n";
 
 /// Prepares `w.yaml` for `programs/relapse.py`. A fault lasts for a second.
-fn server(defect: &str, fault: Option<&str>) -> Option<Place> {
+pub(crate) fn server(defect: &str, fault: Option<&str>) -> Option<Place> {
     let place = installed("python3").then(Place::new)?;
     place.file("server.py", include_str!("../programs/relapse.py"));
     let system = SYSTEM.replace("DEFECT", defect).replace("URL", "http://{{ node.address }}:8000/");
@@ -67,8 +67,15 @@ fn disk_error_excuses_no_segmentation_fault() {
 
 #[test]
 fn pass_after_a_retry_is_flaky_and_keeps_the_first_attempt() {
-    let Some(place) = server("cold", None) else { return };
-    let output = place.output(&["run", "w.yaml", "--retries=3", "--json", "--summary=summary.md"]);
+    let Some(place) = server("sluggish", None) else { return };
+    let output = place.output(&[
+        "run",
+        "w.yaml",
+        "--retries=3",
+        "--set=expect.ok.add=15",
+        "--json",
+        "--summary=summary.md",
+    ]);
     let run: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((output.status.code(), &run["flaky"]), (Some(0), &json!(true)), "{}", text(&output));
     let first = &run["earlier"][0];
@@ -76,6 +83,12 @@ fn pass_after_a_retry_is_flaky_and_keeps_the_first_attempt() {
     check(&place, &["check", first["directory"].as_str().unwrap()], 3, &["\nnext  "]);
     assert!(place.read("runs/junit.xml").contains("<flakyError"));
     assert!(place.read("summary.md").contains("| FLAKY | w |"));
+}
+
+#[test]
+fn run_in_which_every_write_was_rejected_is_not_repeated() {
+    let Some(place) = server("cold", None) else { return };
+    check(&place, &["run", "w.yaml", "--retries=3"], 3, &["UNKNOWN  operations"]);
 }
 
 #[test]

@@ -4,16 +4,18 @@ overflow: after a restart it rejects every write, with a word that the reference
 spin: after a restart it rejects every request, while three workers spin on one CPU.
 segfault: it dereferences a null pointer when a write fails.
 cold: it rejects every write in the first run, which creates MARKER.
+sluggish: it writes slowly in the first run.
 """
 
 import ctypes
 import os
 import sys
+import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
 path, defect, marker = Path(sys.argv[1], "adds"), sys.argv[2], Path(sys.argv[3])
-is_broken = not marker.exists() if defect == "cold" else path.exists()
+is_broken = not marker.exists() if defect in ("cold", "sluggish") else path.exists()
 marker.touch()
 log = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_APPEND)
 for _ in range(3 if is_broken and defect == "spin" else 0):
@@ -37,12 +39,15 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_POST(self) -> None:
         amount = self.rfile.read(int(self.headers["Content-Length"]))
-        if is_broken:
+        if is_broken and defect == "sluggish":
+            time.sleep(0.4)
+        elif is_broken:
             self.reply(503, "overflow")
             return
         try:
             os.write(log, amount + b"\n")
         except OSError:
+            print("cannot append <b>now</b>", flush=True)
             ctypes.string_at(0)
         self.reply(200, "")
 

@@ -77,6 +77,15 @@ fn report(case: &Case, is_broken: bool) -> Option<CheckReport> {
     if case.needs_model {
         tasks.insert(0, super::super::of_model(model, consistency));
     }
+    // The host is unknown only together with a check that it affected.
+    if case.name == "host" {
+        let (_, check) =
+            CHECKS.iter().find(|(when, _)| *when == When::Run(&["operations"])).unwrap();
+        tasks.insert(
+            0,
+            Task { name: "operations", check: *check, reads: Reads::Run, model, consistency },
+        );
+    }
     let reports = compose(&tasks, &input).unwrap().reports;
     reports.into_iter().nth(tasks.len() - 1)
 }

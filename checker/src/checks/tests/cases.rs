@@ -175,9 +175,10 @@ fn of_evidence() -> Vec<Case> {
                    ! restart {"effective":<true|false>} fault=f1 stage=end"#;
     let final_read = r#"! phase {"phase":"final-reads"}; 0 read null <1|fail> key=k"#;
     let phases = r#"! phase {"phase":"drive"}; ! phase {"phase":"end","interrupted":<false|true>}"#;
-    let spread = r#"{"p50_ns":0,"p99_ns":0,"max_ns":<0|9>}"#;
+    let spread = r#"{"p50_ns":0,"p99_ns":0,"max_ns":<0|3000000000>}"#;
     let noise = format!(
-        r#"! host-noise {{"from":0,"to":9,"phase":"drive","scheduling":{spread},"fsync":{spread}}};
+        r#"0 read null fail slow node=n1;
+           ! host-noise {{"from":0,"to":3000000000,"phase":"drive","scheduling":{spread},"fsync":{spread}}};
            ! phase {{"phase":"end"}}"#
     );
     let writes = (1..=12).map(|n| format!("0 write {n} {n}; <0 read null {n}|>;"));

@@ -32,7 +32,7 @@ pub struct Incident {
     pub leader_before: Option<String>,
     /// The last one before the next incident, because polling may notice an election late.
     pub leader_after: Option<String>,
-    /// The longest time without an acknowledged write, if clients attempted one.
+    /// The longest time without an acknowledged write, if the clients write.
     pub write_gap_ns: Option<u64>,
     /// The same for reads.
     pub read_gap_ns: Option<u64>,
@@ -63,12 +63,17 @@ pub fn incidents(history: &History) -> Vec<Incident> {
     let [writes, reads] = [true, false].map(|writes| {
         gaps::among(history, |it| demands.is_write(it) == writes, |it| it.outcome() == Outcome::Ok)
     });
+    // Clients that hang in reads attempt no write, and the other way round.
+    let total = gaps::among(history, |_| true, is_served);
     let mut next = u64::MAX;
     for incident in incidents.iter_mut().rev() {
         incident.leader_before = leaders.at(incident.began).cloned();
         incident.leader_after = leaders.at(next).cloned();
-        incident.write_gap_ns = incident.longest(&writes, next);
-        incident.read_gap_ns = incident.longest(&reads, next);
+        [incident.write_gap_ns, incident.read_gap_ns] = [&writes, &reads].map(|own| {
+            incident
+                .longest(own, next)
+                .max(incident.longest(&total, next).filter(|_| !own.is_empty()))
+        });
         next = incident.began;
     }
     for exit in Processes::of(history).all_exits(history) {

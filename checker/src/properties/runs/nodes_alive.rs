@@ -182,7 +182,7 @@ mod tests {
             assert_eq!(report.verdict, Verdict::Unknown, "{report:?}");
             report.detail
         };
-        assert!(judged(80).contains("the host was slow"), "{}", judged(80));
+        assert!(judged(1_000).contains("the host was slow"), "{}", judged(1_000));
         assert!(judged(70).ends_with("2.000 s after its restart, and may need longer"));
         // Its data was taken away, or the next version had changed it.
         assert_eq!(check(vec![end("restart", r#","aside":"data/x""#)]).verdict, Verdict::Valid);

@@ -15,6 +15,7 @@ use crate::text::{name, seconds};
 /// How long a healthy majority may accept no write, in nanoseconds, unless the workload allows
 /// more. It is the reference node's default for `progress`.
 const OUTAGE_MAX: u64 = 5_000_000_000;
+const WRITE_OUTAGE: &str = "write-outage";
 
 /// An entry of `warnings` in `verdict.json`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -36,6 +37,11 @@ impl Warning {
         Self::new("no-failover", message, advice)
     }
 
+    /// Whether it is about the system, and not about the workload.
+    pub fn is_outage(&self) -> bool {
+        self.name == WRITE_OUTAGE
+    }
+
     fn new(name: &str, message: String, advice: &str) -> Self {
         Self { name: name.into(), message, advice: advice.into() }
     }
@@ -52,7 +58,9 @@ pub(crate) fn warnings(history: &History, limit: Option<u64>) -> Vec<Warning> {
     let (periods, demands) = (periods(history), Demands::of(history));
     let mut warnings = Vec::from_iter(no_failover(history, &periods));
     // A test command may run for minutes, and does not say what it writes.
-    if !history.nemesis().iter().any(|line| line.f == "suite") {
+    let has_commands = history.nemesis().iter().any(|line| line.f == "suite");
+    // Without a success, the verdict names the cause, such as a wrong password.
+    if !has_commands && history.views().any(|it| is_served(&it)) {
         warnings.extend(write_outage(history, &periods, &demands, limit));
         warnings.extend(no_data(history, &demands));
         warnings.extend(low_rate(history, &demands));
@@ -103,7 +111,7 @@ fn write_outage(
         }
         _ => "set a limit, such as `expect: { progress: { within: 10s, of: writes } }`",
     };
-    Some(Warning::new("write-outage", message, advice))
+    Some(Warning::new(WRITE_OUTAGE, message, advice))
 }
 
 fn no_data(history: &History, demands: &Demands) -> Option<Warning> {

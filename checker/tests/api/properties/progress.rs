@@ -137,7 +137,7 @@ fn a_slow_host_excuses_a_stall() {
     let slow = judge_run(&lines, MAJORITY, |_, time| !(5.0..15.0).contains(&time));
     let report = progress(&slow).unwrap();
     assert_eq!(report.verdict, Verdict::Unknown, "{report:#?}");
-    assert!(report.detail.contains("the host was slow for 6"), "{}", report.detail);
+    assert!(report.detail.contains("the host was slow, which cost 5.4"), "{}", report.detail);
 }
 
 #[test]

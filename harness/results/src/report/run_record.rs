@@ -63,6 +63,7 @@ impl RunRecord {
     /// Whether another attempt may take its place.
     pub fn only_lacks_evidence(&self) -> bool {
         self.judgement().and_then(Unknown::of).is_some_and(|it| it.only_lacks_evidence())
+            && !self.warnings().iter().any(Warning::is_outage)
     }
 
     /// Whether it passed, but not at the first attempt.

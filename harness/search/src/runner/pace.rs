@@ -33,7 +33,8 @@ impl Runner {
         let ran = self.run(&mut paced, |plan: RunPlan, stop| Ok(plan.execute(out, stop)?));
         forget_clusters();
         // The runner has stopped before it repeated these.
-        ran.and(paced.pending.into_values().try_for_each(|run| paced.planner.record(run)))
+        let recorded = paced.pending.into_values().try_for_each(|run| paced.planner.record(run));
+        ran.and(recorded)
     }
 }
 

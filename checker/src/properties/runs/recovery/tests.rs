@@ -237,12 +237,12 @@ fn slow_host_makes_a_late_recovery_undecided() {
         super::check(&history, within, &Host::of(&history, Some(75_000_000)))
     };
     for success in ["0 ok read 1", "0 info read null"] {
-        let excused = judged(success, 80, 2_000);
+        let excused = judged(success, 80, 2_100);
         assert_eq!(excused.verdict, Verdict::Unknown, "{excused:?}");
-        assert!(excused.detail.contains("the host was slow for 1"), "{}", excused.detail);
-        // Too late even without the slow second, or no slow second at all.
-        assert_eq!(judged(success, 80, 1_999).verdict, Verdict::Invalid);
-        assert_eq!(judged(success, 70, 2_000).verdict, Verdict::Invalid);
+        assert!(excused.detail.contains("the host was slow, which cost 900"), "{}", excused.detail);
+        // Too late even for the stretched limit, or no slow second at all.
+        assert_eq!(judged(success, 80, 2_099).verdict, Verdict::Invalid);
+        assert_eq!(judged(success, 70, 2_100).verdict, Verdict::Invalid);
     }
     assert_eq!(judged("0 ok read 1", 80, 3_000).verdict, Verdict::Valid);
 }

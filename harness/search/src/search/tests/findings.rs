@@ -226,6 +226,6 @@ fn limit_of_the_user_that_a_slow_host_excused_is_a_possible_violation() {
     use checker::verdict::{CheckReport, Verdict};
     let mut late = CheckReport::new("recovery", Verdict::Unknown, "late");
     late.figures.insert(checker::properties::host::EXCUSED.into(), 1.into());
-    assert_eq!(verdict::withheld(&late, true).unwrap(), "possible violation: recovery: late");
-    assert_eq!(verdict::withheld(&late, false), None);
+    assert_eq!(withheld(&late, true).unwrap(), "possible violation: recovery: late");
+    assert_eq!(withheld(&late, false), None);
 }

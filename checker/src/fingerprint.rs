@@ -38,7 +38,7 @@ fn of_check(check: &CheckReport) -> Vec<String> {
 }
 
 /// Returns the summary of a violation without its key, time, numbers and names of nodes.
-fn shape(violation: &Violation) -> String {
+pub(crate) fn shape(violation: &Violation) -> String {
     // Users' lists of known failures have "served a add", as earlier releases wrote it.
     let mut text = before_time(&violation.summary).replace(" served an ", " served a ");
     if let Some(key) = &violation.key {

@@ -94,6 +94,8 @@ pub mod transactions;
 #[doc(hidden)]
 pub mod verdict;
 mod verify;
+#[doc(hidden)]
+pub mod violation_groups;
 
 pub use certificate::{
     Accepted, Certificate, Error as CertificateError, Fingerprint, Refusal, VerifyLimits,

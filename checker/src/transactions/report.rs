@@ -9,6 +9,7 @@ use crate::history::ValueId;
 use crate::proof::{ObjectProof, Proof};
 use crate::text::counted;
 use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::violation_groups::ViolationGroup;
 
 impl Case<'_> {
     pub(super) fn findings(&self, search: Search) -> Findings {
@@ -30,7 +31,14 @@ impl Case<'_> {
                 |found: &&FoundAnomaly| explain::explain(&self.transactions, found, contradiction);
             let violations: Vec<Violation> = convicting.iter().map(violation).collect();
             let detail = format!("{}; {}", self.scope(), facts(search, ruled_out));
-            return CheckReport::invalid(name, detail, violations);
+            let group = |(proof, found): (usize, &&FoundAnomaly)| {
+                let mut group = ViolationGroup::new(&found.anomaly.to_string());
+                group.add_proven(&violations[proof]);
+                ViolationGroup { count: found.count, proof, ..group }
+            };
+            let groups = Vec::from_iter(convicting.iter().enumerate().map(group));
+            let figures = [ViolationGroup::figure(&groups)].into();
+            return CheckReport { figures, ..CheckReport::invalid(name, detail, violations) };
         }
         let (verdict, detail) = self.not_convicted(search, ruled_out);
         CheckReport::new(name, verdict, detail)

@@ -20,3 +20,4 @@ mod settings;
 mod shared_data;
 mod transaction_certificates;
 mod transactions;
+mod violation_groups;

@@ -11,7 +11,7 @@ use crate::text::{
     describe, describe_interval, describe_operation, describe_process, describe_value, seconds,
 };
 
-const STALE_READ: &str = "stale read";
+pub(super) const STALE_READ: &str = "stale read";
 
 /// The evidence that a register is not linearizable.
 pub(super) struct Evidence<'a> {

@@ -9,13 +9,14 @@ mod calls;
 mod explain;
 mod search;
 mod shrink;
+mod stale;
 mod unique;
 
 #[cfg(test)]
 mod oracle;
 
 use self::calls::{Call, Dense, Function, Register};
-use self::explain::{Evidence, explain};
+use self::explain::{Evidence, STALE_READ, explain};
 use self::search::{BeamResult, SearchResult};
 use self::unique::{Answer, Zones};
 use super::argument::Contradiction;
@@ -25,7 +26,8 @@ use super::minimal::minimal;
 use super::objects::{Object, Objects};
 use crate::history::History;
 use crate::models::Model;
-use crate::verdict::Violation;
+use crate::verdict::{CheckReport, Violation};
+use crate::violation_groups::ViolationGroup;
 
 /// The most steps of the search that finds the culprit within a core.
 const STEPS_PER_CULPRIT: u64 = 200_000;
@@ -61,6 +63,62 @@ impl<'a> RegisterJudge<'a> {
         budget: &Budget,
         with_order: bool,
     ) -> Result<Decision<Contradiction>, Exhausted> {
+        Ok(match self.check_part(object, object, budget, with_order)? {
+            Decision::Invalid(found) if found.argument.kind == STALE_READ => {
+                Decision::Invalid(self.earlier_stale_read(object, &found, budget).unwrap_or(found))
+            }
+            decision => decision,
+        })
+    }
+
+    /// Counts the stale reads of the registers that are not linearizable, for their report.
+    pub(super) fn count_stale_reads<'b>(
+        &self,
+        objects: impl Iterator<Item = Object<'b>>,
+        report: &mut CheckReport,
+    ) {
+        let mut groups = ViolationGroup::by_fingerprint(&report.violations);
+        let Some(proven) = groups.iter_mut().find(|it| it.kind.ends_with(STALE_READ)) else {
+            return;
+        };
+        let mut all = ViolationGroup { proof: proven.proof, ..ViolationGroup::new(STALE_READ) };
+        for object in objects {
+            for read in Register::prepare(self.history, &self.functions, &object).stale_reads() {
+                all.add_operation(self.history.view(read.operation as usize));
+            }
+        }
+        // Where values repeat, only a search may show that a read is stale.
+        if all.count >= proven.count && all.from <= proven.from {
+            *proven = all;
+        }
+        report.figures.extend([ViolationGroup::figure(&groups)]);
+    }
+
+    /// The fast algorithms find any stale read, but the first is closest to the cause.
+    fn earlier_stale_read(
+        &self,
+        object: &Object<'_>,
+        found: &Contradiction,
+        budget: &Budget,
+    ) -> Option<Box<Contradiction>> {
+        let register = Register::prepare(self.history, &self.functions, object);
+        let known = self.history.operations()[found.argument.culprit as usize].completed;
+        let first = register.stale_reads().iter().map(|read| read.completed).min();
+        let places = register.operations_until(first.filter(|first| *first < known)?);
+        match self.check_part(object, &object.part(&places), budget, false) {
+            Ok(Decision::Invalid(earlier)) if earlier.argument.kind == STALE_READ => Some(earlier),
+            _ => None,
+        }
+    }
+
+    /// Checks some operations of a register. An explanation may refer to the `whole`.
+    fn check_part(
+        &self,
+        whole: &Object<'_>,
+        object: &Object<'_>,
+        budget: &Budget,
+        with_order: bool,
+    ) -> Result<Decision<Contradiction>, Exhausted> {
         let Self { history, functions } = self;
         let prepare = |object: &Object<'_>| Register::prepare(history, functions, object);
         let register = match unique::zones(functions, object, history.events()) {
@@ -77,7 +135,7 @@ impl<'a> RegisterJudge<'a> {
             Err(conflict) => {
                 let relevant = register.relevant_to(&conflict.core);
                 let conflict = conflict.minimal(history, &object.part(&relevant), budget);
-                Decision::Invalid(Box::new(self.contradiction(object, conflict)))
+                Decision::Invalid(Box::new(self.contradiction(whole, conflict)))
             }
         })
     }

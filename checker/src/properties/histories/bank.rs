@@ -113,7 +113,7 @@ impl<'a> Banks<'a> {
         let Some(reference) = Reference::of(sums, total) else { return };
         for &(read, sum) in sums.iter().filter(|(_, sum)| *sum != reference.total) {
             self.note(WRONG_TOTAL, sum);
-            self.findings.add(WRONG_TOTAL, || wrong_total(read, sum, &reference));
+            self.findings.add_at(WRONG_TOTAL, read, || wrong_total(read, sum, &reference));
         }
         self.totals.push(reference.total.to_string());
     }

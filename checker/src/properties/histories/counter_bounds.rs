@@ -38,10 +38,13 @@ pub fn check(history: &History) -> CheckReport {
         doubts.extend(counter.doubt.map(|doubt| at_key(&counter.key) + &doubt));
         for bounds in counter.bounds {
             widest = widest.max(bounds.upper - bounds.lower);
+            let read = history.view(bounds.place as usize);
             if bounds.read < bounds.lower {
-                findings.add("below the lower bound", || outside(history, &object, &bounds));
+                findings
+                    .add_at("below the lower bound", read, || outside(history, &object, &bounds));
             } else if bounds.read > bounds.upper {
-                findings.add("above the upper bound", || outside(history, &object, &bounds));
+                findings
+                    .add_at("above the upper bound", read, || outside(history, &object, &bounds));
             }
         }
     }

@@ -225,7 +225,9 @@ impl<'a> Queue<'a> {
         if end && !self.unknown_drain && copies > self.unknown_dequeues {
             totals.lost += lost.len();
             for number in lost {
-                totals.findings.add("lost", || self.lost(number));
+                totals
+                    .findings
+                    .add_lost(true, self.view(self.elements[number].put), || self.lost(number));
             }
         }
         totals.doubts.extend(doubt.map(|doubt| at_key(&self.key) + &doubt));

@@ -40,9 +40,11 @@ pub fn check(history: &History) -> CheckReport {
             let id = ids.number(operation.value);
             match first_uses.get(id) {
                 None => first_uses.push(place),
-                Some(first) => findings.add("duplicate identifier", || {
-                    duplicate(history, &ids.words(id), *first, place)
-                }),
+                Some(first) => {
+                    findings.add_at("duplicate identifier", history.view(place as usize), || {
+                        duplicate(history, &ids.words(id), *first, place)
+                    })
+                }
             }
         }
     }

@@ -102,7 +102,8 @@ pub fn check(history: &History, expected: u64) -> CheckReport {
         }
         if copies.are_too_few(expected) && !disks.nodes.is_empty() {
             let write = history.view(copies.operation);
-            findings.add("too few copies", || disks.too_few(write, copies.durable, expected));
+            findings
+                .add_at("too few copies", write, || disks.too_few(write, copies.durable, expected));
         } else {
             unproved += 1;
         }

@@ -37,6 +37,7 @@ use crate::history::History;
 use crate::text::counted;
 use crate::trace::{Event, Line, Trace};
 use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::violation_groups::ViolationGroup;
 
 /// A check of the traces of a run.
 pub type Check = fn(&[Trace]) -> CheckReport;
@@ -99,8 +100,15 @@ fn conclude(
     if !violations.is_empty() {
         let detail =
             format!("{}: {}", counted(violations.len(), "violation"), violations[0].summary);
-        violations.truncate(VIOLATIONS_MAX);
-        CheckReport::invalid(name, detail, violations)
+        let mut groups = ViolationGroup::by_fingerprint(&violations);
+        // The earliest of each kind is kept too.
+        let rest = violations.split_off(VIOLATIONS_MAX.min(violations.len()));
+        for group in groups.iter_mut().filter(|group| group.proof >= VIOLATIONS_MAX) {
+            violations.push(rest[group.proof - VIOLATIONS_MAX].clone());
+            group.proof = violations.len() - 1;
+        }
+        let figures = [ViolationGroup::figure(&groups)].into();
+        CheckReport { figures, ..CheckReport::invalid(name, detail, violations) }
     } else if judged == 0 {
         CheckReport::new(name, Verdict::Unknown, format!("{nothing}, so the result is unknown"))
     } else {

@@ -85,7 +85,9 @@ impl Totals {
         };
         let is_unwritten = !is_too_old && register.is_unwritten(found);
         if is_unwritten {
-            self.findings.add("value never written", || register.unwritten(found.read));
+            self.findings.add_at("value never written", register.view(found.read.place), || {
+                register.unwritten(found.read)
+            });
         }
         self.wrong_reads += usize::from(is_too_old || is_unwritten);
     }
@@ -105,7 +107,7 @@ impl Totals {
             |summary: String, writes| register.stale(found.read, staleness, &summary, writes);
         let age_max = options.staleness_max.filter(|limit| age > *limit);
         if let Some(limit) = age_max {
-            self.findings.add("read that was too old", || {
+            self.findings.add_at("read that was too old", register.view(found.read.place), || {
                 let [age, limit] = [age, limit].map(duration);
                 let summary =
                     format!("a read returned what was replaced {age} before; the limit is {limit}");
@@ -114,10 +116,15 @@ impl Totals {
         }
         let missed_max = options.versions_behind_max.filter(|limit| missed > *limit);
         if let Some(limit) = missed_max {
-            self.findings.add("read that missed too many writes", || {
-                let summary = format!("a read missed {missed} later writes; the limit is {limit}");
-                stale(summary, limit as usize + 1)
-            });
+            self.findings.add_at(
+                "read that missed too many writes",
+                register.view(found.read.place),
+                || {
+                    let summary =
+                        format!("a read missed {missed} later writes; the limit is {limit}");
+                    stale(summary, limit as usize + 1)
+                },
+            );
         }
         age_max.or(missed_max).is_some()
     }

@@ -53,7 +53,7 @@ struct Source {
 /// A read that succeeded.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Read<'a> {
-    place: u32,
+    pub(super) place: u32,
     operation: &'a Operation,
     value: usize,
 }
@@ -236,7 +236,7 @@ impl<'a> Register<'a> {
 }
 
 impl<'a> Register<'a> {
-    fn view(&self, place: u32) -> View<'a> {
+    pub(super) fn view(&self, place: u32) -> View<'a> {
         self.history.view(place as usize)
     }
 

@@ -86,7 +86,11 @@ fn report(copy: &Unsettled<'_>, replies: &Replies, drain: &Drain<'_>, findings: 
             && !drain.may_hold(*delivery, fate)
     };
     match copies.deliveries.iter().copied().rfind(is_open) {
-        None => findings.add("lost", || copies.lost(publish, drain, &looks)),
+        None => findings.add_lost(
+            is_acknowledged(&copies, publish),
+            copies.traffic.view(publish),
+            || copies.lost(publish, drain, &looks),
+        ),
         Some(last) => findings.add("not delivered again", || {
             let is_contested = replies.links.binary_search_by_key(&last, |(it, _)| *it).is_ok();
             let mut violation =

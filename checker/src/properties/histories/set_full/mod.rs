@@ -327,6 +327,14 @@ impl<'a> Set<'a> {
         element.acknowledged.min(seen)
     }
 
+    /// Returns the last operation that showed a lost element to exist: its add, or a read. Reads say
+    /// nothing about the time of the loss if other nodes keep the element.
+    fn last_seen(&self, element: &Element) -> View<'a> {
+        let add = self.history.view(element.add as usize);
+        let read = self.read_view(element.last_seen).filter(|_| !self.eventual);
+        read.filter(|read| read.completed() > add.completed()).unwrap_or(add)
+    }
+
     fn fate(&self, element: &Element) -> Fate {
         let (first, last) = (self.read_at(element.first_seen), self.read_at(element.last_seen));
         if first.is_some_and(|read| read.completed < element.begun) {
@@ -364,12 +372,16 @@ impl<'a> Set<'a> {
                     totals.findings.add("unexpected", || self.unexpected(number, element));
                 }
                 Fate::Lost if certain => {
-                    totals.findings.add("lost", || self.lost(number, element));
+                    let (is_acknowledged, seen) =
+                        (element.acknowledged != NEVER, self.last_seen(element));
+                    totals.findings.add_lost(is_acknowledged, seen, || self.lost(number, element));
                 }
                 Fate::Stale => {
                     totals.note_stale(self, number, element);
-                    if self.linearizable {
-                        totals.findings.add("stale", || self.stale(number, element));
+                    if self.linearizable
+                        && let Some(read) = self.read_view(element.last_absent)
+                    {
+                        totals.findings.add_at("stale", read, || self.stale(number, element));
                     }
                 }
                 Fate::Stable | Fate::Lost | Fate::NeverRead | Fate::Unacknowledged => {}

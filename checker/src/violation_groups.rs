@@ -1,0 +1,106 @@
+//! Groups violations by kind: how many there were, on which nodes, and from when to when.
+//!
+//! A check proves only a few violations. One that has counted more stores its groups in the figure
+//! `groups`. For any other, the violations with the same fingerprint form a group.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::fingerprint::shape;
+use crate::history::View;
+use crate::verdict::{CheckReport, Violation};
+
+const FIGURE: &str = "groups";
+
+/// The violations of one check that are of one kind.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct ViolationGroup {
+    /// What is wrong, such as `stale read`.
+    pub kind: String,
+    /// How many there were.
+    pub count: usize,
+    /// How many of them `nodes`, `from` and `to` describe.
+    pub located: usize,
+    /// The nodes that clients asked.
+    pub nodes: BTreeSet<String>,
+    /// The time of the first.
+    pub from: Option<u64>,
+    /// The time of the last.
+    pub to: Option<u64>,
+    /// Whether data was lost. A read may show that much later, so nodes and times then say where
+    /// and when the data was last seen.
+    pub is_loss: bool,
+    /// The index of its earliest proof among the `violations` of the check.
+    pub proof: usize,
+}
+
+impl ViolationGroup {
+    /// Returns the groups of a check. A violation without operations is on those of the `nodes`
+    /// that its summary names.
+    pub fn all(check: &CheckReport, nodes: &[String]) -> Vec<Self> {
+        let stored = check.figures.get(FIGURE).and_then(|it| Vec::<Self>::deserialize(it).ok());
+        let mut groups = stored.unwrap_or_else(|| Self::by_fingerprint(&check.violations));
+        groups.retain(|group| group.proof < check.violations.len());
+        let shapes = Vec::from_iter(check.violations.iter().map(shape));
+        for group in groups.iter_mut().filter(|group| group.nodes.is_empty()) {
+            let alike = check.violations.iter().zip(&shapes);
+            let alike = Vec::from_iter(alike.filter(|(_, it)| **it == shapes[group.proof]));
+            let is_named = |node: &&String| alike.iter().any(|(it, _)| names(it, node));
+            if alike.len() >= group.located {
+                group.nodes.extend(nodes.iter().filter(is_named).cloned());
+            }
+        }
+        groups
+    }
+
+    pub(crate) fn new(kind: &str) -> Self {
+        Self { kind: kind.into(), ..Self::default() }
+    }
+
+    pub(crate) fn by_fingerprint(violations: &[Violation]) -> Vec<Self> {
+        let mut groups = std::collections::BTreeMap::new();
+        for (index, violation) in violations.iter().enumerate() {
+            let group = groups.entry(shape(violation)).or_insert_with_key(|kind| Self::new(kind));
+            if group.add_proven(violation) {
+                group.proof = index;
+            }
+        }
+        groups.into_values().collect()
+    }
+
+    pub(crate) fn figure(groups: &[Self]) -> (String, Value) {
+        (FIGURE.into(), json!(groups))
+    }
+
+    /// Counts the violation of an operation. Returns whether it is the earliest so far.
+    pub(crate) fn add_operation(&mut self, operation: View<'_>) -> bool {
+        let time = operation.completed_time().unwrap_or_else(|| operation.invoked_time());
+        self.add(Some(time), operation.node())
+    }
+
+    /// The same for a violation with its proof.
+    pub(crate) fn add_proven(&mut self, violation: &Violation) -> bool {
+        let culprit = violation.operations.iter().rfind(|it| it.completed == violation.time);
+        self.add(violation.time, culprit.and_then(|it| it.node.as_deref()))
+    }
+
+    fn add(&mut self, time: Option<u64>, node: Option<&str>) -> bool {
+        let from = self.from.into_iter().chain(time).min();
+        let is_earliest = self.count == 0 || from != self.from;
+        (self.from, self.to) = (from, self.to.max(time));
+        self.count += 1;
+        self.located += 1;
+        self.nodes.extend(node.map(String::from));
+        is_earliest
+    }
+}
+
+/// A summary names a node as `n1`, or one of its processes as `n1.2`.
+fn names(violation: &Violation, node: &str) -> bool {
+    let is_separator = |it: char| !it.is_alphanumeric() && !"-_".contains(it);
+    violation.operations.is_empty() && violation.summary.split(is_separator).any(|it| it == node)
+}

@@ -377,7 +377,8 @@ impl State {
     }
 }
 
-fn monotonic() -> u64 {
+/// Reads the clock of [`Recorder::epoch`].
+pub fn monotonic() -> u64 {
     let now = clock_gettime(ClockId::Monotonic);
     now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64
 }

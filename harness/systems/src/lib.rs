@@ -23,4 +23,4 @@ pub use self::launch::{Launch, NodeStart, Program, Stop};
 pub use self::outcome::{Ending, Outcome};
 pub use self::setup::Setup;
 pub use self::status::{KnownLeader, LogEnds, Members, ReadCounts, StateDigest, Status};
-pub use self::system::{MemberChange, Monitor, Operator, Refusal, Roster, System};
+pub use self::system::{MemberChange, Monitor, Operator, Refusal, Roster, SetupError, System};

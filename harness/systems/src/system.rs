@@ -54,7 +54,7 @@ pub trait System: Debug + Send + Sync {
     async fn ready(&self, node: &str, incarnation: u64) -> Result<(), String>;
 
     /// Waits until all nodes, each of which is ready, agree that they are one system.
-    async fn all_ready(&self) -> Result<(), String> {
+    async fn all_ready(&self) -> Result<(), SetupError> {
         Ok(())
     }
 
@@ -221,4 +221,18 @@ pub enum Refusal {
 pub enum MemberChange {
     Add,
     Remove,
+}
+
+/// Why nodes that are ready did not become one system.
+#[derive(Debug)]
+pub struct SetupError {
+    pub why: String,
+    /// The node whose log may explain it.
+    pub node: Option<String>,
+}
+
+impl From<String> for SetupError {
+    fn from(why: String) -> Self {
+        Self { why, node: None }
+    }
 }

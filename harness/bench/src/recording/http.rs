@@ -51,6 +51,7 @@ pub(super) fn clients(directory: &Path, address: SocketAddr) -> anyhow::Result<C
     let node = json!({ "name": "n1", "address": address.ip().to_string() });
     let scopes = BTreeMap::from([("n1".to_string(), Scope::default().with("node", node))]);
     let context = ClientContext {
+        epoch: 0,
         kind: ObjectKind::Register,
         scopes: Arc::new(scopes),
         launcher: Launcher::new(spawner),

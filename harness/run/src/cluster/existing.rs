@@ -17,7 +17,7 @@ impl Cluster {
             ready.map_err(anyhow::Error::msg).with_context(|| format!("node {name}"))?;
             node.state = State::Existing;
         }
-        self.system.all_ready().await.map_err(anyhow::Error::msg)
+        self.system.all_ready().await.map_err(|error| anyhow::Error::msg(error.why))
     }
 
     /// Records that a node of an existing cluster did not return after a fault.

@@ -1,10 +1,27 @@
 //! The first start of all nodes, in the order that the system needs.
 
 use anyhow::Context;
+use faultline_systems::SetupError;
 use tokio::task::JoinSet;
 
 use super::Cluster;
+use super::node_log::LastOutput;
 use super::process::Process;
+
+/// The nodes were ready, but did not become one system.
+#[derive(Debug, thiserror::Error)]
+#[error("{why}")]
+pub struct SetupFailure {
+    why: String,
+    output: Option<LastOutput>,
+}
+
+impl SetupFailure {
+    /// Quotes the log of the node on which a step failed.
+    pub fn explanation(&self) -> Option<String> {
+        self.output.as_ref().map(ToString::to_string)
+    }
+}
 
 impl Cluster {
     /// Starts all nodes and waits until they are ready.
@@ -17,7 +34,10 @@ impl Cluster {
                 self.ready(&name, process).await.with_context(|| format!("node {name}"))?;
             self.up(&name, process);
         }
-        self.system.all_ready().await.map_err(anyhow::Error::msg)
+        self.system.all_ready().await.map_err(|SetupError { why, node }| {
+            let log = node.map(|node| self.directory.log(&node, self.nodes[&node].incarnation));
+            SetupFailure { why, output: log.as_deref().map(LastOutput::read) }.into()
+        })
     }
 
     /// Starts each node as soon as those that it waits for are ready. Returns the nodes that nobody

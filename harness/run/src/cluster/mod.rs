@@ -41,6 +41,7 @@ use tokio::sync::mpsc;
 pub(crate) use self::clock::{ClockReport, Measurements};
 use self::clocks::ChangedClocks;
 pub use self::disk::Copies;
+pub use self::first_start::SetupFailure;
 pub(crate) use self::hosts::{Host, Hosts};
 pub(crate) use self::limits::Limited;
 pub(crate) use self::log_watch::{LogWatch, LogWatches};
@@ -136,6 +137,8 @@ pub enum Platform {
 pub struct Cluster {
     system: Arc<dyn System>,
     directory: RunDirectory,
+    /// The start of the run on the monotonic clock.
+    epoch: u64,
     links: Arc<dyn Links>,
     platform: Platform,
     nodes: BTreeMap<String, Node>,
@@ -166,7 +169,7 @@ impl Cluster {
     pub fn new(
         names: &[String],
         system: Arc<dyn System>,
-        directory: RunDirectory,
+        (directory, epoch): (RunDirectory, u64),
         links: Arc<dyn Links>,
         platform: Platform,
         exits: mpsc::UnboundedSender<Exit>,
@@ -179,6 +182,7 @@ impl Cluster {
         Self {
             system,
             directory,
+            epoch,
             links,
             platform,
             nodes,
@@ -430,7 +434,8 @@ impl Cluster {
         launch.main.calls.clone_from(&calls);
         let namespace = self.links.namespace_of(name);
         let (system, log_watches) = (&self.system, &self.log_watches);
-        let starter = Starter { spawner, system, start, exits, namespace, log_watches };
+        let starter =
+            Starter { spawner, system, start, exits, namespace, log_watches, epoch: self.epoch };
         let process = Process::start(&starter, launch, &log)?;
         if let Some(ChangedClocks::OfProcesses(clocks)) = self.clocks.get(name) {
             clocks.follow(process.pid());

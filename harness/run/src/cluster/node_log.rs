@@ -1,11 +1,12 @@
 //! What a node prints: its log, and the last lines of it for messages.
 
-use std::io::{BufRead, BufReader, Read, Seek, SeekFrom, Write};
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use anyhow::Context;
+use faultline_base::logs::LogWriter;
 use faultline_base::sanitize;
 use faultline_systems::{NodeStart, System};
 
@@ -53,9 +54,9 @@ pub(super) fn follow_output(
     starter: &Starter<'_>,
 ) -> anyhow::Result<Vec<JoinHandle<()>>> {
     let (system, NodeStart { node, incarnation, .. }) = (starter.system, starter.start);
-    let file =
-        std::fs::File::create(log).with_context(|| format!("cannot write {}", log.display()))?;
-    let log = Arc::new(std::sync::Mutex::new(CappedLog { file, written: 0 }));
+    let file = LogWriter::create(log, starter.epoch, LOG_BYTES_MAX)
+        .with_context(|| format!("cannot write {}", log.display()))?;
+    let log = Arc::new(std::sync::Mutex::new(file));
     type Take = fn(&dyn System, &str, u64, &[u8]) -> bool;
     let copy = |source: Box<dyn Read + Send>, line_bytes_max, take: Take| {
         let (log, system, node) = (log.clone(), system.clone(), node.to_string());
@@ -83,7 +84,7 @@ pub(super) fn follow_output(
 fn copy_lines(
     source: impl Read,
     line_bytes_max: u64,
-    log: &std::sync::Mutex<CappedLog>,
+    log: &std::sync::Mutex<LogWriter>,
     mut take: impl FnMut(&[u8]) -> bool,
 ) {
     let mut reader = BufReader::new(source);
@@ -94,25 +95,6 @@ fn copy_lines(
             log.lock().expect("no thread panics while it logs").write(&line);
         }
         line.clear();
-    }
-}
-
-#[derive(Debug)]
-struct CappedLog {
-    file: std::fs::File,
-    written: u64,
-}
-
-impl CappedLog {
-    fn write(&mut self, line: &[u8]) {
-        if self.written > LOG_BYTES_MAX {
-            return;
-        }
-        self.written += line.len() as u64;
-        let _ = self.file.write_all(&sanitize::secrets::masked_bytes(line));
-        if self.written > LOG_BYTES_MAX {
-            let _ = writeln!(self.file, "faultline: the log is full; the rest is not kept");
-        }
     }
 }
 

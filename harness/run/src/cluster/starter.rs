@@ -48,6 +48,8 @@ pub(super) struct Starter<'a> {
     /// The network namespace of the node, if it has one.
     pub(super) namespace: Option<Arc<Namespace>>,
     pub(super) log_watches: &'a LogWatches,
+    /// The start of the run on the monotonic clock.
+    pub(super) epoch: u64,
 }
 
 impl Starter<'_> {

@@ -12,9 +12,9 @@ const PLAIN_PAUSE: Duration = Duration::from_secs(2);
 /// The state of a run at a moment.
 #[derive(Clone, Debug)]
 pub(crate) struct Snapshot {
-    /// Time since the nodes were ready.
+    /// Time since the run began, as in the history.
     pub elapsed: Duration,
-    /// Planned duration of the drive phase.
+    /// The earliest end of the run.
     pub total: Duration,
     /// The phase of the run.
     pub phase: String,

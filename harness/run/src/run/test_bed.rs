@@ -83,7 +83,7 @@ impl TestBed {
         let mut cluster = Cluster::new(
             &names,
             system.clone(),
-            directory.clone(),
+            (directory.clone(), recorder.epoch()),
             links.clone(),
             platform,
             exit_sender,
@@ -146,7 +146,7 @@ impl TestBed {
             loop {
                 let faults = actions.borrow().clone();
                 let draining = drain.lock().expect("no client panics").words();
-                let now = snapshot(&recorder, &observer, (began, total), faults, &mut last);
+                let now = snapshot(&recorder, &observer, began + total, faults, &mut last);
                 progress.update(&Snapshot { draining, ..now });
                 tokio::time::sleep(Duration::from_millis(250)).await;
             }
@@ -378,7 +378,7 @@ pub(super) fn phase(recorder: &Recorder, name: &str) {
 fn snapshot(
     recorder: &Recorder,
     observer: &Observer,
-    (began, total): (Duration, Duration),
+    planned: Duration,
     faults: Vec<String>,
     last: &mut (Duration, u64),
 ) -> Snapshot {
@@ -390,7 +390,8 @@ fn snapshot(
     let since = elapsed.saturating_sub(last.0).as_secs_f64();
     let rate = if since > 0.0 { (operations - last.1) as f64 / since } else { 0.0 };
     *last = (elapsed, operations);
-    let elapsed = elapsed.saturating_sub(began);
+    // Healing and the final reads take as long as they need.
+    let total = Duration::from_secs_f64(planned.max(elapsed).as_secs_f64().ceil());
     let (phase, leader) = (recorder.phase(), observer.leader().map(|leader| leader.to_string()));
     let draining = None;
     Snapshot { elapsed, total, phase, draining, operations, rate, ok, fail, info, leader, faults }

@@ -60,7 +60,7 @@ impl Job {
             }
             _ => (End::Killed, WITH_NODE.into()),
         };
-        self.complete(execution, done);
+        self.complete(execution, &[], done);
     }
 
     /// Returns the processes, and the number of the file with their SDK records.
@@ -98,7 +98,7 @@ impl Job {
         if is_early && execution.end == End::Ok {
             runner.writes.iter().for_each(Writes::note_early_success);
         }
-        self.complete(execution, done);
+        self.complete(execution, &processes.line_times(), done);
         let is_crowded = self.group.threads.len() > runner.clients + LINGERING_MAX;
         // What `first` starts may serve the whole run.
         let is_up =
@@ -171,9 +171,9 @@ impl Job {
         Some(format!("it starts in the node's directory: write `{{{{ here }}}}/{word}`"))
     }
 
-    fn complete(&self, execution: Execution, done: oneshot::Sender<End>) {
+    fn complete(&self, execution: Execution, printed: &[u64], done: oneshot::Sender<End>) {
         let end = execution.end;
-        self.runner.journal().end(self.client, execution);
+        self.runner.journal().end(self.client, execution, printed);
         if end == End::Failed {
             self.runner.suite.sdk.violated().cancel();
         }

@@ -1,13 +1,12 @@
 //! Records executions: in the history, and with more of their output in `logs/commands.log`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-use std::io::Write;
 use std::sync::Arc;
 
 use checker::history::{Cause, EventType, Process};
 use checker::properties::commands::{End, Execution};
+use faultline_base::logs::LogWriter;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::sanitize::secrets;
 use faultline_systems::system_file::suite::Command;
@@ -25,7 +24,7 @@ pub(super) struct Journal {
     /// Whether background processes were killed.
     pub(super) had_leftovers: bool,
     recorder: Arc<Recorder>,
-    log: File,
+    log: LogWriter,
     logged: usize,
     begun: u64,
     clients: u64,
@@ -34,7 +33,7 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    pub(super) fn new(recorder: Arc<Recorder>, log: File, clients: u64) -> Self {
+    pub(super) fn new(recorder: Arc<Recorder>, log: LogWriter, clients: u64) -> Self {
         let (executions, processes) = Default::default();
         Self {
             executions,
@@ -63,8 +62,8 @@ impl Journal {
         execution
     }
 
-    /// Records a completion.
-    pub(super) fn end(&mut self, client: usize, mut execution: Execution) {
+    /// Records a completion. `printed` has the time of each line of its output.
+    pub(super) fn end(&mut self, client: usize, mut execution: Execution, printed: &[u64]) {
         // Before it is shortened, because half of a secret is not recognised.
         execution.output = secrets::masked(&execution.output).into_owned();
         execution.wording = wording(&execution.output);
@@ -74,7 +73,7 @@ impl Journal {
             _ => (EventType::Info, OF_OTHERS_MAX),
         };
         execution.ended = self.record(client, &execution, outcome);
-        self.log(&execution);
+        self.log(&execution, printed);
         let output = &mut execution.output;
         let start = (output.len().saturating_sub(kept)..).find(|at| output.is_char_boundary(*at));
         if let Some(start @ 1..) = start {
@@ -109,10 +108,10 @@ impl Journal {
     pub(super) fn log_control(&mut self, control: &Execution, output: &str) {
         let Execution { command, status, .. } = control;
         let text = format!("=== control: {command}, {status}\n{output}\n");
-        let _ = self.log.write_all(secrets::masked(&text).as_bytes());
+        self.log.write(text.as_bytes());
     }
 
-    fn log(&mut self, execution: &Execution) {
+    fn log(&mut self, execution: &Execution, printed: &[u64]) {
         let Execution { id, command, status, output, .. } = execution;
         let limit = if execution.end == End::Failed { 2 * LOG_MAX } else { LOG_MAX };
         if self.logged >= limit {
@@ -125,8 +124,11 @@ impl Journal {
         if self.logged >= limit {
             text += "=== the log is full, and omits executions from here on\n";
         }
-        // No check reads the log.
-        let _ = self.log.write_all(text.as_bytes());
+        let end = self.recorder.epoch() + execution.ended;
+        let mut times = std::iter::repeat_n(&end, command.split('\n').count()).chain(printed);
+        for line in text.split_inclusive('\n') {
+            self.log.write_at(*times.next().unwrap_or(&end), line.as_bytes());
+        }
     }
 }
 

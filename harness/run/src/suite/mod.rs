@@ -12,12 +12,12 @@ mod protocols;
 mod responses;
 mod writes;
 
-use std::fs::File;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context;
 use checker::properties::commands::{DOUBT, End, Execution, Outline};
+use faultline_base::logs::LogWriter;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_spec::workload::{Fault, FaultRule, Workload, duration_words};
@@ -112,8 +112,9 @@ impl SuiteRunner {
         (directory, recorder): (&RunDirectory, &Arc<Recorder>),
         stop: &CancellationToken,
     ) -> anyhow::Result<Arc<Self>> {
-        let log = File::create(directory.file("logs/commands.log"))
-            .context("cannot create the log of the commands")?;
+        let log =
+            LogWriter::create(&directory.file("logs/commands.log"), recorder.epoch(), u64::MAX)
+                .context("cannot create the log of the commands")?;
         let group = || Group { threads: TaskTracker::new(), kill: stop.child_token() };
         let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
         let clients = workload.clients.count as usize;

@@ -1,10 +1,12 @@
 //! The processes of one command, and the end of their output.
 
+use std::collections::VecDeque;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
+use faultline_base::recorder::monotonic;
 use faultline_os::keeper::{Kept, Report};
 use faultline_os::processes::Family;
 use faultline_os::spawner::{Placement, Spawner};
@@ -30,6 +32,8 @@ pub(super) struct Processes {
     output: Vec<u8>,
     /// The number of bytes before `output`.
     omitted: usize,
+    /// For each read: the number of bytes so far, and the time on the monotonic clock.
+    arrivals: VecDeque<(usize, u64)>,
     /// The number of bytes before the last mark.
     marked: usize,
     status: Option<ExitStatus>,
@@ -55,6 +59,7 @@ impl Processes {
             pipes,
             output: Vec::new(),
             omitted: 0,
+            arrivals: VecDeque::new(),
             marked: 0,
             status: None,
             are_gone: false,
@@ -100,6 +105,17 @@ impl Processes {
         }
     }
 
+    /// Returns when each line of [`Self::output`] arrived.
+    pub(super) fn line_times(&self) -> Vec<u64> {
+        let of_omission = (self.omitted > 0).then_some(0);
+        let lengths = self.output.split_inclusive(|byte| *byte == b'\n').map(<[u8]>::len);
+        let time = |end: &mut usize, length| {
+            *end += length;
+            Some(self.arrivals.get(self.arrivals.partition_point(|(bytes, _)| bytes < end))?.1)
+        };
+        of_omission.into_iter().chain(lengths).scan(self.omitted, time).collect()
+    }
+
     pub(super) fn mark(&mut self) {
         self.marked = self.omitted + self.output.len();
     }
@@ -135,6 +151,11 @@ impl Processes {
         }
         self.pipes.retain(|pipe| drain(pipe, &mut self.output));
         self.omitted += self.output.drain(..self.output.len().saturating_sub(OUTPUT_MAX)).len();
+        let bytes = self.omitted + self.output.len();
+        if self.arrivals.back().is_none_or(|(before, _)| *before < bytes) {
+            self.arrivals.push_back((bytes, monotonic()));
+        }
+        self.arrivals.drain(..self.arrivals.partition_point(|(bytes, _)| *bytes < self.omitted));
     }
 }
 

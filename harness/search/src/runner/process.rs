@@ -14,6 +14,7 @@ use checker::judge::{RunVerdict, Unknown};
 use checker::properties::host;
 use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::logs::kinds;
 use faultline_base::sanitize;
 use faultline_os::ledger::cleanup;
 use faultline_os::processes::{OURSELVES, fingerprint, guarded};
@@ -160,6 +161,16 @@ impl Run {
     pub(crate) fn directory(&self) -> Option<PathBuf> {
         let latest = || std::fs::canonicalize(self.folder.join("latest")).ok();
         self.result.as_ref().map(|result| result.directory.clone()).or_else(latest)
+    }
+
+    /// If it passed, notes its kinds of log lines in the `folder` of its campaign or search.
+    pub(crate) fn note_logs(&self, folder: &Path) -> anyhow::Result<()> {
+        let passed = self
+            .directory()
+            .filter(|_| self.exit_code == ExitCode::Valid && !self.plan.variant.simulated);
+        passed
+            .map_or(Ok(()), |run| kinds::add_passing_run(folder, &run))
+            .context("cannot note the logs of a passing run")
     }
 
     /// Removes everything that the run left on disk.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, ensure};
+use faultline_base::logs::kinds;
 use faultline_os::processes::sha256;
 
 use super::record::{FORMAT, Header, Line, Record};
@@ -90,6 +91,9 @@ impl Archive {
                 .and_then(|it| Some((it.parent()?.file_name()?, it.file_name()?)));
             record.directory = within.map(|(trial, run)| Path::new(TRIALS).join(trial).join(run));
         }
+        if record.violations.is_empty() && record.suspicions.is_empty() {
+            run.note_logs(self.folder())?;
+        }
         let is_kept = record.directory.is_some();
         self.append(&Line::Run(Box::new(record)))?;
         let removed = match is_kept {
@@ -107,6 +111,7 @@ impl Archive {
         if other.canonicalize()? == self.folder().canonicalize()? {
             return Ok(());
         }
+        kinds::merge(self.folder(), other).context("cannot merge the kinds of log lines")?;
         let mut runs = self.state.kept.iter().filter(|run| other.join(run).is_dir());
         runs.try_for_each(|run| copy_run(&other.join(run), &self.folder().join(run)))
     }

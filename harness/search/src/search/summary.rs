@@ -95,6 +95,9 @@ pub struct Note {
     pub count: u64,
     /// A run with the first of them.
     pub run: Option<PathBuf>,
+    /// The command that repeats that run. The caller adds it to suspicions.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub command: Option<String>,
 }
 
 /// The scenarios of one family.
@@ -203,7 +206,7 @@ fn suspicion(group: Group) -> Note {
         Rate { hits: 0, .. } => format!("not reproduced: {summary}"),
         _ => format!("reproduced by {}: {summary}", group.needs),
     };
-    Note { text, count: group.count, run: group.example.directory }
+    Note { text, count: group.count, run: group.example.directory, command: None }
 }
 
 /// The other warnings of runs are about workloads, which the search has written itself.
@@ -244,7 +247,12 @@ fn time(state: &State) -> BTreeMap<&'static str, f64> {
 }
 
 fn note(tally: &Tally) -> Note {
-    Note { text: tally.text.clone(), count: tally.count, run: tally.directory.clone() }
+    Note {
+        text: tally.text.clone(),
+        count: tally.count,
+        run: tally.directory.clone(),
+        command: None,
+    }
 }
 
 fn coverage(state: &State) -> Vec<Coverage> {
@@ -278,7 +286,7 @@ fn setups(state: &State) -> BTreeMap<String, Vec<String>> {
 }
 
 fn not_reached(state: &State) -> Vec<Note> {
-    let line = |text, count| Note { text, count, run: None };
+    let line = |text, count| Note { text, count, run: None, command: None };
     let mut notes = Vec::new();
     if state.lacks_disk_faults() {
         let text = "disk faults and crash points: the nodes do not serve while their file operations are intercepted";

@@ -38,6 +38,7 @@ use self::output::{LINE_BYTES_MAX, Outputs, Start};
 use self::topology::neighbours;
 use super::system_file::find_program;
 use super::{Client, Launch, Monitor, NodeStart, Operator, Program, Setup, Status, Stop, System};
+use crate::SetupError;
 
 /// How long a node may take to answer `init`. Virtual machines start slowly.
 const INIT_LIMIT: Duration = Duration::from_secs(30);
@@ -187,7 +188,7 @@ impl System for Maelstrom {
         Ok(())
     }
 
-    async fn all_ready(&self) -> Result<(), String> {
+    async fn all_ready(&self) -> Result<(), SetupError> {
         for node in &self.nodes {
             self.tell_neighbours(node).await?;
             self.links.is_ready(node);

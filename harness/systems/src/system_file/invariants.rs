@@ -5,6 +5,7 @@
 
 mod rules;
 mod sampler;
+mod status_log;
 #[cfg(test)]
 mod tests;
 mod tracker;

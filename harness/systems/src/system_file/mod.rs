@@ -66,6 +66,7 @@ pub use self::runbook::Runbook;
 pub use self::secrets::{Secret, sealed};
 use self::suite::InstalledSuite;
 use super::{Client, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System};
+use crate::SetupError;
 
 /// How long a node may take to answer a request of the harness.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
@@ -115,8 +116,14 @@ impl SystemFromFile {
         let nodes = Nodes::new(setup, file, links, &launcher)?;
         let suite = InstalledSuite::find(setup, &nodes)?;
         let logs = setup.directory.path().join("logs");
-        let context =
-            ClientContext { kind, scopes: nodes.scopes(), launcher, logs, bounds: <_>::default() };
+        let context = ClientContext {
+            kind,
+            scopes: nodes.scopes(),
+            launcher,
+            logs,
+            epoch: setup.recorder.epoch(),
+            bounds: <_>::default(),
+        };
         for (client, scope) in context.scopes.values().filter_map(|scope| Some((client?, scope))) {
             client.check(scope).map_err(anyhow::Error::msg).context("in the system file")?;
         }
@@ -234,7 +241,7 @@ impl System for SystemFromFile {
         answer.is_ok_and(|answer| is_ready(ready, &answer))
     }
 
-    async fn all_ready(&self) -> Result<(), String> {
+    async fn all_ready(&self) -> Result<(), SetupError> {
         if !self.is_prepared {
             self.file.set_up(&self.nodes).await?;
         }

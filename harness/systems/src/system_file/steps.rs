@@ -14,6 +14,7 @@ use super::nodes::Nodes;
 use super::program::Launcher;
 use super::request::{Asked, HookRules, MayAsk, Request};
 use super::requester::{Requester, asked, try_request};
+use crate::SetupError;
 
 /// The pause between two attempts.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
@@ -109,7 +110,7 @@ impl Step {
 
 impl SystemFile {
     /// Runs the steps of `setup` in order. Fails with the response of one that does not succeed.
-    pub(super) async fn set_up(&self, nodes: &Nodes) -> Result<(), String> {
+    pub(super) async fn set_up(&self, nodes: &Nodes) -> Result<(), SetupError> {
         let (scopes, layout) = (nodes.scopes(), nodes.layout());
         for (number, step) in (1..).zip(&self.setup) {
             let node = &select(step.on.as_ref().unwrap_or(&layout.nodes[0]), &layout)[0];
@@ -118,7 +119,9 @@ impl SystemFile {
                     Action::Request(_) => format!(" on {node}"),
                     Action::Run(_) => String::new(),
                 };
-                format!("step {number} of `setup` in the system file failed{place}: {why}")
+                let why =
+                    format!("step {number} of `setup` in the system file failed{place}: {why}");
+                SetupError { why, node: Some(node.clone()) }
             })?;
         }
         Ok(())

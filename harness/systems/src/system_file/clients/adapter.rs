@@ -2,14 +2,14 @@
 //! one JSON message a line, with Maelstrom's message bodies and error codes.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use checker::history::Cause;
-use faultline_base::sanitize::{secrets, shortened};
+use faultline_base::logs::LogWriter;
+use faultline_base::sanitize::shortened;
 use faultline_spec::plan::Operation;
 use faultline_spec::template::{Scope, Template, arguments};
 use schemars::JsonSchema;
@@ -20,7 +20,7 @@ use tokio::process::{ChildStderr, ChildStdin, ChildStdout};
 use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::super::program::{Launcher, Running};
+use super::super::program::Running;
 use super::super::requester::{ANSWER_BYTES_MAX, NODE_ADDRESS};
 use super::ClientContext;
 use super::bodies::{classify, request};
@@ -158,7 +158,7 @@ impl Adapter {
         ends: (String, String),
     ) -> Result<Self, String> {
         let scope = &context.scopes[&ends.1];
-        let mut adapter = Self::spawn(spec, scope, &context.launcher, &context.logs, ends)?;
+        let mut adapter = Self::spawn(spec, scope, context, ends)?;
         let nodes: Vec<_> = context.scopes.keys().collect();
         let (node_id, target) = (&adapter.ends.0, NODE_ADDRESS.render(scope)?);
         let init =
@@ -175,18 +175,22 @@ impl Adapter {
     fn spawn(
         spec: &AdapterSpec,
         scope: &Scope,
-        launcher: &Launcher,
-        logs: &std::path::Path,
+        context: &ClientContext,
         ends: (String, String),
     ) -> Result<Self, String> {
-        let mut program = launcher.start(&spec.command(scope)?, scope.text("here"))?;
+        let mut program = context.launcher.start(&spec.command(scope)?, scope.text("here"))?;
         let pipes = (program.stdin.take(), program.stdout.take(), program.stderr.take());
         let (Some(input), Some(output), Some(errors)) = pipes else {
             return Err("the adapter has no pipes".into());
         };
         let last_words = Arc::new(Mutex::new(String::new()));
-        let log = logs.join(format!("bridge-{}-{}.log", ends.0, ends.1));
-        let log = AbortOnDropHandle::new(tokio::spawn(follow(errors, log, last_words.clone())));
+        let log = context.logs.join(format!("bridge-{}-{}.log", ends.0, ends.1));
+        let log = AbortOnDropHandle::new(tokio::spawn(follow(
+            errors,
+            log,
+            context.epoch,
+            last_words.clone(),
+        )));
         let output = BufReader::new(output);
         Ok(Self { program, input, output, ends, last_id: 0, log, last_words })
     }
@@ -240,23 +244,17 @@ fn quoted(text: &str) -> String {
 }
 
 /// Copies what an adapter prints to its standard error into a log, and keeps the last line.
-async fn follow(errors: ChildStderr, log: PathBuf, last_words: Arc<Mutex<String>>) {
+async fn follow(errors: ChildStderr, log: PathBuf, epoch: u64, last_words: Arc<Mutex<String>>) {
     let (mut errors, mut file) = (BufReader::new(errors), None);
-    // Earlier adapters wrote to the same log.
-    let mut written = std::fs::metadata(&log).map_or(0, |log| log.len());
     let mut line = Vec::new();
     while let Ok(1..) = (&mut errors).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await {
         let text = String::from_utf8_lossy(&line);
         if !text.trim().is_empty() {
             *last_words.lock().expect("no thread panics with it") = shortened(text.trim(), 200);
         }
-        written += line.len() as u64;
-        if written <= LOG_BYTES_MAX {
-            let open = || std::fs::File::options().append(true).create(true).open(&log).ok();
-            file = file.or_else(open);
-            // A log that cannot be written is no reason to end an experiment.
-            let _ = file.as_mut().map(|file| file.write_all(&secrets::masked_bytes(&line)));
-        }
+        // Earlier adapters wrote to the same log.
+        file = file.or_else(|| LogWriter::append(&log, epoch, LOG_BYTES_MAX).ok());
+        file.iter_mut().for_each(|file| file.write(&line));
         line.clear();
     }
 }

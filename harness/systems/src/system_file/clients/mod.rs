@@ -69,6 +69,8 @@ pub struct ClientContext {
     pub launcher: Launcher,
     /// The directory for what adapters print to their standard error.
     pub logs: PathBuf,
+    /// The start of the run on the monotonic clock.
+    pub epoch: u64,
     pub bounds: ValueBounds,
 }
 

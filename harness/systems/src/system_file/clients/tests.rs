@@ -47,12 +47,14 @@ impl Bed {
 
     fn open(kind: ObjectKind, spec: &ClientSpec, scope: Scope) -> Self {
         let (launcher, directory) = Launcher::without_guard();
+        std::fs::create_dir(directory.path().join("logs")).unwrap();
         let scopes = Arc::new(BTreeMap::from([("n1".to_string(), scope)]));
         let context = ClientContext {
             kind,
             scopes,
             launcher,
-            logs: directory.path().into(),
+            logs: directory.path().join("logs"),
+            epoch: 0,
             bounds: <_>::default(),
         };
         Self { client: spec.client(3, &context), directory }
@@ -414,7 +416,7 @@ async fn adapter_serves_a_log_as_nodes_of_maelstrom_do() {
 async fn adapter_learns_its_target_and_its_errors_are_logged() {
     let mut bed = adapter();
     bed.perform(read(), LONG).await;
-    let log = bed.directory.path().join("bridge-c3-n1.log");
+    let log = bed.directory.path().join("logs/bridge-c3-n1.log");
     // The answer may come before what was printed with it.
     let init: Value = loop {
         match serde_json::from_str(&std::fs::read_to_string(&log).unwrap_or_default()) {
@@ -445,7 +447,7 @@ async fn adapter_that_does_not_start_is_not_started_for_every_operation() {
     for _ in 0..10 {
         assert_eq!(bed.perform(Action::Write(1), SHORT / 10).await.event_type, Fail);
     }
-    let log = std::fs::read_to_string(bed.directory.path().join("bridge-c3-n1.log")).unwrap();
+    let log = std::fs::read_to_string(bed.directory.path().join("logs/bridge-c3-n1.log")).unwrap();
     assert!((1..=5).contains(&log.lines().count()), "{log}");
 }
 

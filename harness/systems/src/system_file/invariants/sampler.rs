@@ -16,6 +16,7 @@ use super::super::output::Output;
 use super::super::request::Asked;
 use super::super::requester::Requester;
 use super::rules::StatusRules;
+use super::status_log::StatusLog;
 use super::tracker::{Response, Tracker};
 
 /// Samples the status of all nodes.
@@ -52,7 +53,13 @@ impl Sampler {
             let peers = nodes().filter(|(peer, _)| *peer != node);
             let peers = peers.filter_map(|(_, scope)| scope.value("node")).collect();
             let requester = Requester::new(context.launcher.clone());
-            shared.clone().poll(node.clone(), scope.clone(), peers, requester)
+            shared.clone().poll(
+                node.clone(),
+                scope.clone(),
+                peers,
+                requester,
+                StatusLog::create(context, node),
+            )
         });
         Some(Self { polls: polls.collect(), shared })
     }
@@ -75,6 +82,7 @@ impl Shared {
         scope: Scope,
         peers: Vec<Value>,
         mut requester: Requester,
+        mut log: StatusLog,
     ) {
         let running = || self.output.as_ref().map_or(Some(1), |it| it.ready_incarnation(&node));
         loop {
@@ -84,11 +92,13 @@ impl Shared {
                     // Either process may have responded.
                     _ if running() != Some(incarnation) => requester.disconnect(),
                     Ok(scope) => {
+                        log.responded(&scope);
                         let (node, peers) = (&node, &peers);
                         let time = self.recorder.now().as_nanos() as u64;
                         self.observe(&Response { node, incarnation, time, scope, peers });
                     }
                     Err(error) => {
+                        log.failed(&error.to_string());
                         self.trackers().iter_mut().for_each(|it| it.unanswered(&error.to_string()));
                     }
                 }

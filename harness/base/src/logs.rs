@@ -1,0 +1,156 @@
+//! The files in `logs/` of a run, and the time of each of their lines.
+//!
+//! A log has only what its program printed. `log-times/NAME.txt` has a line `NUMBER MICROSECONDS`
+//! whenever the time has moved on. It counts lines, because masking a secret changes offsets.
+
+pub mod kinds;
+
+use std::fs::File;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use crate::bounded_file::{RECORDED_MIB_MAX, read_bytes};
+use crate::recorder::monotonic;
+use crate::sanitize::secrets::masked_bytes;
+
+/// The folder of the times, beside that of the logs.
+pub const TIMES: &str = "log-times";
+/// The last line of a log that has reached its limit.
+pub const FULL: &str = "faultline: the log is full; the rest is not kept";
+/// Lines within this many nanoseconds share a time, so that a busy log costs few more writes.
+const RESOLUTION: u64 = 1_000_000;
+
+/// A log that is being written. Write errors are ignored, because no check reads the file.
+#[derive(Debug)]
+pub struct LogWriter {
+    text: File,
+    times: File,
+    /// The start of the run on the monotonic clock.
+    epoch: u64,
+    bytes: u64,
+    bytes_max: u64,
+    lines: usize,
+    last_time: Option<u64>,
+}
+
+impl LogWriter {
+    /// Starts an empty log.
+    pub fn create(path: &Path, epoch: u64, bytes_max: u64) -> io::Result<Self> {
+        File::create(path)?;
+        let log = Self::append(path, epoch, bytes_max)?;
+        log.times.set_len(0)?;
+        Ok(log)
+    }
+
+    /// Continues a log, or starts it.
+    pub fn append(path: &Path, epoch: u64, bytes_max: u64) -> io::Result<Self> {
+        let times = times_of(path);
+        times.parent().map(std::fs::create_dir_all).transpose()?;
+        let open = |path: &Path| File::options().append(true).create(true).open(path);
+        let (text, times, before) = (open(path)?, open(&times)?, std::fs::read(path)?);
+        let (bytes, lines) = (before.len() as u64, line_ends(&before));
+        Ok(Self { text, times, epoch, bytes, bytes_max, lines, last_time: None })
+    }
+
+    /// Appends what was printed just now.
+    pub fn write(&mut self, text: &[u8]) {
+        self.write_at(monotonic(), text);
+    }
+
+    /// Appends what was printed at a time of the monotonic clock.
+    pub fn write_at(&mut self, time: u64, text: &[u8]) {
+        if self.bytes > self.bytes_max {
+            return;
+        }
+        if self.last_time.is_none_or(|last| last.abs_diff(time) >= RESOLUTION) {
+            self.last_time = Some(time);
+            let entry = format!("{} {}\n", self.lines + 1, time.saturating_sub(self.epoch) / 1_000);
+            let _ = self.times.write_all(entry.as_bytes());
+        }
+        let text = masked_bytes(text);
+        self.bytes += text.len() as u64;
+        self.lines += line_ends(&text);
+        let _ = self.text.write_all(&text);
+        if self.bytes > self.bytes_max {
+            let _ = writeln!(self.text, "{FULL}");
+        }
+    }
+}
+
+/// When the lines of a log were written.
+#[derive(Debug)]
+pub struct LineTimes(Vec<(usize, u64)>);
+
+impl LineTimes {
+    /// Reads them, unless they are missing or damaged. Older runs have none.
+    pub fn read(log: &Path) -> Option<Self> {
+        let text = read(&times_of(log)).ok()?;
+        let entry = |line: &str| {
+            let (number, micros) = line.trim_end().split_once(' ')?;
+            Some((number.parse().ok()?, micros.parse::<u64>().ok()?.checked_mul(1_000)?))
+        };
+        // A kill can tear the last line.
+        let whole = text.split_inclusive('\n').filter(|line| line.ends_with('\n'));
+        whole.map(entry).collect::<Option<Vec<_>>>().filter(|it| !it.is_empty()).map(Self)
+    }
+
+    /// Returns the time of a line, counted from 1, in nanoseconds since the run began.
+    pub fn of(&self, line: usize) -> u64 {
+        self.0[self.0.partition_point(|(first, _)| *first <= line).saturating_sub(1)].1
+    }
+}
+
+/// Lists the logs of a run by name, without `.gz`. A link could lead to any file, and is left out.
+pub fn names(run: &Path) -> Vec<String> {
+    let folder = Some(run.join("logs")).filter(|folder| !folder.is_symlink());
+    let entries = folder.into_iter().flat_map(std::fs::read_dir).flatten().flatten();
+    let (files, others): (Vec<_>, Vec<_>) =
+        entries.partition(|it| it.file_type().is_ok_and(|it| it.is_file()));
+    let [files, others] = [files, others].map(|entries| {
+        let names = entries.iter().filter_map(|it| it.file_name().into_string().ok());
+        std::collections::BTreeSet::from_iter(
+            names.map(|it| it.trim_end_matches(".gz").to_string()),
+        )
+    });
+    files.difference(&others).filter(|name| name.ends_with(".log")).cloned().collect()
+}
+
+/// Reads a log, which may have any bytes.
+pub fn read(log: &Path) -> io::Result<String> {
+    Ok(String::from_utf8_lossy(&read_bytes(log, RECORDED_MIB_MAX)?).into_owned())
+}
+
+fn times_of(log: &Path) -> PathBuf {
+    let folder = log.parent().unwrap_or(log).with_file_name(TIMES);
+    folder.join(log.file_name().unwrap_or_default()).with_extension("txt")
+}
+
+fn line_ends(text: &[u8]) -> usize {
+    text.iter().filter(|byte| **byte == b'\n').count()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MS: u64 = 1_000_000;
+
+    #[test]
+    fn each_line_has_its_time_and_the_text_is_unchanged() {
+        let run = tempfile::tempdir().unwrap();
+        std::fs::create_dir(run.path().join("logs")).unwrap();
+        let path = run.path().join("logs/n1.1.log");
+        let mut log = LogWriter::create(&path, 100 * MS, 12).unwrap();
+        log.write_at(105 * MS, b"a\n");
+        log.write_at(105 * MS + 9_000, b"b\n");
+        log.write_at(120 * MS, b"c\nd\n");
+        let mut log = LogWriter::append(&path, 100 * MS, 12).unwrap();
+        log.write_at(110 * MS, b"the last\n");
+        log.write_at(130 * MS, b"dropped\n");
+        assert_eq!(read(&path).unwrap(), format!("a\nb\nc\nd\nthe last\n{FULL}\n"));
+        let times = LineTimes::read(&path).unwrap();
+        assert_eq!([1, 2, 3, 4, 5, 6].map(|line| times.of(line) / MS), [5, 5, 20, 20, 10, 10]);
+        std::os::unix::fs::symlink(&path, run.path().join("logs/n2.1.log")).unwrap();
+        assert_eq!(names(run.path()), ["n1.1.log"]);
+    }
+}

@@ -13,5 +13,8 @@ module.exports = [
   { ignores: ["target/", "runs/", "trial/", "harness/spec/workloads/", ...olderThanThisCheck] },
   js.configs.recommended,
   { ignores: ["harness/results/**"], languageOptions: { globals: globals.node } },
-  { files: ["harness/results/**/*.js"], languageOptions: { globals: globals.browser } },
+  {
+    files: ["harness/results/**/*.js"],
+    languageOptions: { globals: globals.browser, sourceType: "script" },
+  },
 ];

@@ -5,7 +5,9 @@
 
 pub mod bundle;
 pub mod export;
+pub mod logs;
 pub mod old_runs;
 pub mod reference;
 pub mod report;
 pub mod serve;
+mod story;

@@ -10,6 +10,7 @@ use checker::history::{Compression, Compressor};
 use checker::verdict::Verdict;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::lock::Lock;
+use faultline_base::logs;
 use faultline_base::run_directory::RunInfo;
 use faultline_os::ledger::cleanup;
 use serde::Deserialize;
@@ -148,7 +149,7 @@ pub fn prune(folder: &Path, pruning: &Pruning) -> anyhow::Result<Vec<OldRun>> {
 pub fn pack(directory: &Path) -> io::Result<()> {
     let mut files: Vec<_> =
         ["history.jsonl", "messages.jsonl"].map(|name| directory.join(name)).into();
-    for folder in ["trace", "logs"] {
+    for folder in ["trace", "logs", logs::TIMES] {
         let entries = std::fs::read_dir(directory.join(folder)).into_iter().flatten().flatten();
         files.extend(entries.map(|entry| entry.path()));
     }

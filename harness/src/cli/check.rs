@@ -19,7 +19,7 @@ use faultline_spec::objects;
 use super::follow::{FollowOutcome, follow};
 use super::input_limits::{InputLimitArguments, bytes};
 use super::judge_arguments::JudgeArguments;
-use super::output::{OutputArguments, WarningArguments};
+use super::output::{ReportOutput, WarningArguments};
 use super::{Exit, run_failed, usage, usage_in_lines};
 
 /// Arguments of a check.
@@ -43,7 +43,7 @@ pub(super) struct CheckArguments {
     #[arg(long, value_name = "FILE")]
     report: Option<PathBuf>,
     #[command(flatten)]
-    output: OutputArguments,
+    output: ReportOutput,
     #[command(flatten)]
     warnings: WarningArguments,
     /// Check a history while it is being written, until the first violation, its end, or Ctrl-C
@@ -227,7 +227,7 @@ fn show(arguments: &CheckArguments, judgement: &RunVerdict) {
     let (path, screen) = (arguments.path.as_path(), Screen::of(&io::stdout()));
     if arguments.output.is_verbose() {
         let directory = path.is_dir().then_some(path);
-        out!("{}", report::terminal(None, directory, judgement, &screen).trim_end());
+        arguments.output.report(None, directory, judgement);
     } else {
         out!("{}", report::result_line(judgement, &path.display().to_string(), &screen));
         super::output::warn(&judgement.warnings);

@@ -6,7 +6,7 @@ use clap::Command;
 
 /// The groups of commands. The first has those that most people need.
 const GROUPS: [(&str, &[&str]); 6] = [
-    ("Run", &["new", "validate", "plan", "run", "maelstrom", "replay", "report"]),
+    ("Run", &["new", "validate", "plan", "run", "logs", "maelstrom", "replay", "report"]),
     ("Search", &["search", "campaign", "simulate", "shrink", "bundle", "diff", "merge", "audit"]),
     ("Check histories", &["check", "verify", "convert"]),
     ("Look up", &["list", "explain", "runs", "serve", "schema", "help"]),

@@ -28,6 +28,7 @@ mod judge_arguments;
 mod keeper;
 mod kv;
 mod list;
+mod logs;
 mod maelstrom;
 mod man;
 mod merge;
@@ -101,6 +102,8 @@ enum Command {
     Bundle(bundle::BundleArguments),
     /// Check a run directory or a history file
     Check(check::CheckArguments),
+    /// Show the logs of a run, merged with its faults and violations
+    Logs(logs::LogsArguments),
     /// Regenerate the reports of a run or history: HTML, JUnit and Markdown
     Report(report::ReportArguments),
     /// Write a new workload, with comments
@@ -190,6 +193,7 @@ pub(crate) fn main() -> ProcessExitCode {
         Command::Shrink(arguments) => shrink::shrink(&arguments),
         Command::Bundle(arguments) => bundle::bundle(&arguments),
         Command::Check(arguments) => check::check(&arguments),
+        Command::Logs(arguments) => logs::logs(&arguments),
         Command::Report(arguments) => report::report(&arguments),
         Command::New(arguments) => new::new(&arguments),
         Command::Audit(arguments) => audit::audit(&arguments),

@@ -1,9 +1,15 @@
 //! Arguments that choose what a command prints of its results.
 
+use std::io::IsTerminal;
+use std::ops::Deref;
+use std::path::Path;
+
+use checker::judge::RunVerdict;
 use checker::properties::warnings::Warning;
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
+use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_results::report::{self, Invocation, Outcome, RunRecord};
 use serde::Serialize;
@@ -17,6 +23,19 @@ pub(super) struct OutputArguments {
     /// Print each result as a line of JSON (docs/formats.md)
     #[arg(long, conflicts_with = "quiet")]
     json: bool,
+}
+
+/// The same for commands that print the report of a run or a history.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub(super) struct ReportOutput {
+    #[command(flatten)]
+    output: OutputArguments,
+    /// Print only the incidents, the first violation and the verdict [default on a terminal]
+    #[arg(long, conflicts_with_all = ["quiet", "json"], overrides_with = "full")]
+    short: bool,
+    /// Print every fault, check and proof [default in a pipe]
+    #[arg(long, conflicts_with_all = ["quiet", "json"])]
+    full: bool,
 }
 
 /// What warnings do.
@@ -63,6 +82,29 @@ impl OutputArguments {
         }
         self.json
     }
+}
+
+impl Deref for ReportOutput {
+    type Target = OutputArguments;
+
+    fn deref(&self) -> &OutputArguments {
+        &self.output
+    }
+}
+
+impl ReportOutput {
+    /// Prints a report in the chosen form.
+    pub(super) fn report(
+        self,
+        info: Option<&RunInfo>,
+        directory: Option<&Path>,
+        verdict: &RunVerdict,
+    ) {
+        let stdout = std::io::stdout();
+        let is_short = self.short || !self.full && stdout.is_terminal();
+        let form = if is_short { report::short } else { report::terminal };
+        out!("{}", form(info, directory, verdict, &Screen::of(&stdout)).trim_end());
+    }
 
     /// Prints the result of a run.
     pub(super) fn show(self, run: &RunRecord) {
@@ -76,8 +118,7 @@ impl OutputArguments {
                 warn(run.warnings());
             }
             Outcome::Judged { directory, info, judgement } => {
-                let text = report::terminal(Some(info), Some(directory), judgement, &screen);
-                out!("{}", text.trim_end());
+                self.report(Some(info), Some(directory), judgement);
                 if run.is_flaky() || run.is_denied() {
                     out!("\n{}", run.line(&screen));
                 }

@@ -15,7 +15,7 @@ use faultline_run::Options;
 use serde_json::json;
 
 use super::check::LimitArguments;
-use super::output::OutputArguments;
+use super::output::ReportOutput;
 use super::recording::{Recording, Trust};
 use super::run::{check_out, interrupt_on_signals, own_namespaces, perform, runtime};
 use super::{Exit, usage};
@@ -34,7 +34,7 @@ pub(super) struct ReplayArguments {
     #[arg(long, value_name = "DIR", default_value = "runs")]
     out: PathBuf,
     #[command(flatten)]
-    output: OutputArguments,
+    output: ReportOutput,
     /// Binaries to use instead of the run's, to see whether the violation still reproduces
     #[command(flatten)]
     binaries: super::binaries::BinaryArguments,

@@ -17,7 +17,7 @@ use faultline_os::processes::namespace::own_user_namespace;
 use faultline_os::processes::{Programs, set_own_fingerprint};
 use faultline_results::old_runs;
 use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, RunRecord};
-use faultline_run::cluster::StartError;
+use faultline_run::cluster::{SetupFailure, StartError};
 use faultline_run::{Finished, Options};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::{FileKind, Setting};
@@ -26,7 +26,7 @@ use faultline_systems::raft::PlantedBug;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
-use super::output::{OutputArguments, WarningArguments};
+use super::output::{ReportOutput, WarningArguments};
 use super::{Exit, run_failed, usage};
 
 /// Arguments of a run.
@@ -82,7 +82,7 @@ pub(super) struct RunOptions {
     #[arg(long, value_name = "DIR", default_value = "runs")]
     out: PathBuf,
     #[command(flatten)]
-    output: OutputArguments,
+    output: ReportOutput,
     #[command(flatten)]
     warnings: WarningArguments,
     /// JUnit report of all runs [default: junit.xml in the directory of runs]
@@ -404,6 +404,10 @@ fn explain_failure(error: &anyhow::Error, command: &str) {
     let unready = error.chain().find_map(|cause| cause.downcast_ref::<StartError>());
     if let Some(unready) = unready {
         err!("{}", unready.explanation());
+    }
+    if let Some(log) = error.chain().find_map(|it| it.downcast_ref::<SetupFailure>()?.explanation())
+    {
+        err!("{log}");
     }
     err!("faultline: the run failed; again with: {}", sanitize::line(&command));
     let culprit = if unready.is_some() { "a node did not start" } else { "the run failed" };

@@ -9,13 +9,13 @@ use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::bounded_file::read_text;
 use faultline_base::console::{Screen, err, out};
-use faultline_base::run_directory::RunInfo;
+use faultline_base::run_directory::{RunInfo, read_judgement};
 use faultline_base::sanitize;
 use faultline_os::processes::executable;
-use faultline_results::report::{GitHub, search_line, search_summary, write_search};
+use faultline_results::report::{self, GitHub, search_line, search_summary, write_search};
 use faultline_search::campaign::{Known, Shard};
 use faultline_search::runner::{MESSAGES, RunPlan, Runner, Variant};
-use faultline_search::search::{Archive, Finding, Search, Subject, Summary};
+use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
 
@@ -141,6 +141,12 @@ fn finish(
     for (finding, number) in summary.findings.iter_mut().zip(1..) {
         write_finding(archive, finding, number)?;
     }
+    for suspicion in &mut summary.suspicions {
+        // The suspicion stands without its page.
+        if let Err(error) = write_suspicion(archive, suspicion) {
+            err!("faultline: no report of a suspicion: {}", sanitize::line(&format!("{error:#}")));
+        }
+    }
     summary.exit_code = warnings.exit_code(summary.exit_code, !summary.warnings.is_empty());
     write_search(folder, &summary)?;
     GitHub::warn(summary.warnings.iter().map(ToString::to_string));
@@ -166,6 +172,16 @@ fn explain_failed_start(folder: &Path, summary: &Summary) {
     if let Some(Ok(text)) = trial.map(|trial| read_text(&folder.join(trial).join(MESSAGES), 1)) {
         err!("{}", sanitize::message(text.trim_end()));
     }
+}
+
+/// Its run may have passed, and then has no report yet.
+fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()> {
+    let run = suspicion.run.as_ref().map(|run| archive.folder().join(run));
+    let Some(run) = run.filter(|run| run.is_dir()) else { return Ok(()) };
+    let (info, workload) = (RunInfo::read(&run)?, run.join("workload.yaml"));
+    suspicion.command =
+        Some(RunPlan { workload, seed: info.seed, variant: archive.variant() }.command());
+    read_judgement(&run)?.map_or(Ok(()), |verdict| report::write(&run, &info, &verdict))
 }
 
 fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyhow::Result<()> {

@@ -10,9 +10,8 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use checker::verdict::ExitCode;
 use clap::Args;
-use faultline_base::console::{Screen, out};
+use faultline_base::console::out;
 use faultline_base::{output_file, sanitize};
-use faultline_results::report;
 use faultline_search::runner::RunPlan;
 use faultline_search::shrink::{Failure, Found, Journal, Shrinker, wanted, words};
 use serde_json::json;
@@ -20,7 +19,7 @@ use tempfile::TempDir;
 
 use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
-use super::output::OutputArguments;
+use super::output::ReportOutput;
 use super::recording::{Recording, Trust};
 use super::run::{check_out, interrupt_in_background};
 use super::{Exit, failure, run_failed, usage};
@@ -50,7 +49,7 @@ pub(super) struct ShrinkArguments {
     #[arg(long, value_name = "DIR", default_value = "shrunk")]
     out: PathBuf,
     #[command(flatten)]
-    output: OutputArguments,
+    output: ReportOutput,
     #[command(flatten)]
     binaries: BinaryArguments,
     /// Start the executables named in the run's system file. Use only with runs that you trust
@@ -162,9 +161,7 @@ fn finish(
     });
     if !arguments.output.json(&result) {
         if let (true, Some(result)) = (arguments.output.is_verbose(), directory) {
-            let screen = Screen::of(&std::io::stdout());
-            let (directory, judgement) = (&result.directory, &result.judgement);
-            out!("{}", report::terminal(None, Some(directory), judgement, &screen).trim_end());
+            arguments.output.report(None, Some(&result.directory), &result.judgement);
         }
         if arguments.output.is_verbose() {
             out!("shrink: {}", journal.summary());

@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
-use super::output::{OutputArguments, WarningArguments};
+use super::output::{ReportOutput, WarningArguments};
 use super::run::{check_out, fresh_seed, load};
 use super::{Exit, run_failed, usage};
 
@@ -45,7 +45,7 @@ pub(super) struct SimulateArguments {
     #[arg(long, value_name = "DIR", default_value = "runs")]
     out: PathBuf,
     #[command(flatten)]
-    output: OutputArguments,
+    output: ReportOutput,
     #[command(flatten)]
     warnings: WarningArguments,
     /// Write no report.html for runs that pass

@@ -109,6 +109,20 @@ const checks = {
     await violation.locator("a[href^='#op=']").first().click();
     assert.match(await text(tab, "#selected"), /^Operation \d+ · /);
   },
+  async "shows the logs at an incident, a violation and a moment"() {
+    const tab = await open();
+    await tab.click("#incidents a");
+    assert.match(await text(tab, "#logs-lines .here"), /incident 1 begins/);
+    await tab.click("#logs-close");
+    await tab.locator("a[href^='#violation=']").first().click();
+    await tab.waitForSelector("#logs-lines .here.wrong");
+    const title = await text(tab, "#logs-title");
+    await tab.click("#axis", { position: { x: 100, y: 10 } });
+    assert.notEqual(await text(tab, "#logs-title"), title);
+    await tab.fill("#logs-filter", "no-such-thing");
+    assert.equal(await tab.locator("#logs-lines .plain, #logs-lines .marked").count(), 0);
+    assert.deepEqual(tab.problems, []);
+  },
   async "shows messages of one type"() {
     const tab = await open();
     await changes(tab, "messages", () => tab.selectOption("#kind", "heartbeat"));

@@ -36,7 +36,7 @@ const browser = await chromium.launch({
 
 /** Opens a page and takes a picture of an element. */
 async function shoot(name, address, selector, prepare = () => {}) {
-  const tab = await browser.newPage({ viewport: { width: 1000, height: 900 } });
+  const tab = await browser.newPage({ viewport: { width: 1000, height: 1400 } });
   await tab.goto(address);
   await tab.waitForSelector("#timeline:not([hidden])");
   await tab.evaluate(prepare);
@@ -48,6 +48,8 @@ async function shoot(name, address, selector, prepare = () => {}) {
 const bug = "local-leader-read";
 const violation = run(1, `planted/${bug}`, "--plant", bug);
 await shoot("violation", violation, ".violation");
-await shoot("timeline", run(0, "quickstart"), "#timeline");
+await shoot("timeline", `${run(0, "quickstart")}#incident=1`, "#timeline", () =>
+  document.getElementById("whole").click(),
+);
 await browser.close();
 rmSync(runs, { recursive: true });

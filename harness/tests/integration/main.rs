@@ -20,6 +20,7 @@ mod left_behind;
 mod machines;
 mod maelstrom;
 mod maelstrom_programs;
+mod merged_logs;
 mod network_faults;
 mod nodes;
 mod objects;

@@ -11,6 +11,7 @@ use regex::Regex;
 use super::about::About;
 use super::needs::Needs;
 use super::script::Repetition;
+use crate::logs::{MergedLog, Origin, Row};
 use crate::reference::Group;
 use crate::report::seconds;
 
@@ -26,6 +27,7 @@ pub(super) fn text(
     info: &RunInfo,
     judgement: &Judgement,
     repetition: &Repetition,
+    log: &MergedLog,
 ) -> String {
     let violated = |check: &&CheckReport| check.verdict == Verdict::Invalid;
     let named = |check: &&CheckReport| check.name == repetition.check;
@@ -42,6 +44,7 @@ pub(super) fn text(
     }
     text += &promised(about, &repetition.check);
     text += &happened(about, info, judgement, check, violation);
+    text += &logs(log);
     text += &undecided(judgement);
     text += &settings(about);
     text += &how_to_repeat(info, repetition);
@@ -56,6 +59,18 @@ pub(super) fn text(
 pub(super) fn needs(needs: &Needs) -> String {
     let lines = needs.lines().into_iter().map(|line| format!("* {}\n", markdown_code(&line)));
     section("\n## What you must supply\n\nThe archive does not contain:", lines.collect())
+}
+
+/// Quotes the logs as indented code, which no line can end.
+fn logs(log: &MergedLog) -> String {
+    let excerpt = log.highlights();
+    let notes = [&[excerpt.legend()], &log.caveats[..]].concat().join("; ");
+    let head = format!("## Logs\n\nAround the first violation ({}):", markdown(&notes));
+    let line = |(row, text): (&Row<'_>, String)| match row.line.source.origin {
+        Origin::Violation => format!("    {}\n", in_their_words(&text)),
+        _ => format!("    {text}\n"),
+    };
+    section(&head, excerpt.rows.iter().zip(excerpt.lines()).map(line).collect())
 }
 
 /// Lists the checks without a result, whose causes may also explain the violation.
@@ -294,7 +309,8 @@ mod tests {
             install: String::new(),
             rate: Some(Rate { hits: 7, runs: 10 }),
         };
-        let text = text(&about, &RunInfo::sample("one"), &judgement, &repetition);
+        let text =
+            text(&about, &RunInfo::sample("one"), &judgement, &repetition, &MergedLog::default());
         insta::assert_snapshot!(text);
         for word in ["process", "nemesis", "workload", "violation", "history", "verdict"] {
             assert!(!text.contains(word), "{word}: {text}");

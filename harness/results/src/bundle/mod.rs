@@ -21,9 +21,9 @@ use std::time::SystemTime;
 use anyhow::{Context, ensure};
 use checker::judge::RunVerdict;
 use faultline_base::bounded_file::read_text;
-use faultline_base::output_file;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::secrets::without_literals;
+use faultline_base::{logs, output_file};
 use faultline_spec::objects;
 use faultline_spec::workload::{MaelstromProgram, SystemSection};
 use faultline_systems::system_file::Omissions;
@@ -36,6 +36,7 @@ use self::needs::{NeededFile, Needs};
 use self::redact::Redactor;
 pub(crate) use self::redact::Replaced;
 pub use self::script::{Repetition, bundled_run};
+use crate::logs::MergedLog;
 use crate::report;
 
 /// The largest list of node names that is read.
@@ -57,7 +58,7 @@ const FILES: [&str; 6] = [
     "messages.jsonl",
 ];
 /// The same for folders.
-const FOLDERS: [&str; 2] = ["logs", "trace"];
+const FOLDERS: [&str; 3] = ["logs", "trace", logs::TIMES];
 
 /// The files of a bundle that is being made.
 pub struct Bundle {
@@ -189,7 +190,8 @@ impl Bundle {
         let requests =
             about.requests.iter().map(|(name, text)| (*name, without_literals(text))).collect();
         let about = &About { settings, requests, ..about.clone() };
-        let text = bug_report::text(about, info, judgement, repetition);
+        let log = MergedLog::stored(&self.folder.file(RECORDING))?;
+        let text = bug_report::text(about, info, judgement, repetition, &log);
         Ok(self.folder.write_with("bug-report.md", &text, &bug_report::needs(&self.needs))?)
     }
 

@@ -56,7 +56,7 @@ impl GitHub {
         let written = usize::try_from(summary.metadata()?.len()).unwrap_or(usize::MAX);
         // Half of the room is left to the next command of the step.
         let room = SUMMARY_BYTES_MAX.saturating_sub(written) / 2;
-        let text = markdown::overview_within(&invocation.runs, invocation.left, room);
+        let text = markdown::job_summary(&invocation.runs, invocation.left, room);
         summary.write_all(text.as_bytes())
     }
 

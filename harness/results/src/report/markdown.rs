@@ -4,27 +4,32 @@
 use std::fmt::Write;
 
 use checker::judge::RunVerdict;
-use checker::verdict::{ExitCode, Verdict};
+use checker::verdict::{ExitCode, Verdict, Violation};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{markdown, markdown_code};
 
 use super::run_record::{Outcome, RunRecord};
+use super::short::totals;
 use super::{NO_FAULTS, cause, had_no_faults, not_started, reason, remarks, skipped, span, word};
+use crate::story::{IncidentRow, Story};
 
-/// How many runs that did not pass are described in full.
-const RUNS_IN_FULL_MAX: usize = 10;
+/// How many runs are described below the table.
+const DESCRIBED_MAX: usize = 10;
 
 /// Returns the summary of all runs of a command: a table, then the runs that did not pass.
 pub(super) fn overview(runs: &[RunRecord], left: u64) -> String {
-    overview_within(runs, left, usize::MAX)
+    let failed = runs.iter().filter(|run| run.exit_code() != ExitCode::Valid);
+    table(runs, left)
+        + &String::from_iter(failed.take(DESCRIBED_MAX).map(|run| describe(run, summary)))
 }
 
-/// Returns the summary in at most so many bytes. Half of them are for the table.
-pub(super) fn overview_within(runs: &[RunRecord], left: u64, bytes: usize) -> String {
+/// Returns the short form for a job summary, in at most so many bytes. Half are for the table.
+pub(super) fn job_summary(runs: &[RunRecord], left: u64, bytes: usize) -> String {
     let mut text = shortened(table(runs, left), bytes / 2);
-    let failed = runs.iter().filter(|run| run.exit_code() != ExitCode::Valid);
-    for run in failed.take(RUNS_IN_FULL_MAX) {
-        text += &shortened(format!("\n{}", in_full(run)), bytes / 2 / RUNS_IN_FULL_MAX);
+    let mut runs = Vec::from_iter(runs);
+    runs.sort_by_key(|run| run.exit_code() == ExitCode::Valid);
+    for run in runs.into_iter().take(DESCRIBED_MAX) {
+        text += &shortened(describe(run, short), bytes / 2 / DESCRIBED_MAX);
     }
     text
 }
@@ -57,19 +62,18 @@ fn table(runs: &[RunRecord], left: u64) -> String {
     text
 }
 
-fn in_full(run: &RunRecord) -> String {
+fn describe(run: &RunRecord, form: fn(&RunInfo, &RunVerdict) -> String) -> String {
     match &run.outcome {
-        Outcome::Judged { info, judgement, .. } => summary(info, judgement),
+        Outcome::Judged { info, judgement, .. } => format!("\n{}", form(info, judgement)),
         Outcome::Failed(reason) => {
             let (workload, reason) = (markdown(&run.workload), markdown(reason));
             let again = markdown_code(&run.command);
-            format!("## ERROR: {workload}\n\n{reason}\n\nSeed {}; again with {again}\n", run.seed)
+            format!("\n## ERROR: {workload}\n\n{reason}\n\nSeed {}; again with {again}\n", run.seed)
         }
     }
 }
 
-/// Returns the content of `summary.md`.
-pub(super) fn summary(info: &RunInfo, judgement: &RunVerdict) -> String {
+fn heading(info: &RunInfo, judgement: &RunVerdict) -> String {
     let mut text = format!("## {}: {}\n\n", word(judgement.verdict), markdown(&info.workload));
     if judgement.verdict != Verdict::Valid {
         let _ = writeln!(text, "{}\n", markdown(&reason(judgement)));
@@ -81,17 +85,46 @@ pub(super) fn summary(info: &RunInfo, judgement: &RunVerdict) -> String {
         let _ = writeln!(text, "Planted bug: {}\n", markdown_code(bug));
     }
     let _ = writeln!(text, "Seed {}; again with {}\n", info.seed, markdown_code(&info.command));
-    text += "| verdict | check | details |\n|---|---|---|\n";
+    text
+}
+
+fn short(info: &RunInfo, judgement: &RunVerdict) -> String {
+    let story = Story::of(judgement, &info.nodes);
+    let mut text =
+        heading(info, judgement) + &totals(Some(info), judgement) + "\n" + &entries(&story);
+    text.extend(story.entries.first().map(|first| proof(first.proof)));
+    text + &incidents(&story)
+}
+
+fn incidents(story: &Story<'_>) -> String {
+    let row = |row: &IncidentRow<'_>| {
+        format!("| {} |\n", row.cells().map(|it| markdown(&it)).join(" | "))
+    };
+    match String::from_iter(story.incidents.iter().map(row)) {
+        rows if rows.is_empty() => rows,
+        rows => {
+            format!("\n| {} |\n|---|---|---|---|---|---|\n{rows}", IncidentRow::HEADER.join(" | "))
+        }
+    }
+}
+
+fn entries(story: &Story<'_>) -> String {
+    story.entries.iter().map(|entry| format!("\n* {}\n", markdown(&entry.to_string()))).collect()
+}
+
+fn proof(violation: &Violation) -> String {
+    let steps = violation.explanation.iter().map(|step| format!("1. {}\n", markdown(step)));
+    format!("\n### {}\n\n{}", markdown(&violation.summary), String::from_iter(steps))
+}
+
+/// Returns the content of `summary.md`.
+pub(super) fn summary(info: &RunInfo, judgement: &RunVerdict) -> String {
+    let mut text = heading(info, judgement) + "| verdict | check | details |\n|---|---|---|\n";
     for row in skipped::rows(judgement) {
         let (name, detail) = (markdown(&row.name), markdown(&row.detail));
         let _ = writeln!(text, "| {} | {name} | {detail} |", row.word());
     }
-    for violation in judgement.checks.iter().flat_map(|check| &check.violations) {
-        let _ = writeln!(text, "\n### {}\n", markdown(&violation.summary));
-        for step in &violation.explanation {
-            let _ = writeln!(text, "1. {}", markdown(step));
-        }
-    }
+    text.extend(judgement.checks.iter().flat_map(|check| &check.violations).map(proof));
     if !judgement.faults.is_empty() {
         text += "\n| fault | action | active | effect |\n|---|---|---|---|\n";
         for fault in &judgement.faults {
@@ -104,6 +137,8 @@ pub(super) fn summary(info: &RunInfo, judgement: &RunVerdict) -> String {
     } else if had_no_faults(judgement) {
         let _ = writeln!(text, "\n{NO_FAULTS}");
     }
+    let story = Story::of(judgement, &info.nodes);
+    text += &(incidents(&story) + &entries(&story));
     let _ = writeln!(text, "\nVerdict: {}", markdown(&cause(judgement)));
     text
 }
@@ -136,15 +171,15 @@ mod tests {
     fn shortened_overview_keeps_its_limit_and_says_how_much_is_left_out() {
         let mut run = record(Some(Verdict::Invalid));
         if let Outcome::Judged { judgement, .. } = &mut run.outcome {
-            judgement.faults = vec![judgement.faults[0].clone(); 10_000];
+            judgement.incidents = vec![Default::default(); 10_000];
         }
         let runs = [run];
-        let all = overview(&runs, 0);
+        let all = job_summary(&runs, 0, usize::MAX);
         for bytes in [0, 100, 1_000, 50_000, all.len()] {
-            let text = overview_within(&runs, 0, bytes);
+            let text = job_summary(&runs, 0, bytes);
             assert!(text.len() <= bytes, "{bytes}: {}", text.len());
             assert_eq!(text.contains(" more lines: see"), bytes >= 50_000, "{bytes}");
         }
-        assert_eq!(overview_within(&runs, 0, 40 * all.len()), all);
+        assert_eq!(job_summary(&runs, 0, 40 * all.len()), all);
     }
 }

@@ -11,6 +11,7 @@ mod markdown;
 mod run_record;
 mod schedule;
 mod search;
+mod short;
 mod skipped;
 mod terminal;
 
@@ -40,6 +41,7 @@ pub use invocation::{Invocation, ReportFiles};
 pub use run_record::{Outcome, RunRecord, result_line};
 pub use schedule::{planned_rows, planned_table};
 pub use search::{search_line, search_summary, write_search};
+pub use short::short;
 pub use terminal::{table, terminal};
 
 /// Writes `report.html` and `summary.md` into a run directory.
@@ -190,6 +192,20 @@ fn next_step(judgement: &Judgement) -> Option<&'static str> {
 fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)> {
     let next = next_step(verdict).map(|step| ("next", step.to_string()));
     next.into_iter().chain(verdict.warnings.iter().map(|it| ("warning", it.to_string())))
+}
+
+/// Returns the command that shows what led to the violation of a run, if it has one.
+fn logs_command(directory: Option<&Path>, judgement: &Judgement) -> Option<String> {
+    let run = directory.filter(|_| judgement.verdict == Verdict::Invalid)?.to_string_lossy();
+    let has_proof = judgement.checks.iter().any(|check| !check.violations.is_empty());
+    let around = if has_proof { " --around violation" } else { "" };
+    Some(sanitize::line(&format!("faultline logs {}{around}", shlex::try_quote(&run).ok()?)))
+}
+
+/// Returns the nodes of a run. A bare history does not list them.
+fn nodes_of(info: Option<&RunInfo>, directory: Option<&Path>) -> Vec<String> {
+    let stored = || Some(RunInfo::read(directory?).ok()?.nodes);
+    info.map(|info| info.nodes.clone()).or_else(stored).unwrap_or_default()
 }
 
 fn is_run(judgement: &Judgement) -> bool {

@@ -181,7 +181,12 @@ fn notes(notes: &[Note]) -> Vec<Item<'_>> {
         let times = if note.count > 1 { format!(" ({} times)", note.count) } else { String::new() };
         format!("{}{times}{}", note.text, if note.run.is_some() { "; see" } else { "" })
     };
-    notes.iter().map(|note| Item { text: text(note), path: note.run.as_deref() }).collect()
+    let mut items = Vec::new();
+    for note in notes {
+        items.push(Item { text: text(note), path: note.run.as_deref() });
+        items.extend(note.command.as_ref().map(|command| plain(format!("again: {command}"))));
+    }
+    items
 }
 
 fn plain<'a>(text: String) -> Item<'a> {

@@ -1,4 +1,4 @@
-//! The report of a run or a check on the terminal.
+//! The full report of a run or a check as text. Scripts read it, so its parts keep their form.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -11,9 +11,10 @@ use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 
 use super::{
-    NO_FAULTS, blind_checks, cause, finding, had_no_faults, reason, remarks, seconds, skipped,
-    span, word,
+    NO_FAULTS, blind_checks, cause, finding, had_no_faults, logs_command, nodes_of, reason,
+    remarks, seconds, skipped, span, word,
 };
+use crate::story::{IncidentRow, Story};
 
 /// How many violations of one check are shown in full.
 const VIOLATIONS_MAX: usize = 3;
@@ -40,13 +41,15 @@ pub fn terminal(
     let _ = writeln!(text, "\nChecks\n{}", checks(info.as_ref(), judgement, screen));
     for check in &judgement.checks {
         for violation in check.violations.iter().take(VIOLATIONS_MAX) {
-            text += &violation_text(violation, screen);
+            let _ =
+                write!(text, "\nViolation: {}\n{}", violation.summary, proof(violation, screen));
         }
         let more = check.violations.len().saturating_sub(VIOLATIONS_MAX);
         if more > 0 {
             let _ = writeln!(text, "\n… and {more} more of {}", check.name);
         }
     }
+    text += &story(&Story::of(judgement, &nodes_of(info.as_ref(), directory)), screen);
     text += &closing(info.as_ref(), directory, judgement, screen);
     text
 }
@@ -134,8 +137,22 @@ fn checks(info: Option<&RunInfo>, judgement: &Judgement, screen: &Screen) -> Str
     painted_rows(&table.trim_fmt(), screen)
 }
 
-fn violation_text(violation: &Violation, screen: &Screen) -> String {
-    let mut text = format!("\nViolation: {}\n", violation.summary);
+fn story(story: &Story<'_>, screen: &Screen) -> String {
+    let mut text = String::new();
+    if !story.incidents.is_empty() {
+        let mut table = table(&IncidentRow::HEADER, screen);
+        table.add_rows(story.incidents.iter().map(IncidentRow::cells));
+        let _ = writeln!(text, "\nIncidents\n{}", table.trim_fmt());
+    }
+    if !story.entries.is_empty() {
+        text += "\nKinds of violation\n";
+        text.extend(story.entries.iter().map(|entry| format!(" {entry}\n")));
+    }
+    text
+}
+
+pub(super) fn proof(violation: &Violation, screen: &Screen) -> String {
+    let mut text = String::new();
     for step in &violation.explanation {
         let _ = writeln!(text, "  - {step}");
     }
@@ -168,7 +185,9 @@ fn closing(
 ) -> String {
     let verdict = format!("{}  {}", word(judgement.verdict), reason(judgement));
     let mut text = format!("\n{}\n", painted_rows(&verdict, screen));
-    for (label, remark) in remarks(judgement) {
+    for (label, remark) in
+        remarks(judgement).chain(logs_command(directory, judgement).map(|it| ("next", it)))
+    {
         let _ = writeln!(text, "{label:13}{remark}");
     }
     if let Some(info) = info {
@@ -177,15 +196,17 @@ fn closing(
         }
         let _ = writeln!(text, "seed         {}\nagain        {}", info.seed, info.command);
     }
-    // A run that was killed has none.
-    let report = directory.map(|directory| directory.join("report.html"));
-    if let Some(report) = report.filter(|report| info.is_some() || report.exists()) {
-        let _ = writeln!(text, "report       {}", sanitize::line(&report.display()));
-    }
+    text.extend(report_path(info, directory).map(|path| format!("report       {path}\n")));
     let is_run = info.is_some() || directory.is_some();
     let summary = if is_run { cause(judgement) } else { finding(judgement) };
     let _ = writeln!(text, "verdict      {summary}");
     text
+}
+
+/// A run that was killed has no report.
+pub(super) fn report_path(info: Option<&RunInfo>, directory: Option<&Path>) -> Option<String> {
+    let report = directory?.join("report.html");
+    (info.is_some() || report.exists()).then(|| sanitize::line(&report.display()))
 }
 
 #[cfg(test)]

@@ -1,12 +1,13 @@
 //! The page of a campaign: failures in groups, with links to their recordings.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use faultline_base::console::counted;
 use faultline_search::campaign::{Assertions, Gap, Group, Results, RunOutcome, Summary, TRIALS};
 
 use super::super::code_word;
+use super::quotes::Quotes;
 use super::tables::table;
 use super::{address, code_class, escape, head};
 
@@ -52,7 +53,9 @@ fn section(folder: &Path, group: &Group) -> String {
             group.also.iter().map(|also| format!("<li>{}</li>", escape(also))).collect();
         text += &format!("<p>In some of them also:</p><ul>{also}</ul>\n");
     }
-    if let Some(link) = group.example.recording.as_deref().and_then(|path| link(folder, path)) {
+    if let Some(run) = group.example.recording.as_deref().and_then(|path| within(folder, path)) {
+        let link = address(&run.to_string_lossy());
+        text += &Quotes::of_trial(folder, &run, true);
         text += &format!(
             "<p><a href=\"{link}/report.html\">Report of seed {}</a></p>\n",
             group.example.plan.seed
@@ -61,12 +64,12 @@ fn section(folder: &Path, group: &Group) -> String {
     text + &format!("<p>Again: <code>{}</code></p></section>\n", escape(&group.command))
 }
 
-/// Returns the link to the recording of a trial, as `trials/TRIAL/RUN`. None if the campaign in
+/// Returns the directory of a run, as `trials/TRIAL/RUN`. None if the campaign in
 /// `folder` does not have it: results from another machine come without recordings.
-fn link(folder: &Path, recording: &Path) -> Option<String> {
+fn within(folder: &Path, recording: &Path) -> Option<PathBuf> {
     let (trial, run) = (recording.parent()?.file_name()?, recording.file_name()?);
     let path = Path::new(TRIALS).join(trial).join(run);
-    folder.join(&path).is_dir().then(|| address(&path.to_string_lossy()))
+    folder.join(&path).is_dir().then_some(path)
 }
 
 /// Lists the trials of each workload.

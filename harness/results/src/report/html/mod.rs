@@ -46,6 +46,8 @@ pub(super) use self::runs::page as runs_page;
 pub(super) use self::search::search;
 pub(super) use self::unfinished::page as unfinished_page;
 use super::word;
+use crate::logs::{MergedLog, with_incidents};
+use crate::story::Story;
 
 const STYLE: &str = include_str!("style.css");
 const SCRIPT: &str = concat!(
@@ -55,6 +57,7 @@ const SCRIPT: &str = concat!(
     include_str!("script/charts.js"),
     include_str!("script/operations.js"),
     include_str!("script/messages.js"),
+    include_str!("script/logs.js"),
     include_str!("script/page.js"),
     "})();\n"
 );
@@ -82,14 +85,18 @@ pub(super) fn page(
     options: &ReadOptions,
 ) -> anyhow::Result<String> {
     let recording = Recording::read(path, options)?;
-    let quotes =
-        info.map_or_else(Quotes::default, |info| Quotes::of(path, info, &recording, links));
+    let judgement = &*with_incidents(judgement, &recording.history);
+    let log = info
+        .map(|info| MergedLog::of(path, info, judgement, &recording.history, &recording.traces));
+    let quotes = Quotes { links: links.into(), log: log.unwrap_or_default() };
+    let story = Story::of(judgement, info.map_or(&[], |info| &info.nodes));
     let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();
     let name = info.map_or_else(|| name.as_ref(), |info| info.workload.as_str());
     let title = format!("{}: {name}", word(judgement.verdict));
     let mut page = head(&title, &format!("script-src {}", fingerprint(SCRIPT)));
     page += &banner(name, info, judgement);
-    page += &violation::sections(&recording, judgement, &quotes);
+    page += &tables::incidents(&story);
+    page += &violation::sections(&recording, judgement, &story, &quotes);
     page += "<h2>What happened</h2>\n";
     page += include_str!("script/timeline.html");
     page += &format!("<section id=\"static\">{}</section>\n", charts::all(&recording, judgement));
@@ -104,7 +111,7 @@ pub(super) fn page(
         page += &workload(path);
         page += &tables::about(info);
     }
-    let payload = payload::payload(&recording, judgement);
+    let payload = payload::payload(&recording, judgement, &quotes);
     page += &format!(
         "</main>\n<script type=\"application/octet-stream\" id=\"recording\">{payload}</script>\n<script>{SCRIPT}</script></body></html>\n"
     );

@@ -12,6 +12,7 @@ use std::ops::Range;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::history::{Outcome, ValueId};
+use checker::judge::RunVerdict;
 use checker::verdict::{Judgement, Violation};
 use faultline_base::sanitize::shortened;
 use flate2::Compression;
@@ -20,6 +21,7 @@ use serde_json::{Value, json};
 
 use super::copies::{expected, shortage};
 use super::messages::Message;
+use super::quotes::Quotes;
 use super::recording::Recording;
 
 /// More operations than these are not drawn, only counted.
@@ -34,7 +36,7 @@ const NAME_CHARS_MAX: usize = 80;
 const FIRST_TEXT: u32 = 1 << 31;
 
 /// Packs a recording for the script.
-pub(super) fn payload(recording: &Recording, judgement: &Judgement) -> String {
+pub(super) fn payload(recording: &Recording, judgement: &RunVerdict, quotes: &Quotes) -> String {
     let tick = tick(recording.end);
     let mut columns = Columns { tick, ..Columns::default() };
     let shown = shown(recording, judgement);
@@ -42,6 +44,8 @@ pub(super) fn payload(recording: &Recording, judgement: &Judgement) -> String {
     copies(recording, judgement, &shown, &mut columns);
     let message_names = messages(recording, &mut columns);
     let phases = recording.phases.iter().map(|(name, time)| json!([name, time / tick]));
+    let incidents =
+        judgement.incidents.iter().map(|it| [it.began / tick, it.end().min(recording.end) / tick]);
     let header = json!({
         "tick": tick,
         "end": recording.end / tick,
@@ -51,6 +55,9 @@ pub(super) fn payload(recording: &Recording, judgement: &Judgement) -> String {
         "messageNames": message_names,
         "phases": phases.collect::<Vec<_>>(),
         "faults": faults(judgement, tick),
+        "incidents": incidents.collect::<Vec<_>>(),
+        "logs": quotes.rows(tick),
+        "logCaveats": quotes.log.caveats,
         "roles": roles(recording, tick),
         "disks": recording.copies.disks,
         "violations": violations(recording, judgement, tick),

@@ -106,7 +106,7 @@ pub(super) fn chart(
 
 fn bands(judgement: &Judgement, scale: &TimeScale, end: u64, bottom: f64) -> String {
     let mut svg = String::new();
-    let mut last_label = f64::NEG_INFINITY;
+    let mut labels: Vec<(f64, String)> = Vec::new();
     for fault in &judgement.faults {
         let Some(began) = fault.began else { continue };
         let (from, to) = (scale.x(began), scale.x(fault.ended.unwrap_or(end)));
@@ -119,11 +119,18 @@ fn bands(judgement: &Judgement, scale: &TimeScale, end: u64, bottom: f64) -> Str
             bottom - TOP,
             escape(&title)
         );
-        if from - last_label >= LABEL_GAP {
-            last_label = from;
-            let (y, id) = (TOP - 4.0, escape(&fault.id));
-            let _ = write!(svg, "<text class=\"small\" x=\"{from:.2}%\" y=\"{y}\">{id}</text>");
+        if labels.last().is_none_or(|(last, _)| from - last >= LABEL_GAP) {
+            labels.push((from, escape(&fault.action)));
         }
+    }
+    // Each name has a box of its own, which cuts it off before the next.
+    let ends = labels.iter().skip(1).map(|(next, _)| next - 0.5).chain([100.0]);
+    for ((from, name), to) in labels.iter().zip(ends) {
+        let (width, y) = (to - from, TOP - 4.0);
+        let _ = write!(
+            svg,
+            "<svg x=\"{from:.2}%\" width=\"{width:.2}%\"><text class=\"small\" y=\"{y}\">{name}</text></svg>"
+        );
     }
     svg
 }

@@ -10,9 +10,27 @@ use super::super::{NO_FAULTS, blind_checks, had_no_faults, skipped, span};
 use super::charts::quantile;
 use super::class;
 use super::recording::Recording;
+use crate::story::{IncidentRow, Story, gap};
 
 /// Longer tables are collapsed.
 const ROWS_MAX: usize = 12;
+
+pub(super) fn incidents(story: &Story<'_>) -> String {
+    let row = |row: &IncidentRow<'_>| {
+        let [number, at, faults, leader, writes, remarks] = row.cells().map(|cell| escape(&cell));
+        let faults = format!("<a href=\"#incident={number}\">{faults}</a>");
+        let leader = format!("<span class=\"whole\">{leader}</span>");
+        let remarks = format!("<b class=\"remark\">{remarks}</b>");
+        vec![number, at, faults, leader, writes, gap(row.incident.read_gap_ns), remarks]
+    };
+    let header = ["incident", "#at", "fault", "leader", "#writes stopped", "#reads stopped", ""];
+    match Vec::from_iter(story.incidents.iter().map(row)) {
+        rows if rows.is_empty() => String::new(),
+        rows => {
+            format!("<h2>Incidents</h2>\n<div id=\"incidents\">{}</div>\n", table(&header, &rows))
+        }
+    }
+}
 
 pub(super) fn checks(info: Option<&RunInfo>, judgement: &Judgement) -> String {
     let row = |check: skipped::Row| {

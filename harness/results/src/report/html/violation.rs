@@ -4,6 +4,7 @@
 use std::fmt::Write;
 
 use checker::verdict::{Judgement, OperationReport, Violation};
+use faultline_base::console::counted;
 use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
@@ -12,37 +13,58 @@ use super::quotes::Quotes;
 use super::recording::Recording;
 use super::tables::duration;
 use super::{logs, situation};
+use crate::story::{Entry, Story};
 
-/// How many violations of a check are open; more are collapsed.
+/// How many kinds of violation are open; more are collapsed.
 const OPEN_MAX: usize = 2;
 /// Height of a bar, in pixels.
 const BAR: f64 = 14.0;
 /// The least width of a stretch of time that gets its length written, in percent.
 const LABELLED: f64 = 9.0;
 
-/// Formats all violations, by check.
-pub(super) fn sections(recording: &Recording, judgement: &Judgement, quotes: &Quotes) -> String {
-    let mut html = String::new();
-    for check in judgement.checks.iter().filter(|check| !check.violations.is_empty()) {
-        let _ = writeln!(html, "<h2>Violation of {}</h2>", escape(&check.name));
-        for (number, violation) in check.violations.iter().enumerate() {
-            let section = section(recording, judgement, quotes, violation);
-            if number < OPEN_MAX {
-                html += &section;
-                continue;
+/// Formats the first violation of each kind, and then all others.
+pub(super) fn sections(
+    recording: &Recording,
+    judgement: &Judgement,
+    story: &Story<'_>,
+    quotes: &Quotes,
+) -> String {
+    let all = judgement.checks.iter().flat_map(|check| &check.violations);
+    let (mut firsts, mut others) = (vec![String::new(); story.entries.len()], Vec::new());
+    for (number, violation) in (1..).zip(all) {
+        let place = story.entries.iter().position(|entry| std::ptr::eq(entry.proof, violation));
+        let entry = place.map(|place| &story.entries[place]);
+        let mut html = section(recording, judgement, quotes, (number, violation), entry);
+        if place.is_none_or(|place| place >= OPEN_MAX) {
+            html = format!(
+                "<details><summary>{}</summary>{html}</details>\n",
+                escape(&violation.summary)
+            );
+        }
+        match place.zip(entry) {
+            Some((place, entry)) => {
+                let (check, text) = (escape(entry.check), escape(&entry.to_string()));
+                firsts[place] = format!(
+                    "<h2>Violation of {check}</h2>\n<p>{text}{}</p>{html}",
+                    entry.lead_in()
+                );
             }
-            let summary = escape(&violation.summary);
-            let _ = writeln!(html, "<details><summary>{summary}</summary>{section}</details>");
+            None => others.push(html),
         }
     }
-    html
+    if !others.is_empty() {
+        let count = counted(others.len() as u64, "more proof");
+        firsts.push(format!("<details><summary>{count}</summary>{}</details>\n", others.concat()));
+    }
+    firsts.concat()
 }
 
 fn section(
     recording: &Recording,
     judgement: &Judgement,
     quotes: &Quotes,
-    violation: &Violation,
+    (number, violation): (usize, &Violation),
+    entry: Option<&Entry<'_>>,
 ) -> String {
     let step = |step: &String| {
         let quoted = quotes.cited(step, &recording.traces).unwrap_or_default();
@@ -52,14 +74,16 @@ fn section(
     // A violation without operations is one of what nodes did.
     let moment = violation.time.filter(|_| violation.operations.is_empty());
     let logs = moment.map_or_else(String::new, |time| logs::differences(&recording.traces, time));
-    let (situation, lines) = violation.time.map_or_else(Default::default, |time| {
+    let lines = entry.map(|entry| quotes.leading_to(entry)).unwrap_or_default();
+    let situation = violation.time.map_or_else(Default::default, |time| {
         let first = violation.operations.iter().map(|operation| operation.invoked).min();
         let since = first.unwrap_or(time).min(time.saturating_sub(1_000_000_000));
         let told = situation::describe(recording, judgement, since, time);
-        (list(&format!("The cluster at {} s", seconds(time)), &told), quotes.around(time))
+        list(&format!("The cluster at {} s", seconds(time)), &told)
     });
     format!(
-        "<article class=\"violation\"><h3>{}</h3><ol>{steps}</ol>{}{}{logs}{situation}{lines}</article>\n",
+        "<article class=\"violation\"><h3>{}</h3><ol>{steps}</ol>{}{}{logs}{situation}{lines}\
+         <p><a href=\"#violation={number}\">Show on the timeline</a></p></article>\n",
         escape(&violation.summary),
         cycle(violation),
         timeline(recording, violation),

@@ -31,12 +31,16 @@ async function start() {
   performance.mark("drawn");
   selection.followAddress();
   window.addEventListener("hashchange", () => selection.followAddress());
+  // A link to the current address changes nothing by itself.
+  document.addEventListener("click", ({ target }) => {
+    if (target.hash && target.hash === location.hash) selection.followAddress();
+  });
 }
 
 function addCharts(view, shown) {
   const { recording } = view;
   view.charts.push(() => drawOverview(view));
-  addChart(view, element("axis"), 34, axisChart(view));
+  addChart(view, element("axis"), 50, axisChart(view));
   const operations = new Operations(view, shown, element("operations"), element("rows"));
   operations.arrange("process");
   addChart(view, element("latency"), 150, latencyChart(view, shown));
@@ -52,18 +56,26 @@ function addCharts(view, shown) {
   return { operations, messages };
 }
 
+/** The least room for the name of a fault or a phase, in pixels. */
+const LABEL_WIDTH = 56;
+
 /** Draws the time axis with the names of phases and faults. */
 function axisChart(view) {
   const { phases, faults } = view.recording;
   const names = (context, list, y) => {
-    let free = 0;
-    for (const [name, time] of list) {
-      // What began before the window stands at its edge.
-      const x = time < view.from ? Math.max(LEFT, free) : view.x(time);
-      if (x < free || x > view.width - RIGHT - 12) continue;
-      context.fillText(name, x + 3, y);
-      free = x + context.measureText(name).width + 10;
+    // What began before the window stands at its edge. Names at one place are joined.
+    const labels = [];
+    for (const [name, time] of list.filter(([, time]) => time < view.to)) {
+      const [x, last] = [Math.max(view.x(time), LEFT), labels.at(-1)];
+      if (!last || x - last.x >= LABEL_WIDTH) labels.push({ x, name });
+      else if (last.name.length < 200) last.name += `; ${name}`;
     }
+    labels.forEach(({ x, name }, i) => {
+      const room = (labels[i + 1]?.x ?? view.width - RIGHT) - x - 8;
+      const fitting = Math.floor((name.length * room) / context.measureText(name).width);
+      const text = fitting < name.length ? `${name.slice(0, Math.max(fitting - 2, 0))}…` : name;
+      context.fillText(text, x + 3, y);
+    });
   };
   const paint = (context) => {
     const { colours } = view;
@@ -72,8 +84,9 @@ function axisChart(view) {
     context.fillStyle = colours.ink;
     const inForce = faults.filter(({ to }) => (to ?? Infinity) >= view.from);
     const since = phases.filter(([, time], i) => (phases[i + 1]?.[1] ?? Infinity) > view.from);
-    const marks = [...inForce.map(({ id, from }) => [id, from]), ...since];
-    names(context, marks.sort((a, b) => a[1] - b[1]), 24);
+    names(context, inForce.map(({ action, from }) => [action, from]).sort((a, b) => a[1] - b[1]), 40);
+    context.fillStyle = colours.dim;
+    names(context, since, 24);
   };
   paint.labels = (context) => drawName(context, view, "s", 8);
   return paint;
@@ -108,7 +121,7 @@ function drawOverview(view) {
 /** The selected operation and the violation that is shown. */
 class Selection {
   constructor(view, operations, messages) {
-    Object.assign(this, { view, operations, messages, violation: -1 });
+    Object.assign(this, { view, operations, messages, violation: -1, logs: new Logs(view) });
     this.first = view.recording.first;
   }
 
@@ -125,18 +138,35 @@ class Selection {
     view.redraw();
   }
 
-  /** Selects the operation that the address names: `#op=17`. */
+  /** Selects what the address names: `#op=17`, `#incident=2` or `#violation=1`. */
   followAddress() {
-    const place = /^#op=(\d+)$/.exec(location.hash)?.[1];
-    if (place === undefined) return;
+    const [, kind, number] = /^#(op|incident|violation)=(\d+)$/.exec(location.hash) ?? [];
+    if (kind === undefined) return;
+    if (kind === "op") this.showOperation(Number(number));
+    if (kind === "incident") this.showIncident(Number(number));
+    if (kind === "violation") {
+      this.violation = number - 2;
+      this.showViolation(1);
+    }
+    element("timeline").scrollIntoView();
+  }
+
+  showIncident(number) {
+    const [from, to] = this.view.recording.incidents[number - 1] ?? [];
+    if (from === undefined) return;
+    this.view.show(from - (to - from) / 4, to + (to - from) / 4);
+    this.logs.show(from);
+    element("selected").textContent = `Incident ${number}`;
+  }
+
+  showOperation(place) {
     const { invoked, ended } = this.view.recording.operations;
-    const i = Number(place) - this.first;
+    const i = place - this.first;
     if (invoked[i] !== undefined) {
       const margin = Math.max((ended[i] - invoked[i]) * 4, this.view.recording.end / 1000);
       this.view.show(invoked[i] - margin, ended[i] + margin);
     }
-    this.select(Number(place));
-    element("timeline").scrollIntoView();
+    this.select(place);
   }
 
   /** Selects the next operation of the same row, or the previous one. */
@@ -164,6 +194,7 @@ class Selection {
     this.operations.marked = new Set(drawn);
     this.messages?.explain(drawn);
     this.view.moment = time;
+    if (time !== null) this.logs.show(time);
     const times = drawn.flatMap((i) => [operations.invoked[i], operations.ended[i]]);
     if (time !== null) times.push(time);
     if (times.length > 0) {
@@ -292,7 +323,9 @@ function connectPointer(view, operations, messages, selection) {
     element("cursor").hidden = element("tip").hidden = true;
   });
   charts.addEventListener("click", (event) => {
-    if (event.target.id !== "operations" || moved > 4) return;
+    if (event.target.tagName !== "CANVAS" || event.target.id === "overview" || moved > 4) return;
+    selection.logs.show(view.timeAt(Math.max(event.offsetX, LEFT)));
+    if (event.target.id !== "operations") return;
     const i = operations.at(event.offsetX, event.offsetY);
     if (i >= 0) selection.name(i);
   });

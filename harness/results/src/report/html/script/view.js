@@ -11,6 +11,8 @@ class View {
     this.width = 0;
     /** When the violation that is shown became certain. */
     this.moment = null;
+    /** The moment whose logs are shown. */
+    this.logTime = null;
     /** Functions that draw a chart. */
     this.charts = [];
     this.frame = 0;
@@ -155,7 +157,7 @@ function pixelColour(colour) {
   return ((255 << 24) | (b << 16) | (g << 8) | r) >>> 0;
 }
 
-/** Draws the faults in force, the lines of the time axis, and the moment of a violation. */
+/** Draws the faults in force, the lines of the time axis, and the selected moments. */
 function drawFaults(context, view, height) {
   const { colours, recording } = view;
   const [first, last] = [LEFT, view.width - RIGHT];
@@ -171,9 +173,11 @@ function drawFaults(context, view, height) {
   context.fillStyle = colours.line;
   for (const { time } of timeMarks(view)) context.fillRect(Math.round(view.x(time)), 0, 1, height);
   context.globalAlpha = 1;
-  if (view.moment === null || view.moment < view.from || view.moment > view.to) return;
-  context.fillStyle = colours.bad;
-  context.fillRect(view.x(view.moment) - 1, 0, 2, height);
+  for (const [time, colour] of [[view.logTime, colours.ink], [view.moment, colours.bad]]) {
+    if (time === null || time < view.from || time > view.to) continue;
+    context.fillStyle = colour;
+    context.fillRect(view.x(time) - 1, 0, 2, height);
+  }
 }
 
 /** Round times within the window, with their labels. */

@@ -1,0 +1,131 @@
+//! The lines that come from the history, the verdict and the traces.
+
+use std::rc::Rc;
+
+use checker::history::History;
+use checker::judge::RunVerdict;
+use checker::nemesis::{FaultLine, NodeLine, Note};
+use checker::trace::{Event, Trace};
+use serde_json::json;
+
+use super::{Line, Origin, Source};
+use crate::report::seconds;
+use crate::story::Entry;
+
+/// Lists incidents, faults, leaders and exits.
+pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
+    let mut lines = Vec::new();
+    let mut add = |time: Option<u64>, name, node, text: String| {
+        lines.extend(time.map(|time| line(Origin::Event, time, name, node, &text)));
+    };
+    for (number, incident) in (1..).zip(&verdict.incidents) {
+        add(Some(incident.began), "incident", None, format!("incident {number} begins"));
+        add(
+            incident.recovered,
+            "incident",
+            None,
+            format!("incident {number} ends: the system serves again"),
+        );
+    }
+    for fault in &verdict.faults {
+        add(fault.began, "fault", None, format!("{}: {}", fault.id, fault.action));
+        add(
+            fault.ended,
+            "heal",
+            None,
+            format!("{} ends: {}; {}", fault.id, fault.action, fault.effect),
+        );
+    }
+    for event in history.nemesis() {
+        let (node, field) = (event.node.as_deref().unwrap_or_default(), |name| {
+            event.value[name].as_str().unwrap_or_default()
+        });
+        let (name, text) = match event.f.as_str() {
+            "phase" => ("phase", field("phase").into()),
+            "operator" => ("operator", field("action").into()),
+            "leader" => {
+                let term = event.value["term"].as_u64().map(|term| format!(" of term {term}"));
+                ("leader", format!("{node} is the leader{}", term.unwrap_or_default()))
+            }
+            _ if Note::NodeDied.is(event) || Note::NodeExited.is(event) => (
+                "exit",
+                format!("{node} exited ({})", NodeLine::of(event).status().unwrap_or_default()),
+            ),
+            _ if Note::NodeRestarted.is(event) => {
+                let nodes = Vec::from_iter(FaultLine::of(event).nodes().filter_map(|it| it.node()));
+                ("restart", format!("{} restarted", nodes.join(", ")))
+            }
+            _ if Note::Unsupported.is(event) => {
+                ("refused", format!("{node} used {}", field("what")))
+            }
+            _ if Note::NotReady.is(event) || Note::Problem.is(event) => {
+                ("problem", format!("{node} {}", field("what")).trim().into())
+            }
+            _ => continue,
+        };
+        add(Some(event.time), name, event.node.as_deref(), text);
+    }
+    lines
+}
+
+/// Lists the operations of a proof as they completed, and then the violation.
+pub(super) fn of_violation(Entry { check, proof, .. }: &Entry<'_>) -> Vec<Line> {
+    let operations = proof.operations.iter().map(|it| {
+        let on = it.node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
+        let key = proof.key.as_ref().map(|key| format!(", key {key}")).unwrap_or_default();
+        let text = format!(
+            "process {}{on}{key}: {} ({}, invoked at {} s)",
+            it.process,
+            it.operation,
+            it.outcome,
+            seconds(it.invoked)
+        );
+        line(
+            Origin::Violation,
+            it.completed.unwrap_or(it.invoked),
+            "client",
+            it.node.as_deref(),
+            &text,
+        )
+    });
+    let summary = format!("{check}: {}", proof.summary);
+    let violation =
+        proof.time.map(|time| line(Origin::Violation, time, "VIOLATION", None, &summary));
+    operations.chain(violation).collect()
+}
+
+/// Lists the events of the traces in a folder, except those that every write causes.
+pub(super) fn of_traces(traces: &[Trace], folder: &str) -> Vec<Line> {
+    use Event::{Acked, Appended, Applied, Committed, StateDigest};
+    let mut all = Vec::new();
+    for Trace { node, incarnation, lines } in traces {
+        let source = Rc::new(Source {
+            file: Some(format!("{folder}/{node}.{incarnation}.jsonl")),
+            ..Source::new(Origin::Trace, &format!("{node} ({folder})"), Some(node))
+        });
+        for (number, line) in (1..).zip(lines) {
+            if matches!(
+                line.event,
+                Appended { .. }
+                    | Acked { .. }
+                    | Committed { .. }
+                    | Applied { .. }
+                    | StateDigest { .. }
+            ) {
+                continue;
+            }
+            let event = json!(line.event);
+            let mut text =
+                format!("{} term={}", event["event"].as_str().unwrap_or_default(), line.term);
+            let fields =
+                event.as_object().into_iter().flatten().filter(|(name, _)| *name != "event");
+            text.extend(fields.map(|(name, value)| format!(" {name}={value}")));
+            all.push(Line::new(line.time, &source, number, &text));
+        }
+    }
+    all
+}
+
+fn line(origin: Origin, time: u64, name: &str, node: Option<&str>, text: &str) -> Line {
+    Line::new(time, &Rc::new(Source::new(origin, name, node)), 0, text)
+}

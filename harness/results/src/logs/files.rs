@@ -1,0 +1,132 @@
+//! Reads the files in `logs/` of a run, and finds the time and the writer of each line.
+
+use std::collections::HashMap;
+use std::path::Path;
+use std::rc::Rc;
+
+use checker::history::History;
+use checker::nemesis::{FaultLine, NodeLine, Note};
+use checker::properties::commands::Execution;
+use faultline_base::logs::{self, LineTimes};
+use faultline_base::run_directory::RunInfo;
+use serde::Deserialize;
+
+use super::timestamps::Timestamps;
+use super::{Line, Origin, Source};
+use crate::report::seconds;
+
+const COMMANDS: &str = "commands.log";
+const ESTIMATED: &str = "times with ~ were not recorded: they come from the timestamps in a log, or \
+    else from the start or the exit of its process";
+
+pub(super) fn lines(
+    run: &Path,
+    info: &RunInfo,
+    history: &History,
+    caveats: &mut Vec<String>,
+) -> Vec<Line> {
+    let mut lines = Vec::new();
+    for name in logs::names(run) {
+        match read(&run.join("logs").join(&name), &name, info, history) {
+            Ok(own) => {
+                let full = own.last().filter(|last| last.text.ends_with(logs::FULL));
+                caveats.extend(full.map(|last| {
+                    format!("logs/{name} reached its size limit at {} s", seconds(last.time))
+                }));
+                lines.extend(own);
+            }
+            Err(error) => caveats.push(format!("logs/{name} is left out: {error}")),
+        }
+    }
+    if lines.iter().any(|line| line.source.has_estimated_times) {
+        caveats.push(ESTIMATED.into());
+    }
+    lines
+}
+
+fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::Result<Vec<Line>> {
+    let (text, times) = (logs::read(path)?, LineTimes::read(path));
+    let in_file = |source| {
+        Rc::new(Source {
+            file: Some(format!("logs/{name}")),
+            has_estimated_times: times.is_none(),
+            ..source
+        })
+    };
+    let (source, incarnation) = writer(name.trim_end_matches(".log"), &info.nodes);
+    let (mut source, timestamps) = (in_file(source), Timestamps::of(info, history));
+    let mut time = match times {
+        Some(_) => 0,
+        None => {
+            let first = text.lines().find_map(|line| timestamps.read(line));
+            first
+                .or_else(|| exit_or_start(history, source.node.as_deref()?, incarnation?))
+                .unwrap_or(0)
+        }
+    };
+    let mut executions = if name == COMMANDS { executions(history) } else { HashMap::new() };
+    let mut lines = Vec::new();
+    for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
+        let heading = line.strip_prefix("=== ").and_then(|rest| Some(rest.split_once(':')?.0));
+        if let Some(Execution { id, node, ended, .. }) =
+            heading.and_then(|id| executions.remove(id))
+        {
+            source = in_file(Source::new(Origin::Log, &format!("command {id}"), node.as_deref()));
+            time = ended;
+        } else if name == COMMANDS && heading == Some("control") {
+            source = in_file(Source::new(Origin::Log, "control", None));
+        }
+        time = match &times {
+            Some(times) => times.of(number),
+            // A line may quote an earlier time, but the order of the file is certain.
+            None => timestamps.read(line).unwrap_or(time).max(time),
+        };
+        lines.push(Line::new(time, &source, number, line));
+    }
+    Ok(lines)
+}
+
+/// Reads a name such as `n1.2`, `n1.2.SIDECAR`, `status-n1` or `bridge-c3-n1`, with its incarnation.
+fn writer(stem: &str, nodes: &[String]) -> (Source, Option<u64>) {
+    let of_node = |node: &String| {
+        let part =
+            |origin, part: &str| Source::new(origin, &format!("{node} ({part})"), Some(node));
+        let adapter = stem.strip_prefix("bridge-").and_then(|rest| rest.split_once('-'));
+        if let Some((client, _)) = adapter.filter(|(_, target)| target == node) {
+            return Some((part(Origin::Log, &format!("adapter {client}")), None));
+        }
+        if stem.strip_prefix("status-") == Some(node) {
+            return Some((part(Origin::Status, "status"), None));
+        }
+        let rest = stem.strip_prefix(node)?.strip_prefix('.')?;
+        let (incarnation, source) = match rest.split_once('.') {
+            Some((incarnation, sidecar)) => (incarnation, part(Origin::Log, sidecar)),
+            None => (rest, Source::new(Origin::Log, node, Some(node))),
+        };
+        Some((source, Some(incarnation.parse().ok()?)))
+    };
+    nodes.iter().find_map(of_node).unwrap_or_else(|| (Source::new(Origin::Log, stem, None), None))
+}
+
+/// Returns when a process exited by itself, or else when it was restarted.
+fn exit_or_start(history: &History, node: &str, incarnation: u64) -> Option<u64> {
+    let process = (Some(node), Some(incarnation));
+    let exit = Note::NodeDied
+        .lines(history)
+        .find(|it| (it.node.as_deref(), NodeLine::of(it).incarnation()) == process);
+    let start = || {
+        history.nemesis().iter().find(|event| {
+            FaultLine::of(event).nodes().any(|it| {
+                let failed = it.did_not_start().map(|_| incarnation).filter(|_| incarnation > 1);
+                (it.node(), it.incarnation().or(failed)) == process
+            })
+        })
+    };
+    exit.or_else(start).map(|event| event.time)
+}
+
+fn executions(history: &History) -> HashMap<String, Execution> {
+    let lines = history.nemesis().iter().filter(|line| line.f == Execution::F);
+    let executions = lines.filter_map(|line| Execution::deserialize(&line.value).ok());
+    executions.map(|execution| (execution.id.to_string(), execution)).collect()
+}

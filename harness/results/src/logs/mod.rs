@@ -1,0 +1,204 @@
+//! The logs of a run on its own clock, merged with what the harness did and saw.
+//!
+//! `files.rs` and `events.rs` read the lines, and `excerpt.rs` chooses and folds some of them.
+
+mod events;
+mod excerpt;
+mod files;
+#[cfg(test)]
+mod tests;
+mod timestamps;
+
+use std::borrow::Cow;
+use std::collections::HashMap;
+use std::path::Path;
+use std::rc::Rc;
+
+use checker::history::History;
+use checker::judge::RunVerdict;
+use checker::properties::{faults_effective, incidents};
+use checker::trace::{self, Trace};
+use checker::verdict::{Judgement, Verdict};
+use faultline_base::logs::kinds;
+use faultline_base::run_directory::{RunInfo, read_judgement};
+use serde::Serialize;
+
+pub use self::excerpt::{Excerpt, Row, Selection};
+use crate::story::Story;
+
+/// The length of the excerpt in a report, in rows.
+pub(crate) const ROWS_IN_REPORTS: usize = 40;
+
+/// All lines of a run, in order of time.
+#[derive(Debug, Default)]
+pub struct MergedLog {
+    lines: Vec<Line>,
+    /// When each incident began.
+    incidents: Vec<u64>,
+    /// What led to the first violation, if there is one.
+    pub around_violation: Option<Selection>,
+    /// The start of the incident with the longest outage.
+    worst_incident: u64,
+    /// What is missing or inexact.
+    pub caveats: Vec<String>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Line {
+    /// Nanoseconds since the run began.
+    pub(crate) time: u64,
+    pub(crate) source: Rc<Source>,
+    /// Its number in the file of its source, from 1.
+    number: usize,
+    text: String,
+    kind: u64,
+    /// Whether nothing wrote its kind before the current incident.
+    is_new: bool,
+    /// Whether the passing runs of the campaign or search lack its kind.
+    is_unusual: bool,
+}
+
+/// What wrote a line.
+#[derive(Debug)]
+pub(crate) struct Source {
+    pub(crate) origin: Origin,
+    /// Such as `n1`, `n1 (sidecar)` or `fault`.
+    pub(crate) name: String,
+    node: Option<String>,
+    /// Its path within the run directory.
+    pub(crate) file: Option<String>,
+    has_estimated_times: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Origin {
+    Log,
+    Status,
+    Trace,
+    /// The history: a fault, a new leader or an exit.
+    Event,
+    /// A violation, or one of its operations.
+    Violation,
+}
+
+impl MergedLog {
+    /// Reads a run directory. A run that failed or still goes on has no verdict.
+    pub fn read(run: &Path, info: &RunInfo, verdict: Option<RunVerdict>) -> anyhow::Result<Self> {
+        let history = History::read(&run.join("history.jsonl"))?;
+        let verdict = verdict.unwrap_or_else(|| {
+            let (checks, operations, failures) = Default::default();
+            let faults = faults_effective::faults(&history);
+            Judgement { verdict: Verdict::Unknown, faults, checks, operations, failures }.into()
+        });
+        let mut caveats = Vec::new();
+        let traces = read_traces(&run.join("trace"), &mut caveats);
+        let mut log = Self::of(run, info, &with_incidents(&verdict, &history), &history, &traces);
+        log.caveats.extend(caveats);
+        Ok(log)
+    }
+
+    /// Reads a run with the verdict that it has stored.
+    pub(crate) fn stored(run: &Path) -> anyhow::Result<Self> {
+        Self::read(run, &RunInfo::read(run)?, read_judgement(run)?)
+    }
+
+    pub(crate) fn of(
+        run: &Path,
+        info: &RunInfo,
+        verdict: &RunVerdict,
+        history: &History,
+        traces: &[Trace],
+    ) -> Self {
+        let (story, mut caveats) = (Story::of(verdict, &info.nodes), Vec::new());
+        let mut lines = files::lines(run, info, history, &mut caveats);
+        lines.extend(events::of_traces(traces, "trace"));
+        lines.extend(events::of_traces(&read_traces(&run.join("wire"), &mut caveats), "wire"));
+        lines.extend(events::of_run(history, verdict));
+        lines.extend(story.entries.iter().flat_map(events::of_violation));
+        lines.sort_by_key(|line| line.time);
+        let worst = verdict.incidents.iter().max_by_key(|incident| incident.write_gap_ns);
+        let mut log = Self {
+            lines,
+            incidents: verdict.incidents.iter().map(|incident| incident.began).collect(),
+            around_violation: story.entries.first().map(Selection::leading_to),
+            worst_incident: worst.map_or(0, |incident| incident.began),
+            caveats,
+        };
+        log.mark(run);
+        log
+    }
+
+    /// Selects an incident, counted from 1, with the time until the next one.
+    pub fn incident(&self, number: usize) -> Option<Selection> {
+        let from = *self.incidents.get(number.checked_sub(1)?)?;
+        let to = self.incidents.get(number).map_or(u64::MAX, |next| next.saturating_sub(1));
+        Some(Selection::between(from, to))
+    }
+
+    pub fn incidents(&self) -> usize {
+        self.incidents.len()
+    }
+
+    /// Returns the excerpt that stands for the run: around its violation, or its longest outage.
+    pub(crate) fn highlights(&self) -> Excerpt<'_> {
+        let outage =
+            || Selection { moment: self.worst_incident, ..Selection::between(0, u64::MAX) };
+        self.excerpt(&self.around_violation.clone().unwrap_or_else(outage)).within(ROWS_IN_REPORTS)
+    }
+
+    pub(crate) fn end(&self) -> u64 {
+        self.lines.last().map_or(0, |line| line.time)
+    }
+
+    fn mark(&mut self, run: &Path) {
+        let (passing, mut first_seen) = (kinds::of_passing_runs(run), HashMap::new());
+        for line in self.lines.iter_mut().filter(|line| !line.is_event()) {
+            let incident = self.incidents.partition_point(|began| *began <= line.time);
+            line.is_new =
+                *first_seen.entry(line.kind).or_insert(incident) == incident && incident > 0;
+            line.is_unusual = line.source.origin != Origin::Trace
+                && passing.as_ref().is_some_and(|kinds| !kinds.contains(&line.kind));
+        }
+    }
+}
+
+impl Line {
+    fn new(time: u64, source: &Rc<Source>, number: usize, text: &str) -> Self {
+        let (source, kind) = (source.clone(), kinds::kind(text));
+        Self { time, source, number, text: text.into(), kind, is_new: false, is_unusual: false }
+    }
+
+    fn is_event(&self) -> bool {
+        matches!(self.source.origin, Origin::Event | Origin::Violation)
+    }
+
+    fn is_of(&self, nodes: &[String]) -> bool {
+        self.source.node.as_ref().is_some_and(|node| nodes.contains(node))
+    }
+}
+
+impl Source {
+    fn new(origin: Origin, name: &str, node: Option<&str>) -> Self {
+        let (name, node) = (name.into(), node.map(String::from));
+        Self { origin, name, node, file: None, has_estimated_times: false }
+    }
+}
+
+/// Adds the incidents to a verdict that an older version has stored.
+pub(crate) fn with_incidents<'a>(
+    verdict: &'a RunVerdict,
+    history: &History,
+) -> Cow<'a, RunVerdict> {
+    let mut verdict = Cow::Borrowed(verdict);
+    if verdict.incidents.is_empty() && !verdict.faults.is_empty() {
+        verdict.to_mut().incidents = incidents::incidents(history);
+    }
+    verdict
+}
+
+fn read_traces(folder: &Path, caveats: &mut Vec<String>) -> Vec<Trace> {
+    let read = if folder.is_dir() { trace::read_dir(folder) } else { Ok(Vec::new()) };
+    read.inspect_err(|error| caveats.push(format!("traces are left out: {error}")))
+        .unwrap_or_default()
+}

@@ -1,0 +1,181 @@
+//! What happened in a run, as every report tells it: its incidents, and its violations by kind.
+
+use checker::judge::RunVerdict;
+use checker::properties::incidents::Incident;
+use checker::verdict::{FaultReport, Verdict, Violation};
+use checker::violation_groups::ViolationGroup;
+use faultline_base::console::counted;
+
+/// The most faults of one incident that are named.
+const FAULTS_MAX: usize = 4;
+
+pub(crate) struct Story<'a> {
+    pub(crate) incidents: Vec<IncidentRow<'a>>,
+    /// The earliest first, because it is closest to the cause.
+    pub(crate) entries: Vec<Entry<'a>>,
+}
+
+/// The violations of one kind.
+pub(crate) struct Entry<'a> {
+    pub(crate) check: &'a str,
+    pub(crate) group: ViolationGroup,
+    pub(crate) proof: &'a Violation,
+    /// The incident in or after which they began, with its number.
+    pub(crate) incident: Option<(usize, &'a Incident)>,
+}
+
+pub(crate) struct IncidentRow<'a> {
+    /// Counted from 1.
+    pub(crate) number: usize,
+    pub(crate) incident: &'a Incident,
+    pub(crate) has_first_violation: bool,
+    faults: Vec<&'a FaultReport>,
+}
+
+impl<'a> Story<'a> {
+    pub(crate) fn of(verdict: &'a RunVerdict, nodes: &[String]) -> Self {
+        let mut entries = Vec::new();
+        for check in verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
+            entries.extend(ViolationGroup::all(check, nodes).into_iter().map(|group| Entry {
+                check: &check.name,
+                proof: &check.violations[group.proof],
+                incident: incident_of(&group, &check.violations[group.proof], &verdict.incidents),
+                group,
+            }));
+        }
+        entries.sort_by_key(|entry| entry.group.from.unwrap_or(u64::MAX));
+        let first = entries.first().and_then(|entry| Some(entry.incident?.0));
+        let by_id =
+            std::collections::BTreeMap::from_iter(verdict.faults.iter().map(|it| (&it.id, it)));
+        let row = |(number, incident): (usize, &'a Incident)| IncidentRow {
+            number,
+            incident,
+            has_first_violation: first == Some(number),
+            faults: incident.faults.iter().filter_map(|id| by_id.get(id).copied()).collect(),
+        };
+        Self { incidents: (1..).zip(&verdict.incidents).map(row).collect(), entries }
+    }
+}
+
+/// Violations belong to the last incident before them. Data is lost after it was last seen, so a
+/// loss belongs to the next incident that ends, unless a read had shown it before that one began.
+fn incident_of<'a>(
+    group: &ViolationGroup,
+    proof: &Violation,
+    incidents: &'a [Incident],
+) -> Option<(usize, &'a Incident)> {
+    let (from, all) = (group.from?, (1..).zip(incidents));
+    let next = all.clone().find(|(_, it)| group.is_loss && from <= it.end());
+    let next = next.filter(|(_, it)| Some(it.began) <= proof.time);
+    next.or_else(|| all.take_while(|(_, it)| it.began <= from).last())
+}
+
+impl Entry<'_> {
+    /// Introduces the proof.
+    pub(crate) fn lead_in(&self) -> &'static str {
+        let ViolationGroup { count, located, is_loss, from, .. } = self.group;
+        match count {
+            1 => ":",
+            _ if count == located && (is_loss || from == self.proof.time) => ". The first:",
+            _ => ". One of them:",
+        }
+    }
+}
+
+/// `827 stale reads, all on n2, from 15.2 s to 109.0 s, beginning in incident 2`
+impl std::fmt::Display for Entry<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let ViolationGroup { kind, count, located, nodes, from, to, is_loss, .. } = &self.group;
+        let is_noun = *is_loss || kind == "stale read";
+        let mut parts = vec![match count {
+            _ if is_noun => counted(*count as u64, kind),
+            // A fingerprint with its gaps says less than the proof.
+            _ if kind.contains('…') => {
+                format!("{} of {}", counted(*count as u64, "violation"), self.check)
+            }
+            _ => format!("{} of {} ({kind})", counted(*count as u64, "violation"), self.check),
+        }];
+        let mut which = match (is_loss, located < count) {
+            (true, _) => "last seen ".into(),
+            (_, true) => format!("{located} of them "),
+            _ if *count > 1 && nodes.len() == 1 => "all ".into(),
+            _ => String::new(),
+        };
+        let mut add = |part: String| parts.push(std::mem::take(&mut which) + &part);
+        if !nodes.is_empty() {
+            add(format!("on {}", Vec::from_iter(nodes.iter().cloned()).join(", ")));
+        }
+        match from.map(tenths).zip(to.map(tenths)) {
+            Some((from, to)) if from == to => add(format!("at {from}")),
+            Some((from, to)) => add(format!("from {from} to {to}")),
+            None => {}
+        }
+        if let Some((number, incident)) = self.incident {
+            let beginning = if *count > 1 && !is_loss { "beginning " } else { "" };
+            let relation = match from.unwrap_or_default() {
+                from if from < incident.began => "before",
+                from if from > incident.end() => "after",
+                _ => "in",
+            };
+            add(format!("{beginning}{relation} incident {number}"));
+        }
+        f.write_str(&parts.join(", "))
+    }
+}
+
+impl IncidentRow<'_> {
+    pub(crate) const HEADER: [&'static str; 6] =
+        ["#", "at", "fault", "leader", "writes stopped", ""];
+
+    pub(crate) fn cells(&self) -> [String; 6] {
+        let Incident { began, leader_before, leader_after, write_gap_ns, .. } = self.incident;
+        // The time at which the table of faults and the logs have it.
+        let at = self.faults.first().and_then(|fault| fault.began).unwrap_or(*began);
+        let [before, after] = [leader_before, leader_after].map(|it| it.as_deref().unwrap_or("–"));
+        let leader = if before == after { before.into() } else { format!("{before} → {after}") };
+        [
+            self.number.to_string(),
+            tenths(at),
+            self.faults(),
+            leader,
+            gap(*write_gap_ns),
+            self.remarks(),
+        ]
+    }
+
+    fn faults(&self) -> String {
+        let named = |fault: &&FaultReport| match fault.began.zip(fault.ended) {
+            Some((began, ended)) => {
+                format!("{}, {}", fault.action, tenths(ended.saturating_sub(began)))
+            }
+            None => fault.action.clone(),
+        };
+        let mut all = Vec::from_iter(self.faults.iter().take(FAULTS_MAX).map(named));
+        all.extend((self.faults.len() > FAULTS_MAX).then(|| "…".into()));
+        match self.faults.len() {
+            1 => all.concat(),
+            count => format!("{count} faults: {}", all.join("; ")),
+        }
+    }
+
+    pub(crate) fn remarks(&self) -> String {
+        let Incident { exited, healed, recovered, .. } = self.incident;
+        let exited = Vec::from_iter(exited.iter().cloned()).join(", ");
+        let remarks = [
+            (self.has_first_violation, "← violations begin"),
+            (!exited.is_empty(), &format!("{exited} exited")),
+            (healed.is_some() && recovered.is_none(), "no recovery"),
+            (self.faults.iter().all(|fault| !fault.effective), "no effect"),
+        ];
+        Vec::from_iter(remarks.iter().filter(|(applies, _)| *applies).map(|(_, it)| *it)).join("; ")
+    }
+}
+
+/// Formats an outage, which is unknown if no client tried.
+pub(crate) fn gap(nanoseconds: Option<u64>) -> String {
+    nanoseconds.map_or_else(|| "–".into(), tenths)
+}
+
+fn tenths(nanoseconds: u64) -> String {
+    format!("{:.1} s", nanoseconds as f64 / 1e9)
+}

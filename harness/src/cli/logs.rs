@@ -1,0 +1,147 @@
+//! `faultline logs RUN`
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use checker::judge::{JudgeOptions, RunVerdict};
+use checker::verdict::{ExitCode, Verdict};
+use clap::Args;
+use faultline_base::console::{counted, err, out};
+use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_base::sanitize;
+use faultline_results::logs::{MergedLog, Selection};
+use faultline_spec::objects;
+
+use super::{Exit, usage};
+
+/// The length of the output with `--around`, in rows.
+const ROWS_AROUND: usize = 100;
+
+/// Which lines to show.
+#[derive(Debug, Args)]
+#[command(after_help = "Times are seconds since the run began, as in every report.\n\n\
+        Exit codes: 0 shown, 2 bad usage or malformed input")]
+pub(super) struct LogsArguments {
+    /// The directory of a run
+    #[arg(default_value = "runs/latest")]
+    run: PathBuf,
+    /// Show the 100 most relevant lines around `violation`, which is the first one, or around a time
+    #[arg(long, value_name = "MOMENT", value_parser = moment)]
+    around: Option<Moment>,
+    /// Show this incident, counted from 1, until the next one begins
+    #[arg(long, value_name = "NUMBER", conflicts_with = "around")]
+    incident: Option<usize>,
+    /// Begin at this time, such as 15.2 or 1m30s
+    #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = time)]
+    from: Option<u64>,
+    /// End at this time
+    #[arg(long, visible_alias = "until", value_name = "TIME", value_parser = time)]
+    to: Option<u64>,
+    /// Show only the lines of these nodes, and the events of the run
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    node: Vec<String>,
+    /// Do not fold, shorten or omit lines
+    #[arg(long)]
+    all: bool,
+    /// Print each line as JSON (docs/formats.md)
+    #[arg(long)]
+    json: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Moment {
+    Violation,
+    Time(u64),
+}
+
+pub(super) fn logs(arguments: &LogsArguments) -> Exit {
+    let log = arguments.read().map_err(usage)?;
+    let mut excerpt = log.excerpt(&arguments.selection(&log).map_err(usage)?);
+    if arguments.around.is_some() && !arguments.all {
+        excerpt = excerpt.within(ROWS_AROUND);
+    }
+    let mut notes = log.caveats.clone();
+    match arguments.json {
+        true => excerpt.rows.iter().for_each(|row| out!("{}", row.json())),
+        false => excerpt.lines().for_each(|line| out!("{line}")),
+    }
+    match excerpt.omitted {
+        0 if excerpt.rows.is_empty() => notes.push("there is no line in that time".into()),
+        0 => notes.extend((!arguments.json).then(|| excerpt.legend())),
+        _ => notes.push(excerpt.legend() + ": add --node or --all, or use --incident"),
+    }
+    for note in notes.iter().filter(|note| !note.is_empty()) {
+        err!("faultline: {}", sanitize::line(note));
+    }
+    Ok(ExitCode::Valid)
+}
+
+impl LogsArguments {
+    fn read(&self) -> anyhow::Result<MergedLog> {
+        let run = &self.run;
+        ensure!(
+            run.join("run.json").exists(),
+            "{} is not the directory of a run, such as runs/latest; those of a campaign or a search are in trials/*/",
+            run.display()
+        );
+        let info = RunInfo::read(run)?;
+        for node in &self.node {
+            ensure!(
+                info.nodes.contains(node),
+                "the run has no node `{node}`, only {}",
+                info.nodes.join(", ")
+            );
+        }
+        MergedLog::read(run, &info, read_judgement(run)?.map(|it| with_first_violation(run, it)))
+    }
+
+    fn selection(&self, log: &MergedLog) -> anyhow::Result<Selection> {
+        let incidents = counted(log.incidents() as u64, "incident");
+        let mut selection = match (self.around, self.incident) {
+            (Some(Moment::Violation), _) => log
+                .around_violation
+                .clone()
+                .context("the run has no violation: omit --around, or give it a time")?,
+            (Some(Moment::Time(time)), _) => Selection::around(time),
+            (_, Some(number)) => log.incident(number).with_context(|| {
+                format!("there is no incident {number}: the run has {incidents}")
+            })?,
+            (None, None) => Selection::between(0, u64::MAX),
+        };
+        // Times are printed to the nearest millisecond, and a line with the given time is included.
+        const ROUNDING: u64 = 500_000;
+        selection.from = self.from.map_or(selection.from, |it| it.saturating_sub(ROUNDING));
+        selection.to = self.to.map_or(selection.to, |it| it.saturating_add(ROUNDING));
+        ensure!(
+            selection.from <= selection.to,
+            "the time to show ends before it begins: check --from and --to"
+        );
+        (selection.nodes, selection.is_unfolded) = (self.node.clone(), self.all);
+        Ok(selection)
+    }
+}
+
+/// Checks a failed run again if it is from a version that stored no incidents. That version also
+/// proved the last stale read instead of the first.
+fn with_first_violation(run: &Path, stored: RunVerdict) -> RunVerdict {
+    let is_older = stored.incidents.is_empty() && !stored.faults.is_empty();
+    let check = || objects::analyze(run, &JudgeOptions::default().into()).ok();
+    let again = (is_older && stored.verdict == Verdict::Invalid).then(check).flatten();
+    again.map(|it| RunVerdict::of(&it)).filter(|it| it.verdict == stored.verdict).unwrap_or(stored)
+}
+
+fn moment(text: &str) -> Result<Moment, String> {
+    match text {
+        "violation" => Ok(Moment::Violation),
+        _ => time(text).map(Moment::Time).map_err(|error| format!("{error}, or `violation`")),
+    }
+}
+
+fn time(text: &str) -> Result<u64, String> {
+    let seconds = text.trim_end_matches(['s', ' ']).parse().ok();
+    let time = seconds.and_then(|it| Duration::try_from_secs_f64(it).ok());
+    let time = time.or_else(|| humantime::parse_duration(text).ok());
+    time.and_then(|it| u64::try_from(it.as_nanos()).ok())
+        .ok_or_else(|| "expected a time such as 15.2 or 1m30s".into())
+}

@@ -136,6 +136,14 @@ pub(super) struct Leaders<'a>(Vec<(u64, &'a String)>);
 impl<'a> Leaders<'a> {
     pub(super) fn of(history: &'a History) -> Self {
         let lines = history.nemesis().iter().filter(|line| line.f == "leader");
+        // A deposed leader may claim its old term again after a pause.
+        let (mut known, mut latest) = (BTreeSet::new(), None);
+        let lines = lines.filter(|line| {
+            let term = line.value["term"].as_u64();
+            let is_deposed = !known.insert((&line.node, term)) && term.is_some() && term < latest;
+            latest = if is_deposed { latest } else { term };
+            !is_deposed
+        });
         Self(lines.filter_map(|line| Some((line.time, line.node.as_ref()?))).collect())
     }
 

@@ -2,12 +2,15 @@
 
 use checker::judge::RunVerdict;
 use checker::properties::incidents::Incident;
+use checker::properties::{convergence, state_digests};
 use checker::verdict::{FaultReport, Verdict, Violation};
 use checker::violation_groups::ViolationGroup;
 use faultline_base::console::counted;
 
 /// The most faults of one incident that are named.
 const FAULTS_MAX: usize = 4;
+/// These checks compare nodes long after they diverged, so any earlier incident may be the cause.
+const COMPARISONS: [&str; 2] = [state_digests::NAME, convergence::NAME];
 
 pub(crate) struct Story<'a> {
     pub(crate) incidents: Vec<IncidentRow<'a>>,
@@ -20,7 +23,7 @@ pub(crate) struct Entry<'a> {
     pub(crate) check: &'a str,
     pub(crate) group: ViolationGroup,
     pub(crate) proof: &'a Violation,
-    /// The incident in or after which they began, with its number.
+    /// The incident in or after which they began, with its number, if that is known.
     pub(crate) incident: Option<(usize, &'a Incident)>,
 }
 
@@ -39,7 +42,10 @@ impl<'a> Story<'a> {
             entries.extend(ViolationGroup::all(check, nodes).into_iter().map(|group| Entry {
                 check: &check.name,
                 proof: &check.violations[group.proof],
-                incident: incident_of(&group, &check.violations[group.proof], &verdict.incidents),
+                incident:
+                    incident_of(&group, &check.violations[group.proof], &verdict.incidents).filter(
+                        |_| verdict.incidents.len() == 1 || !COMPARISONS.contains(&&*check.name),
+                    ),
                 group,
             }));
         }

@@ -36,6 +36,7 @@ pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
             format!("{} ends: {}; {}", fault.id, fault.action, fault.effect),
         );
     }
+    add(shutdown(history), "phase", None, "the test is over, and the nodes are stopped".into());
     for event in history.nemesis() {
         let (node, field) = (event.node.as_deref().unwrap_or_default(), |name| {
             event.value[name].as_str().unwrap_or_default()
@@ -66,6 +67,11 @@ pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
         add(Some(event.time), name, event.node.as_deref(), text);
     }
     lines
+}
+
+/// Returns when the harness began to stop all nodes.
+pub(super) fn shutdown(history: &History) -> Option<u64> {
+    history.nemesis().iter().rfind(|event| event.f == "phase")?.value["shutdown_ns"].as_u64()
 }
 
 /// Lists the operations of a proof as they completed, and then the violation.

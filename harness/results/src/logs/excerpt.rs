@@ -60,13 +60,14 @@ impl Selection {
         }
     }
 
-    /// Selects the time around the first of some violations, from the start of its incident on.
+    /// Selects the time around the first of some violations, from the start of its incident or
+    /// else of the run.
     pub(crate) fn leading_to(Entry { group, incident, .. }: &Entry<'_>) -> Self {
         let Some(first) = group.from else { return Self::between(0, u64::MAX) };
         // Nodes discard data when they restart or rejoin.
         let heal = incident.filter(|_| group.is_loss).and_then(|(_, it)| it.healed);
         let around = Self::around(first.max(heal.unwrap_or(0)));
-        let from = around.from.min(first).min(incident.map_or(first, |(_, it)| it.began));
+        let from = around.from.min(first).min(incident.map_or(0, |(_, it)| it.began));
         Self { from, suspects: Vec::from_iter(group.nodes.clone()), ..around }
     }
 }
@@ -101,7 +102,8 @@ fn fold<'a>(lines: &[&'a Line]) -> Vec<Row<'a>> {
     let last_of_file: HashMap<_, _> = lines.iter().map(|it| (&it.source.file, it.number)).collect();
     let key = |line: &'a Line| {
         let file = &line.source.file;
-        (file.is_some() && last_of_file[file] != line.number).then_some((file, line.kind))
+        (file.is_some() && last_of_file[file] != line.number)
+            .then_some((file, line.kind, line.peers))
     };
     let mut folds = HashMap::new();
     for (key, line) in lines.iter().filter_map(|line| Some((key(line)?, *line))) {

@@ -10,7 +10,8 @@ mod tests;
 mod timestamps;
 
 use std::borrow::Cow;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 use std::rc::Rc;
 
@@ -19,6 +20,7 @@ use checker::judge::RunVerdict;
 use checker::properties::{faults_effective, incidents};
 use checker::trace::{self, Trace};
 use checker::verdict::{Judgement, Verdict};
+use faultline_base::bounded_file::read_text;
 use faultline_base::logs::kinds;
 use faultline_base::run_directory::{RunInfo, read_judgement};
 use serde::Serialize;
@@ -52,6 +54,8 @@ pub(crate) struct Line {
     number: usize,
     text: String,
     kind: u64,
+    /// A hash of the nodes that it names. Lines about different nodes are not folded together.
+    peers: u64,
     /// Whether nothing wrote its kind before the current incident.
     is_new: bool,
     /// Whether the passing runs of the campaign or search lack its kind.
@@ -114,6 +118,7 @@ impl MergedLog {
         let mut lines = files::lines(run, info, history, &mut caveats);
         lines.extend(events::of_traces(traces, "trace"));
         lines.extend(events::of_traces(&read_traces(&run.join("wire"), &mut caveats), "wire"));
+        note_peers(&mut lines, run, &info.nodes);
         lines.extend(events::of_run(history, verdict));
         lines.extend(story.entries.iter().flat_map(events::of_violation));
         lines.sort_by_key(|line| line.time);
@@ -125,7 +130,7 @@ impl MergedLog {
             worst_incident: worst.map_or(0, |incident| incident.began),
             caveats,
         };
-        log.mark(run);
+        log.mark(run, events::shutdown(history).unwrap_or(u64::MAX));
         log
     }
 
@@ -151,12 +156,13 @@ impl MergedLog {
         self.lines.last().map_or(0, |line| line.time)
     }
 
-    fn mark(&mut self, run: &Path) {
+    fn mark(&mut self, run: &Path, shutdown: u64) {
         let (passing, mut first_seen) = (kinds::of_passing_runs(run), HashMap::new());
         for line in self.lines.iter_mut().filter(|line| !line.is_event()) {
             let incident = self.incidents.partition_point(|began| *began <= line.time);
-            line.is_new =
-                *first_seen.entry(line.kind).or_insert(incident) == incident && incident > 0;
+            line.is_new = *first_seen.entry(line.kind).or_insert(incident) == incident
+                && incident > 0
+                && line.time < shutdown;
             line.is_unusual = line.source.origin != Origin::Trace
                 && passing.as_ref().is_some_and(|kinds| !kinds.contains(&line.kind));
         }
@@ -166,7 +172,16 @@ impl MergedLog {
 impl Line {
     fn new(time: u64, source: &Rc<Source>, number: usize, text: &str) -> Self {
         let (source, kind) = (source.clone(), kinds::kind(text));
-        Self { time, source, number, text: text.into(), kind, is_new: false, is_unusual: false }
+        Self {
+            time,
+            source,
+            number,
+            text: text.into(),
+            kind,
+            peers: 0,
+            is_new: false,
+            is_unusual: false,
+        }
     }
 
     fn is_event(&self) -> bool {
@@ -195,6 +210,17 @@ pub(crate) fn with_incidents<'a>(
         verdict.to_mut().incidents = incidents::incidents(history);
     }
     verdict
+}
+
+fn note_peers(lines: &mut [Line], run: &Path, nodes: &[String]) {
+    let hosts = read_text(&run.join("hosts"), 1).unwrap_or_default();
+    let names = nodes.iter().map(String::as_str).chain(hosts.split_whitespace());
+    let names: HashSet<_> = names.collect();
+    for line in lines {
+        let words = line.text.split(|it: char| !it.is_alphanumeric() && !".-".contains(it));
+        let named = Vec::from_iter(words.filter(|word| names.contains(word)));
+        line.peers = BuildHasherDefault::<DefaultHasher>::default().hash_one(named);
+    }
 }
 
 fn read_traces(folder: &Path, caveats: &mut Vec<String>) -> Vec<Trace> {

@@ -339,11 +339,15 @@ async fn record(
         sampler.finish().await;
     }
     let interrupted = ran.map(|()| stop.is_cancelled());
+    let shutdown = recorder.now();
     bed.shut_down().await;
     if let Some(noise) = noise {
         noise.finish();
     }
     let mut end = json!({ "phase": "end", "interrupted": interrupted? });
+    if !options.simulated {
+        end["shutdown_ns"] = json!(shutdown.as_nanos() as u64);
+    }
     if let Some((watch, feed)) = watch.zip(recorder.take_feed())
         && (watch.finish(feed) || suite_watch.is_some_and(|task| task.is_finished()))
     {

@@ -13,6 +13,10 @@ use crate::history::View;
 use crate::verdict::{CheckReport, Violation};
 
 const FIGURE: &str = "groups";
+/// The kind of violation that is counted in full for registers.
+pub const STALE_READ: &str = "stale read";
+/// The checks that find only the first violation of each key, command or rule.
+const STOP_EARLY: [&str; 4] = ["linearizable", "commands", "invariants", "node-logs"];
 
 /// The violations of one check that are of one kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +27,9 @@ pub struct ViolationGroup {
     pub kind: String,
     /// How many there were.
     pub count: usize,
+    /// Whether the check stops counting at the first of each key, command or rule.
+    #[serde(skip)]
+    pub is_lower_bound: bool,
     /// How many of them `nodes`, `from` and `to` describe.
     pub located: usize,
     /// The nodes that clients asked.
@@ -43,8 +50,13 @@ impl ViolationGroup {
     /// that its summary names.
     pub fn all(check: &CheckReport, nodes: &[String]) -> Vec<Self> {
         let stored = check.figures.get(FIGURE).and_then(|it| Vec::<Self>::deserialize(it).ok());
+        let has_counts = stored.is_some();
         let mut groups = stored.unwrap_or_else(|| Self::by_fingerprint(&check.violations));
         groups.retain(|group| group.proof < check.violations.len());
+        for group in &mut groups {
+            let is_counted = has_counts && group.kind == STALE_READ;
+            group.is_lower_bound = STOP_EARLY.contains(&check.name.as_str()) && !is_counted;
+        }
         let shapes = Vec::from_iter(check.violations.iter().map(shape));
         for group in groups.iter_mut().filter(|group| group.nodes.is_empty()) {
             let alike = check.violations.iter().zip(&shapes);

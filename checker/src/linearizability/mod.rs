@@ -133,8 +133,11 @@ fn judge_objects(
         let keys: HashSet<_> = violated.map(|it| it.key).collect();
         let objects = Objects::of(history);
         let objects = (0..objects.len()).map(|number| objects.get(number));
-        RegisterJudge::new(history)
-            .count_stale_reads(objects.filter(|it| keys.contains(&it.key)), &mut report);
+        RegisterJudge::new(history).count_stale_reads(
+            objects.filter(|it| keys.contains(&it.key)),
+            &mut report,
+            &budget,
+        );
     }
     (report, proofs)
 }

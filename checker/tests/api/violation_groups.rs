@@ -65,3 +65,21 @@ fn acknowledged_losses_are_counted_apart_from_those_that_only_a_read_saw() {
     assert_eq!((acknowledged.count, acknowledged.from, acknowledged.to), (30, Some(21), Some(311)));
     assert!(proof.summary.contains("element 99"), "{proof:?}");
 }
+
+#[test]
+fn later_anomaly_does_not_hide_the_stale_reads_before_it() {
+    let mut steps = Vec::from([1, 2].map(|value| ("write", "a", json!(value), "n1", "ok")));
+    steps.extend([1, 1, 1, 7].map(|value| ("read", "a", json!(value), "n2", "ok")));
+    let found = groups(Model::Register, &steps);
+    let found = Vec::from_iter(found.iter().map(|(it, proof)| (&*it.kind, it.count, proof.time)));
+    assert_eq!(found, [("stale read", 3, Some(21)), ("value never written", 1, Some(51))]);
+}
+
+#[test]
+fn stale_element_is_proven_by_the_first_read_that_lacks_it() {
+    let mut steps = vec![("add", "a", json!(1), "n1", "ok")];
+    let reads = [(json!([1]), "n1"), (json!([]), "n2"), (json!([]), "n3"), (json!([1]), "n1")];
+    steps.extend(reads.map(|(value, node)| ("read", "a", value, node, "ok")));
+    let [(group, proof)] = &groups(Model::SetFull, &steps)[..] else { panic!() };
+    assert!(group.nodes.iter().eq(["n2"]) && proof.time == Some(21), "{group:?}");
+}

@@ -10,8 +10,7 @@ use crate::history::{History, Outcome, ValueId, View};
 use crate::text::{
     describe, describe_interval, describe_operation, describe_process, describe_value, seconds,
 };
-
-pub(super) const STALE_READ: &str = "stale read";
+use crate::violation_groups::STALE_READ;
 
 /// The evidence that a register is not linearizable.
 pub(super) struct Evidence<'a> {

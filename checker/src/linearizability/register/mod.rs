@@ -16,7 +16,7 @@ mod unique;
 mod oracle;
 
 use self::calls::{Call, Dense, Function, Register};
-use self::explain::{Evidence, STALE_READ, explain};
+use self::explain::{Evidence, explain};
 use self::search::{BeamResult, SearchResult};
 use self::unique::{Answer, Zones};
 use super::argument::Contradiction;
@@ -24,10 +24,10 @@ use super::budget::{Budget, Exhausted};
 use super::decision::Decision;
 use super::minimal::minimal;
 use super::objects::{Object, Objects};
-use crate::history::History;
+use crate::history::{History, NEVER};
 use crate::models::Model;
 use crate::verdict::{CheckReport, Violation};
-use crate::violation_groups::ViolationGroup;
+use crate::violation_groups::{STALE_READ, ViolationGroup};
 
 /// The most steps of the search that finds the culprit within a core.
 const STEPS_PER_CULPRIT: u64 = 200_000;
@@ -65,46 +65,57 @@ impl<'a> RegisterJudge<'a> {
     ) -> Result<Decision<Contradiction>, Exhausted> {
         Ok(match self.check_part(object, object, budget, with_order)? {
             Decision::Invalid(found) if found.argument.kind == STALE_READ => {
-                Decision::Invalid(self.earlier_stale_read(object, &found, budget).unwrap_or(found))
+                let known = self.history.operations()[found.argument.culprit as usize].completed;
+                Decision::Invalid(self.first_stale_read(object, known, budget).unwrap_or(found))
             }
             decision => decision,
         })
     }
 
-    /// Counts the stale reads of the registers that are not linearizable, for their report.
+    /// Counts the stale reads of the registers that are not linearizable, for their report. Adds
+    /// a proof of the first if it precedes all violations there.
     pub(super) fn count_stale_reads<'b>(
         &self,
         objects: impl Iterator<Item = Object<'b>>,
         report: &mut CheckReport,
+        budget: &Budget,
     ) {
+        let (mut all, mut with_first) = (ViolationGroup::new(STALE_READ), None);
+        for object in objects {
+            let before = all.from;
+            for read in Register::prepare(self.history, &self.functions, &object).stale_reads() {
+                all.add_operation(self.history.view(read.operation as usize));
+            }
+            with_first = if all.from == before { with_first } else { Some(object) };
+        }
+        let with_first =
+            with_first.filter(|_| report.violations.iter().all(|it| all.from < it.time));
+        let first = with_first.and_then(|object| self.first_stale_read(&object, NEVER, budget));
+        report
+            .violations
+            .extend(first.map(|it| it.argument.violation(self.history, Model::CasRegister)));
         let mut groups = ViolationGroup::by_fingerprint(&report.violations);
         let Some(proven) = groups.iter_mut().find(|it| it.kind.ends_with(STALE_READ)) else {
             return;
         };
-        let mut all = ViolationGroup { proof: proven.proof, ..ViolationGroup::new(STALE_READ) };
-        for object in objects {
-            for read in Register::prepare(self.history, &self.functions, &object).stale_reads() {
-                all.add_operation(self.history.view(read.operation as usize));
-            }
-        }
         // Where values repeat, only a search may show that a read is stale.
         if all.count >= proven.count && all.from <= proven.from {
-            *proven = all;
+            *proven = ViolationGroup { proof: proven.proof, ..all };
         }
         report.figures.extend([ViolationGroup::figure(&groups)]);
     }
 
-    /// The fast algorithms find any stale read, but the first is closest to the cause.
-    fn earlier_stale_read(
+    /// Proves the first stale read, if it completed `before` an event. The fast algorithms find any
+    /// one, but the first is closest to the cause.
+    fn first_stale_read(
         &self,
         object: &Object<'_>,
-        found: &Contradiction,
+        before: u32,
         budget: &Budget,
     ) -> Option<Box<Contradiction>> {
         let register = Register::prepare(self.history, &self.functions, object);
-        let known = self.history.operations()[found.argument.culprit as usize].completed;
         let first = register.stale_reads().iter().map(|read| read.completed).min();
-        let places = register.operations_until(first.filter(|first| *first < known)?);
+        let places = register.operations_until(first.filter(|first| *first < before)?);
         match self.check_part(object, &object.part(&places), budget, false) {
             Ok(Decision::Invalid(earlier)) if earlier.argument.kind == STALE_READ => Some(earlier),
             _ => None,

@@ -37,6 +37,15 @@ impl Warning {
         Self::new("no-failover", message, advice)
     }
 
+    /// Puts a suspicion of a search on the page of its run.
+    pub fn suspicion(message: String) -> Self {
+        Self::new(
+            "suspicion",
+            message,
+            "no check fails for this, so look for it with `faultline logs`",
+        )
+    }
+
     /// Whether it is about the system, and not about the workload.
     pub fn is_outage(&self) -> bool {
         self.name == WRITE_OUTAGE

@@ -47,7 +47,7 @@ impl<'a> Set<'a> {
     pub(super) fn stale(&self, number: usize, element: &Element) -> Violation {
         let words = self.numbers.words(number);
         let (mut steps, mut shown) = self.describe_known(&words, element);
-        let lacking = self.read_view(element.last_absent).expect("a stale element is lacked");
+        let lacking = self.read_view(element.first_absent).expect("a stale element is lacked");
         steps.push(format!(
             "The read by {}, {}, began after that and lacks it. A read that may have come later \
              has it.",

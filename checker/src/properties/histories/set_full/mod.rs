@@ -26,7 +26,10 @@
 mod explain;
 mod totals;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+
+use rustc_hash::FxHashSet;
 
 use self::totals::Totals;
 use super::elements::Elements;
@@ -112,6 +115,8 @@ struct Element {
     last_seen: u32,
     /// The read that lacks it and began last.
     last_absent: u32,
+    /// For a stale element: the first read that began after it was known, and lacks it.
+    first_absent: u32,
     /// The last read of a node that must have it and lacks it.
     missing: u32,
     /// The last read of the sweep that returned it.
@@ -125,6 +130,7 @@ const UNKNOWN: Element = Element {
     first_seen: NONE,
     last_seen: NONE,
     last_absent: NONE,
+    first_absent: NONE,
     missing: NONE,
     mark: NONE,
 };
@@ -179,6 +185,9 @@ impl<'a> Set<'a> {
         }
         set.sweep_reads();
         set.take_last_reads(object, reads);
+        if set.linearizable {
+            set.find_first_stale_reads();
+        }
         set
     }
 
@@ -247,6 +256,28 @@ impl<'a> Set<'a> {
                 }
                 element.mark == number
             });
+        }
+    }
+
+    /// Sweeps forwards, with the stale elements that every read since they were known has had.
+    fn find_first_stale_reads(&mut self) {
+        let stale = self.elements.iter().zip(0..).filter(|(it, _)| self.fate(it) == Fate::Stale);
+        let mut waiting =
+            Vec::from_iter(stale.map(|(it, number)| (Reverse(self.known(it)), number)));
+        waiting.sort_unstable();
+        let mut due: Vec<usize> = Vec::new();
+        for (number, (_, read)) in (0..).zip(&self.reads) {
+            while let Some((_, element)) = waiting.pop_if(|(known, _)| known.0 < read.invoked) {
+                due.push(element);
+            }
+            if due.is_empty() {
+                continue;
+            }
+            let seen = self.history.values().list(read.value).unwrap_or_default();
+            let seen: FxHashSet<_> = seen.iter().map(|id| self.numbers.number(*id)).collect();
+            for element in due.extract_if(.., |element| !seen.contains(element)) {
+                self.elements[element].first_absent = number;
+            }
         }
     }
 
@@ -327,8 +358,8 @@ impl<'a> Set<'a> {
         element.acknowledged.min(seen)
     }
 
-    /// Returns the last operation that showed a lost element to exist: its add, or a read. Reads say
-    /// nothing about the time of the loss if other nodes keep the element.
+    /// Returns the last operation that showed a lost element to exist: its add, or a read. Reads
+    /// say nothing about the time of the loss if other nodes keep the element.
     fn last_seen(&self, element: &Element) -> View<'a> {
         let add = self.history.view(element.add as usize);
         let read = self.read_view(element.last_seen).filter(|_| !self.eventual);
@@ -379,7 +410,7 @@ impl<'a> Set<'a> {
                 Fate::Stale => {
                     totals.note_stale(self, number, element);
                     if self.linearizable
-                        && let Some(read) = self.read_view(element.last_absent)
+                        && let Some(read) = self.read_view(element.first_absent)
                     {
                         totals.findings.add_at("stale", read, || self.stale(number, element));
                     }

@@ -7,7 +7,6 @@
 pub mod bounded_file;
 pub mod console;
 pub mod lock;
-pub mod logs;
 pub mod output_file;
 pub mod random;
 pub mod recorder;

@@ -1,5 +1,7 @@
 //! The directory of a run, with all its recordings (`docs/formats.md`).
 
+pub mod logs;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::ErrorKind;

@@ -10,8 +10,7 @@ use checker::history::{Compression, Compressor};
 use checker::verdict::Verdict;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::lock::Lock;
-use faultline_base::logs;
-use faultline_base::run_directory::RunInfo;
+use faultline_base::run_directory::{RunInfo, logs};
 use faultline_os::ledger::cleanup;
 use serde::Deserialize;
 

@@ -4,7 +4,7 @@ use checker::judge::RunVerdict;
 use checker::properties::incidents::Incident;
 use checker::properties::{convergence, state_digests};
 use checker::verdict::{FaultReport, Verdict, Violation};
-use checker::violation_groups::ViolationGroup;
+use checker::violation_groups::{STALE_READ, ViolationGroup};
 use faultline_base::console::counted;
 
 /// The most faults of one incident that are named.
@@ -32,6 +32,8 @@ pub(crate) struct IncidentRow<'a> {
     pub(crate) number: usize,
     pub(crate) incident: &'a Incident,
     pub(crate) has_first_violation: bool,
+    /// Whether that is a loss which a read showed only after further incidents.
+    may_be_later: bool,
     faults: Vec<&'a FaultReport>,
 }
 
@@ -51,12 +53,17 @@ impl<'a> Story<'a> {
         }
         entries.sort_by_key(|entry| entry.group.from.unwrap_or(u64::MAX));
         let first = entries.first().and_then(|entry| Some(entry.incident?.0));
+        let loss_shown = entries.first().filter(|it| it.group.is_loss).and_then(|it| it.proof.time);
         let by_id =
             std::collections::BTreeMap::from_iter(verdict.faults.iter().map(|it| (&it.id, it)));
         let row = |(number, incident): (usize, &'a Incident)| IncidentRow {
             number,
             incident,
             has_first_violation: first == Some(number),
+            may_be_later: verdict
+                .incidents
+                .get(number)
+                .is_some_and(|next| Some(next.began) <= loss_shown),
             faults: incident.faults.iter().filter_map(|id| by_id.get(id).copied()).collect(),
         };
         Self { incidents: (1..).zip(&verdict.incidents).map(row).collect(), entries }
@@ -92,7 +99,7 @@ impl Entry<'_> {
 impl std::fmt::Display for Entry<'_> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let ViolationGroup { kind, count, located, nodes, from, to, is_loss, .. } = &self.group;
-        let is_noun = *is_loss || kind == "stale read";
+        let is_noun = *is_loss || kind == STALE_READ;
         let mut parts = vec![match count {
             _ if is_noun => counted(*count as u64, kind),
             // A fingerprint with its gaps says less than the proof.
@@ -117,7 +124,7 @@ impl std::fmt::Display for Entry<'_> {
             None => {}
         }
         if let Some((number, incident)) = self.incident {
-            let beginning = if *count > 1 && !is_loss { "beginning " } else { "" };
+            let beginning = if *count > 1 { "beginning " } else { "" };
             let relation = match from.unwrap_or_default() {
                 from if from < incident.began => "before",
                 from if from > incident.end() => "after",
@@ -125,7 +132,8 @@ impl std::fmt::Display for Entry<'_> {
             };
             add(format!("{beginning}{relation} incident {number}"));
         }
-        f.write_str(&parts.join(", "))
+        let at_least = if self.group.is_lower_bound { "at least " } else { "" };
+        write!(f, "{at_least}{}", parts.join(", "))
     }
 }
 
@@ -168,7 +176,10 @@ impl IncidentRow<'_> {
         let Incident { exited, healed, recovered, .. } = self.incident;
         let exited = Vec::from_iter(exited.iter().cloned()).join(", ");
         let remarks = [
-            (self.has_first_violation, "← violations begin"),
+            (
+                self.has_first_violation,
+                if self.may_be_later { "← lost here or later" } else { "← violations begin" },
+            ),
             (!exited.is_empty(), &format!("{exited} exited")),
             (healed.is_some() && recovered.is_none(), "no recovery"),
             (self.faults.iter().all(|fault| !fault.effective), "no effect"),
@@ -180,6 +191,11 @@ impl IncidentRow<'_> {
 /// Formats an outage, which is unknown if no client tried.
 pub(crate) fn gap(nanoseconds: Option<u64>) -> String {
     nanoseconds.map_or_else(|| "–".into(), tenths)
+}
+
+/// Formats nanoseconds as seconds, to the millisecond.
+pub fn seconds(nanoseconds: u64) -> String {
+    format!("{:.3}", nanoseconds as f64 / 1e9)
 }
 
 fn tenths(nanoseconds: u64) -> String {

@@ -1,6 +1,6 @@
 //! `faultline logs RUN`
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -26,7 +26,7 @@ pub(super) struct LogsArguments {
     /// The directory of a run
     #[arg(default_value = "runs/latest")]
     run: PathBuf,
-    /// Show the 100 most relevant lines around `violation`, which is the first one, or around a time
+    /// Show the 100 most relevant lines around the first `violation`, or around a time
     #[arg(long, value_name = "MOMENT", value_parser = moment)]
     around: Option<Moment>,
     /// Show this incident, counted from 1, until the next one begins
@@ -82,7 +82,7 @@ impl LogsArguments {
         let run = &self.run;
         ensure!(
             run.join("run.json").exists(),
-            "{} is not the directory of a run, such as runs/latest; those of a campaign or a search are in trials/*/",
+            "{} is not the directory of a run, such as runs/latest; those of a campaign or a search are trials/*/latest",
             run.display()
         );
         let info = RunInfo::read(run)?;
@@ -93,7 +93,20 @@ impl LogsArguments {
                 info.nodes.join(", ")
             );
         }
-        MergedLog::read(run, &info, read_judgement(run)?.map(|it| with_first_violation(run, it)))
+        MergedLog::read(run, &info, self.verdict()?)
+    }
+
+    /// Returns the stored verdict, unless checking again shows the first violation better. Versions
+    /// without incidents proved the last stale read, and a killed run was never checked.
+    fn verdict(&self) -> anyhow::Result<Option<RunVerdict>> {
+        let stored = read_judgement(&self.run)?;
+        let is_outdated = match stored.as_ref().filter(|it| it.verdict == Verdict::Invalid) {
+            Some(failed) => failed.incidents.is_empty() && !failed.faults.is_empty(),
+            None => matches!(self.around, Some(Moment::Violation)),
+        };
+        let check = || objects::analyze(&self.run, &JudgeOptions::default().into()).ok();
+        let again = is_outdated.then(check).flatten().map(|it| RunVerdict::of(&it));
+        Ok(again.filter(|it| it.verdict == Verdict::Invalid).or(stored))
     }
 
     fn selection(&self, log: &MergedLog) -> anyhow::Result<Selection> {
@@ -120,15 +133,6 @@ impl LogsArguments {
         (selection.nodes, selection.is_unfolded) = (self.node.clone(), self.all);
         Ok(selection)
     }
-}
-
-/// Checks a failed run again if it is from a version that stored no incidents. That version also
-/// proved the last stale read instead of the first.
-fn with_first_violation(run: &Path, stored: RunVerdict) -> RunVerdict {
-    let is_older = stored.incidents.is_empty() && !stored.faults.is_empty();
-    let check = || objects::analyze(run, &JudgeOptions::default().into()).ok();
-    let again = (is_older && stored.verdict == Verdict::Invalid).then(check).flatten();
-    again.map(|it| RunVerdict::of(&it)).filter(|it| it.verdict == stored.verdict).unwrap_or(stored)
 }
 
 fn moment(text: &str) -> Result<Moment, String> {

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::verdict::ExitCode;
+use checker::properties::warnings::Warning;
+use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::bounded_file::read_text;
 use faultline_base::console::{Screen, err, out};
@@ -178,10 +179,14 @@ fn explain_failed_start(folder: &Path, summary: &Summary) {
 fn write_suspicion(archive: &Archive, suspicion: &mut Note) -> anyhow::Result<()> {
     let run = suspicion.run.as_ref().map(|run| archive.folder().join(run));
     let Some(run) = run.filter(|run| run.is_dir()) else { return Ok(()) };
-    let (info, workload) = (RunInfo::read(&run)?, run.join("workload.yaml"));
-    suspicion.command =
-        Some(RunPlan { workload, seed: info.seed, variant: archive.variant() }.command());
-    read_judgement(&run)?.map_or(Ok(()), |verdict| report::write(&run, &info, &verdict))
+    let (mut info, workload) = (RunInfo::read(&run)?, run.join("workload.yaml"));
+    info.command = RunPlan { workload, seed: info.seed, variant: archive.variant() }.command();
+    suspicion.command = Some(info.command.clone());
+    let Some(mut verdict) = read_judgement(&run)? else { return Ok(()) };
+    if verdict.verdict == Verdict::Valid {
+        verdict.warnings.insert(0, Warning::suspicion(suspicion.text.clone()));
+    }
+    report::write(&run, &info, &verdict)
 }
 
 fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyhow::Result<()> {

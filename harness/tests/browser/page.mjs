@@ -103,7 +103,7 @@ const checks = {
     const tab = await open();
     const violation = tab.locator(".violation").first();
     assert.match(await violation.textContent(), /stale read/);
-    assert.match(await violation.textContent(), /Fault f1 had been active/);
+    assert.match(await violation.textContent(), /at 0\.288 s.*The next one was f1/s);
     await changes(tab, "operations", () => tab.click("#next"));
     assert.match(await text(tab, "#selected"), /^Violation 1 of \d+, .*stale read/);
     await violation.locator("a[href^='#op=']").first().click();

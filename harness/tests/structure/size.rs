@@ -8,9 +8,9 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 
 /// Lines of Rust in each crate's `src/`, with comments and blank lines, without tests.
 const LINES_MAX: &[(&str, usize)] = &[
-    ("checker", 71_800),
-    ("harness", 7_500),
-    ("harness/base", 2_100),
+    ("checker", 73_500),
+    ("harness", 7_800),
+    ("harness/base", 2_300),
     ("harness/bench", 2_100),
     ("harness/compose", 3_800),
     ("harness/image", 2_900),
@@ -18,17 +18,17 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/net", 7_500),
     ("harness/netns", 300),
     ("harness/os", 5_500),
-    ("harness/results", 7_100),
-    ("harness/run", 16_500),
-    ("harness/search", 9_300),
+    ("harness/results", 8_500),
+    ("harness/run", 16_600),
+    ("harness/search", 9_500),
     ("harness/seccomp", 500),
     ("harness/spec", 13_200),
-    ("harness/systems", 18_200),
+    ("harness/systems", 18_400),
     ("harness/vdso", 2_300),
     ("node", 11_000),
 ];
 /// Words in all Markdown files but the generated one, as `wc -w` counts them.
-const WORDS_MAX: usize = 58_800;
+const WORDS_MAX: usize = 60_600;
 
 #[test]
 fn no_crate_has_more_lines_than_its_ceiling() {

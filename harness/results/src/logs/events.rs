@@ -9,8 +9,8 @@ use checker::trace::{Event, Trace};
 use serde_json::json;
 
 use super::{Line, Origin, Source};
-use crate::report::seconds;
 use crate::story::Entry;
+use crate::story::seconds;
 
 /// Lists incidents, faults, leaders and exits.
 pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
@@ -19,7 +19,14 @@ pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
         lines.extend(time.map(|time| line(Origin::Event, time, name, node, &text)));
     };
     for (number, incident) in (1..).zip(&verdict.incidents) {
-        add(Some(incident.began), "incident", None, format!("incident {number} begins"));
+        // A fault is recorded once it is in force, which nodes may notice sooner.
+        let first = incident.faults.first().map_or("a fault", String::as_str);
+        add(
+            Some(incident.began),
+            "incident",
+            None,
+            format!("incident {number} begins: injecting {first}"),
+        );
         add(
             incident.recovered,
             "incident",

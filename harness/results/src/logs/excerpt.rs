@@ -1,15 +1,13 @@
 //! Chooses lines of a merged log, folds the repeated ones, and formats them.
 
-use std::collections::HashMap;
-
 use faultline_base::console::counted;
-use faultline_base::logs::kinds::without_colours;
+use faultline_base::run_directory::logs::kinds::without_colours;
 use faultline_base::sanitize;
 use serde_json::{Value, json};
 
 use super::{Line, MergedLog, Origin};
-use crate::report::seconds;
 use crate::story::Entry;
+use crate::story::seconds;
 
 /// How much is shown on each side of a moment, in nanoseconds.
 const MARGIN: u64 = 2_000_000_000;
@@ -62,13 +60,14 @@ impl Selection {
 
     /// Selects the time around the first of some violations, from the start of its incident or
     /// else of the run.
-    pub(crate) fn leading_to(Entry { group, incident, .. }: &Entry<'_>) -> Self {
+    pub(crate) fn leading_to(Entry { group, incident, proof, .. }: &Entry<'_>) -> Self {
         let Some(first) = group.from else { return Self::between(0, u64::MAX) };
         // Nodes discard data when they restart or rejoin.
         let heal = incident.filter(|_| group.is_loss).and_then(|(_, it)| it.healed);
         let around = Self::around(first.max(heal.unwrap_or(0)));
         let from = around.from.min(first).min(incident.map_or(0, |(_, it)| it.began));
-        Self { from, suspects: Vec::from_iter(group.nodes.clone()), ..around }
+        let to = around.to.max(proof.time.unwrap_or(0));
+        Self { from, to, suspects: Vec::from_iter(group.nodes.clone()), ..around }
     }
 }
 
@@ -96,27 +95,20 @@ impl Line {
     }
 }
 
-/// Folds the lines of one file and kind into the first. The last line of each file stays, because
-/// it may explain the event that follows.
+/// Folds similar lines into the first. The last stays, because it shows what their numbers came to.
 fn fold<'a>(lines: &[&'a Line]) -> Vec<Row<'a>> {
-    let last_of_file: HashMap<_, _> = lines.iter().map(|it| (&it.source.file, it.number)).collect();
-    let key = |line: &'a Line| {
-        let file = &line.source.file;
-        (file.is_some() && last_of_file[file] != line.number)
-            .then_some((file, line.kind, line.peers))
-    };
-    let mut folds = HashMap::new();
-    for (key, line) in lines.iter().filter_map(|line| Some((key(line)?, *line))) {
-        let row = folds.entry(key).or_insert(Row { line, count: 0, last: line });
-        (row.count, row.last) = (row.count + 1, line);
+    let mut rows = Vec::from_iter(lines.iter().copied().map(Row::single));
+    let mut order = Vec::from_iter((0..lines.len()).filter(|index| !lines[*index].is_event()));
+    order.sort_by_key(|index| lines[*index].series);
+    let all = order.chunk_by(|a, b| lines[*a].series == lines[*b].series);
+    for series in all.filter(|series| series.len() >= REPEATS_MIN) {
+        let folded = &series[..series.len() - 1];
+        folded.iter().for_each(|index| rows[*index].count = 0);
+        let first = &mut rows[folded[0]];
+        (first.count, first.last) = (folded.len(), lines[folded[folded.len() - 1]]);
     }
-    let row = |line: &&'a Line| match key(line).map(|key| &folds[&key]) {
-        Some(fold) if fold.count >= REPEATS_MIN => {
-            (fold.line.number == line.number).then_some(Row { ..*fold })
-        }
-        _ => Some(Row::single(line)),
-    };
-    lines.iter().filter_map(row).collect()
+    rows.retain(|row| row.count > 0);
+    rows
 }
 
 impl Excerpt<'_> {
@@ -221,7 +213,7 @@ impl<'a> Row<'a> {
         let text = sanitize::shortened(text.trim_end(), chars_max);
         match self.count {
             1 => text,
-            count => format!("{text}  [×{count} until {} s]", seconds(self.last.time)),
+            count => format!("{text}  [{count} similar until {} s]", seconds(self.last.time)),
         }
     }
 }

@@ -7,26 +7,40 @@ use std::rc::Rc;
 use checker::history::History;
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::properties::commands::Execution;
-use faultline_base::logs::{self, LineTimes};
+use faultline_base::console::counted;
 use faultline_base::run_directory::RunInfo;
+use faultline_base::run_directory::logs::{self, LineTimes};
 use serde::Deserialize;
 
 use super::timestamps::Timestamps;
 use super::{Line, Origin, Source};
-use crate::report::seconds;
+use crate::story::seconds;
 
 const COMMANDS: &str = "commands.log";
 const ESTIMATED: &str = "times with ~ were not recorded: they come from the timestamps in a log, or \
     else from the start or the exit of its process";
 
+/// Reads logs until they have `lines_max` lines, first those that were written nearest to a moment.
 pub(super) fn lines(
     run: &Path,
     info: &RunInfo,
     history: &History,
+    (moment, lines_max): (u64, usize),
     caveats: &mut Vec<String>,
 ) -> Vec<Line> {
-    let mut lines = Vec::new();
-    for name in logs::names(run) {
+    let (mut lines, mut names) = (Vec::new(), logs::names(run));
+    names.sort_by_cached_key(|name| {
+        let times = LineTimes::read(&run.join("logs").join(name))?;
+        Some(times.of(1).saturating_sub(moment).max(moment.saturating_sub(times.of(usize::MAX))))
+    });
+    for (left, name) in (1..=names.len() as u64).rev().zip(names) {
+        if lines.len() >= lines_max {
+            caveats.push(format!(
+                "this leaves out {}, which `faultline logs` includes",
+                counted(left, "log")
+            ));
+            break;
+        }
         match read(&run.join("logs").join(&name), &name, info, history) {
             Ok(own) => {
                 let full = own.last().filter(|last| last.text.ends_with(logs::FULL));
@@ -68,10 +82,11 @@ fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::
     let mut lines = Vec::new();
     for (number, line) in (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty()) {
         let heading = line.strip_prefix("=== ").and_then(|rest| Some(rest.split_once(':')?.0));
-        if let Some(Execution { id, node, ended, .. }) =
+        if let Some(Execution { id, node, ended, command, status, .. }) =
             heading.and_then(|id| executions.remove(id))
         {
-            source = in_file(Source::new(Origin::Log, &format!("command {id}"), node.as_deref()));
+            let own = Source::new(Origin::Log, &format!("command {id}"), node.as_deref());
+            source = in_file(Source { execution: Some(format!("{command}: {status}")), ..own });
             time = ended;
         } else if name == COMMANDS && heading == Some("control") {
             source = in_file(Source::new(Origin::Log, "control", None));
@@ -86,7 +101,7 @@ fn read(path: &Path, name: &str, info: &RunInfo, history: &History) -> std::io::
     Ok(lines)
 }
 
-/// Reads a name such as `n1.2`, `n1.2.SIDECAR`, `status-n1` or `bridge-c3-n1`, with its incarnation.
+/// Reads a name like `n1.2`, `n1.2.SIDECAR`, `status-n1` or `bridge-c3-n1`, with its incarnation.
 fn writer(stem: &str, nodes: &[String]) -> (Source, Option<u64>) {
     let of_node = |node: &String| {
         let part =

@@ -11,7 +11,6 @@ mod timestamps;
 
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 use std::rc::Rc;
 
@@ -21,7 +20,7 @@ use checker::properties::{faults_effective, incidents};
 use checker::trace::{self, Trace};
 use checker::verdict::{Judgement, Verdict};
 use faultline_base::bounded_file::read_text;
-use faultline_base::logs::kinds;
+use faultline_base::run_directory::logs::kinds;
 use faultline_base::run_directory::{RunInfo, read_judgement};
 use serde::Serialize;
 
@@ -30,6 +29,8 @@ use crate::story::Story;
 
 /// The length of the excerpt in a report, in rows.
 pub(crate) const ROWS_IN_REPORTS: usize = 40;
+/// A report reads no further log once it has this many lines, so that it ends a run quickly.
+pub(crate) const LINES_IN_REPORTS: usize = 1_000_000;
 
 /// All lines of a run, in order of time.
 #[derive(Debug, Default)]
@@ -54,8 +55,8 @@ pub(crate) struct Line {
     number: usize,
     text: String,
     kind: u64,
-    /// A hash of the nodes that it names. Lines about different nodes are not folded together.
-    peers: u64,
+    /// What the lines of one fold share: a hash of the file, the kind and the nodes that they name.
+    series: u64,
     /// Whether nothing wrote its kind before the current incident.
     is_new: bool,
     /// Whether the passing runs of the campaign or search lack its kind.
@@ -72,6 +73,8 @@ pub(crate) struct Source {
     /// Its path within the run directory.
     pub(crate) file: Option<String>,
     has_estimated_times: bool,
+    /// The command and its result, so that a failure is never folded into successes.
+    execution: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -89,6 +92,15 @@ pub(crate) enum Origin {
 impl MergedLog {
     /// Reads a run directory. A run that failed or still goes on has no verdict.
     pub fn read(run: &Path, info: &RunInfo, verdict: Option<RunVerdict>) -> anyhow::Result<Self> {
+        Self::read_within(run, info, verdict, usize::MAX)
+    }
+
+    fn read_within(
+        run: &Path,
+        info: &RunInfo,
+        verdict: Option<RunVerdict>,
+        lines_max: usize,
+    ) -> anyhow::Result<Self> {
         let history = History::read(&run.join("history.jsonl"))?;
         let verdict = verdict.unwrap_or_else(|| {
             let (checks, operations, failures) = Default::default();
@@ -97,14 +109,15 @@ impl MergedLog {
         });
         let mut caveats = Vec::new();
         let traces = read_traces(&run.join("trace"), &mut caveats);
-        let mut log = Self::of(run, info, &with_incidents(&verdict, &history), &history, &traces);
+        let mut log =
+            Self::of(run, info, &with_incidents(&verdict, &history), &history, &traces, lines_max);
         log.caveats.extend(caveats);
         Ok(log)
     }
 
-    /// Reads a run with the verdict that it has stored.
+    /// Reads a run for a report, with the verdict that it has stored.
     pub(crate) fn stored(run: &Path) -> anyhow::Result<Self> {
-        Self::read(run, &RunInfo::read(run)?, read_judgement(run)?)
+        Self::read_within(run, &RunInfo::read(run)?, read_judgement(run)?, LINES_IN_REPORTS)
     }
 
     pub(crate) fn of(
@@ -113,20 +126,26 @@ impl MergedLog {
         verdict: &RunVerdict,
         history: &History,
         traces: &[Trace],
+        lines_max: usize,
     ) -> Self {
         let (story, mut caveats) = (Story::of(verdict, &info.nodes), Vec::new());
-        let mut lines = files::lines(run, info, history, &mut caveats);
+        let around_violation = story.entries.first().map(Selection::leading_to);
+        let moment = around_violation.as_ref().map_or(0, |it| it.moment);
+        let mut lines = files::lines(run, info, history, (moment, lines_max), &mut caveats);
         lines.extend(events::of_traces(traces, "trace"));
         lines.extend(events::of_traces(&read_traces(&run.join("wire"), &mut caveats), "wire"));
-        note_peers(&mut lines, run, &info.nodes);
+        assign_series(&mut lines, run, &info.nodes);
         lines.extend(events::of_run(history, verdict));
-        lines.extend(story.entries.iter().flat_map(events::of_violation));
+        // Proofs may share operations.
+        let (proofs, mut seen) =
+            (story.entries.iter().flat_map(events::of_violation), HashSet::new());
+        lines.extend(proofs.filter(|line| seen.insert(line.text.clone())));
         lines.sort_by_key(|line| line.time);
         let worst = verdict.incidents.iter().max_by_key(|incident| incident.write_gap_ns);
         let mut log = Self {
             lines,
             incidents: verdict.incidents.iter().map(|incident| incident.began).collect(),
-            around_violation: story.entries.first().map(Selection::leading_to),
+            around_violation,
             worst_incident: worst.map_or(0, |incident| incident.began),
             caveats,
         };
@@ -178,7 +197,7 @@ impl Line {
             number,
             text: text.into(),
             kind,
-            peers: 0,
+            series: 0,
             is_new: false,
             is_unusual: false,
         }
@@ -196,7 +215,7 @@ impl Line {
 impl Source {
     fn new(origin: Origin, name: &str, node: Option<&str>) -> Self {
         let (name, node) = (name.into(), node.map(String::from));
-        Self { origin, name, node, file: None, has_estimated_times: false }
+        Self { origin, name, node, file: None, has_estimated_times: false, execution: None }
     }
 }
 
@@ -212,14 +231,14 @@ pub(crate) fn with_incidents<'a>(
     verdict
 }
 
-fn note_peers(lines: &mut [Line], run: &Path, nodes: &[String]) {
+fn assign_series(lines: &mut [Line], run: &Path, nodes: &[String]) {
     let hosts = read_text(&run.join("hosts"), 1).unwrap_or_default();
     let names = nodes.iter().map(String::as_str).chain(hosts.split_whitespace());
-    let names: HashSet<_> = names.collect();
+    let names = Vec::from_iter(names);
     for line in lines {
-        let words = line.text.split(|it: char| !it.is_alphanumeric() && !".-".contains(it));
-        let named = Vec::from_iter(words.filter(|word| names.contains(word)));
-        line.peers = BuildHasherDefault::<DefaultHasher>::default().hash_one(named);
+        let file =
+            line.source.execution.as_deref().or(line.source.file.as_deref()).unwrap_or_default();
+        line.series = line.kind ^ kinds::subject(file, &line.text, &names);
     }
 }
 

@@ -1,4 +1,4 @@
-use faultline_base::logs::LogWriter;
+use faultline_base::run_directory::logs::LogWriter;
 use tempfile::TempDir;
 
 use super::*;

@@ -69,8 +69,8 @@ pub(super) fn of_history(path: &Path, judgement: &RunVerdict) -> anyhow::Result<
     text(&report)
 }
 
-/// Describes an earlier attempt. It becomes a `flakyError` of a test that passed, and a `rerunError`
-/// of any other.
+/// Describes an earlier attempt. It becomes a `flakyError` of a test that passed, and a
+/// `rerunError` of any other.
 pub(super) fn rerun(reason: &str, took: Duration) -> TestRerun {
     let mut rerun = TestRerun::new(NonSuccessKind::Error);
     rerun.set_type("unknown").set_message(sanitize::line(&reason)).set_time(took);

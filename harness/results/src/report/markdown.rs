@@ -15,6 +15,8 @@ use crate::story::{IncidentRow, Story};
 
 /// How many runs are described below the table.
 const DESCRIBED_MAX: usize = 10;
+/// The size of the table of incidents in a job summary, which leaves room for the proof.
+const INCIDENTS_BYTES_MAX: usize = 4_000;
 
 /// Returns the summary of all runs of a command: a table, then the runs that did not pass.
 pub(super) fn overview(runs: &[RunRecord], left: u64) -> String {
@@ -90,10 +92,10 @@ fn heading(info: &RunInfo, judgement: &RunVerdict) -> String {
 
 fn short(info: &RunInfo, judgement: &RunVerdict) -> String {
     let story = Story::of(judgement, &info.nodes);
-    let mut text =
-        heading(info, judgement) + &totals(Some(info), judgement) + "\n" + &entries(&story);
+    let mut text = heading(info, judgement) + &totals(Some(info), judgement) + "\n";
+    text += &(shortened(incidents(&story), INCIDENTS_BYTES_MAX) + &entries(&story));
     text.extend(story.entries.first().map(|first| proof(first.proof)));
-    text + &incidents(&story)
+    text
 }
 
 fn incidents(story: &Story<'_>) -> String {
@@ -171,7 +173,7 @@ mod tests {
     fn shortened_overview_keeps_its_limit_and_says_how_much_is_left_out() {
         let mut run = record(Some(Verdict::Invalid));
         if let Outcome::Judged { judgement, .. } = &mut run.outcome {
-            judgement.incidents = vec![Default::default(); 10_000];
+            judgement.checks[0].violations[0].explanation = vec!["A step.".into(); 10_000];
         }
         let runs = [run];
         let all = job_summary(&runs, 0, usize::MAX);

@@ -33,6 +33,7 @@ use faultline_base::run_directory::{RunInfo, read_judgement};
 use faultline_base::{output_file, sanitize};
 
 use crate::old_runs::OldRun;
+pub use crate::story::seconds;
 pub(crate) use campaign::campaign_page;
 pub use campaign::{campaign_summary, record_line, write_campaign};
 pub use difference::difference;
@@ -308,11 +309,6 @@ fn finding(judgement: &Judgement) -> String {
         Verdict::Invalid => format!("fail: this history violates {names}"),
         Verdict::Unknown => "unknown".to_string(),
     }
-}
-
-/// Formats nanoseconds as seconds, to the millisecond.
-pub fn seconds(nanoseconds: u64) -> String {
-    format!("{:.3}", nanoseconds as f64 / 1e9)
 }
 
 /// Formats a period as `1.356 to 2.856 s`.

@@ -25,6 +25,8 @@ pub(super) struct Item<'a> {
     pub(super) text: String,
     /// A file or run directory within the directory of the search.
     pub(super) path: Option<&'a Path>,
+    /// The command that repeats that run.
+    pub(super) again: Option<&'a str>,
 }
 
 /// Returns the page for the terminal. The verdict comes last, where the user looks.
@@ -35,6 +37,7 @@ pub fn search_summary(summary: &Summary, folder: &Path, screen: &Screen) -> Stri
         for item in items {
             let path = item.path.map(|path| format!(" {}", folder.join(path).display()));
             text += &format!("  {}\n", line(&(item.text + &path.unwrap_or_default())));
+            text.extend(item.again.map(|it| format!("    again: {}\n", line(&it))));
         }
         text.extend(message(listing.unwrap_or_default()).lines().map(|it| format!("    {it}\n")));
         text += "\n";
@@ -78,6 +81,7 @@ fn in_markdown(summary: &Summary) -> String {
         for item in items {
             let path = item.path.map(|path| format!(" {}", markdown_code(&path.to_string_lossy())));
             text += &format!("* {}{}\n", markdown(&item.text), path.unwrap_or_default());
+            text.extend(item.again.map(|it| format!("  * again: {}\n", markdown_code(it))));
         }
         if let Some(listing) = listing {
             text += "\nThe workload:\n\n";
@@ -134,7 +138,7 @@ pub(super) fn finding((finding, number): (&Finding, u64)) -> Section<'_> {
     ]);
     items.extend(finding.command.as_ref().map(|command| plain(format!("again: {command}"))));
     for (text, path) in [("run:", &finding.run), ("bundle:", &finding.bundle)] {
-        items.extend(path.as_deref().map(|path| Item { text: text.into(), path: Some(path) }));
+        items.extend(path.as_deref().map(|path| Item { path: Some(path), ..plain(text.into()) }));
     }
     let title =
         format!("Finding {number}{}: {fingerprint}", if finding.known { " (known)" } else { "" });
@@ -176,19 +180,19 @@ pub(super) fn time_shares(summary: &Summary) -> impl Iterator<Item = (&str, f64,
     parts.into_iter().map(move |(name, seconds)| (*name, *seconds, 100.0 * seconds / all))
 }
 
-fn notes(notes: &[Note]) -> Vec<Item<'_>> {
+fn notes<'a>(notes: &'a [Note]) -> Vec<Item<'a>> {
     let text = |note: &Note| {
         let times = if note.count > 1 { format!(" ({} times)", note.count) } else { String::new() };
         format!("{}{times}{}", note.text, if note.run.is_some() { "; see" } else { "" })
     };
-    let mut items = Vec::new();
-    for note in notes {
-        items.push(Item { text: text(note), path: note.run.as_deref() });
-        items.extend(note.command.as_ref().map(|command| plain(format!("again: {command}"))));
-    }
-    items
+    let item = |note: &'a Note| Item {
+        text: text(note),
+        path: note.run.as_deref(),
+        again: note.command.as_deref(),
+    };
+    notes.iter().map(item).collect()
 }
 
 fn plain<'a>(text: String) -> Item<'a> {
-    Item { text, path: None }
+    Item { text, path: None, again: None }
 }

@@ -160,7 +160,7 @@ pub(super) fn totals(info: Option<&RunInfo>, verdict: &Judgement) -> String {
         (with(Verdict::Invalid), "failed"),
         (with(Verdict::Unknown), "unknown"),
         (checker::properties::skipped_checks::reports(verdict).len(), "left out"),
-        (info.map_or(0, |info| info.blind_checks.len()), "need traces"),
+        (info.map_or(0, |info| info.blind_checks.len()), "lack Raft traces"),
     ];
     text.extend(
         others

@@ -50,6 +50,7 @@ pub fn terminal(
         }
     }
     text += &story(&Story::of(judgement, &nodes_of(info.as_ref(), directory)), screen);
+    text.extend(logs_command(directory, judgement).map(|it| format!("\nnext         {it}\n")));
     text += &closing(info.as_ref(), directory, judgement, screen);
     text
 }
@@ -185,9 +186,7 @@ fn closing(
 ) -> String {
     let verdict = format!("{}  {}", word(judgement.verdict), reason(judgement));
     let mut text = format!("\n{}\n", painted_rows(&verdict, screen));
-    for (label, remark) in
-        remarks(judgement).chain(logs_command(directory, judgement).map(|it| ("next", it)))
-    {
+    for (label, remark) in remarks(judgement) {
         let _ = writeln!(text, "{label:13}{remark}");
     }
     if let Some(info) = info {

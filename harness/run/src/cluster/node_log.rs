@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use anyhow::Context;
-use faultline_base::logs::LogWriter;
+use faultline_base::run_directory::logs::LogWriter;
 use faultline_base::sanitize;
 use faultline_systems::{NodeStart, System};
 

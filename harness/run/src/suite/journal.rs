@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use checker::history::{Cause, EventType, Process};
 use checker::properties::commands::{End, Execution};
-use faultline_base::logs::LogWriter;
 use faultline_base::recorder::{Line, Recorder};
+use faultline_base::run_directory::logs::LogWriter;
 use faultline_base::sanitize::secrets;
 use faultline_systems::system_file::suite::Command;
 use serde_json::json;

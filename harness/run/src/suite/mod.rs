@@ -17,9 +17,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use checker::properties::commands::{DOUBT, End, Execution, Outline};
-use faultline_base::logs::LogWriter;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
+use faultline_base::run_directory::logs::LogWriter;
 use faultline_spec::workload::{Fault, FaultRule, Workload, duration_words};
 use faultline_systems::system_file::suite::{Command, InstalledSuite, Prefix};
 use serde_json::json;

@@ -56,7 +56,7 @@ impl Archive {
                 < SAME_KEPT_MAX;
         record.recording.take_if(|_| !keeps);
         self.append(&Line::Trial(Box::new(record.clone())))?;
-        run.note_logs(self.folder())?;
+        run.note_logs(self.folder());
         if !keeps {
             run.discard().context("cannot remove a run directory")?;
         }

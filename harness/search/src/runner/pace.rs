@@ -1,4 +1,5 @@
-//! Adapts the number of parallel processes to the host, and repeats runs that lacked evidence on it.
+//! Adapts the number of parallel processes to the host, and repeats runs that lacked evidence on
+//! it.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -14,7 +14,8 @@ use checker::judge::{RunVerdict, Unknown};
 use checker::properties::host;
 use checker::verdict::ExitCode;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
-use faultline_base::logs::kinds;
+use faultline_base::console::err;
+use faultline_base::run_directory::logs::kinds;
 use faultline_base::sanitize;
 use faultline_os::ledger::cleanup;
 use faultline_os::processes::{OURSELVES, fingerprint, guarded};
@@ -164,13 +165,13 @@ impl Run {
     }
 
     /// If it passed, notes its kinds of log lines in the `folder` of its campaign or search.
-    pub(crate) fn note_logs(&self, folder: &Path) -> anyhow::Result<()> {
-        let passed = self
-            .directory()
-            .filter(|_| self.exit_code == ExitCode::Valid && !self.plan.variant.simulated);
-        passed
-            .map_or(Ok(()), |run| kinds::add_passing_run(folder, &run))
-            .context("cannot note the logs of a passing run")
+    pub(crate) fn note_logs(&self, folder: &Path) {
+        let has_passed = self.exit_code == ExitCode::Valid && !self.plan.variant.simulated;
+        let noted =
+            self.directory().filter(|_| has_passed).map(|run| kinds::add_passing_run(folder, &run));
+        if let Some(Err(error)) = noted {
+            err!("faultline: warning: cannot compare logs with those of a passing run: {error}");
+        }
     }
 
     /// Removes everything that the run left on disk.

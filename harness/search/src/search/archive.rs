@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use faultline_base::logs::kinds;
+use faultline_base::run_directory::logs::kinds;
 use faultline_os::processes::sha256;
 
 use super::record::{FORMAT, Header, Line, Record};
@@ -92,7 +92,7 @@ impl Archive {
             record.directory = within.map(|(trial, run)| Path::new(TRIALS).join(trial).join(run));
         }
         if record.violations.is_empty() && record.suspicions.is_empty() {
-            run.note_logs(self.folder())?;
+            run.note_logs(self.folder());
         }
         let is_kept = record.directory.is_some();
         self.append(&Line::Run(Box::new(record)))?;

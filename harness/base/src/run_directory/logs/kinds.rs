@@ -12,7 +12,7 @@ use crate::output_file;
 
 /// The file in which a campaign or a search keeps the kinds of its passing runs.
 const PASSING: &str = "log-kinds.txt";
-/// No more runs are added from this many kinds on. Only lines with random words get that far.
+/// The comparison is given up at this many kinds. Only lines with random words get that far.
 const PASSING_MAX: usize = 100_000;
 /// An id of this many hexadecimal digits may happen to have only letters.
 const HEX_DIGITS_MIN: usize = 4;
@@ -31,7 +31,16 @@ pub fn kind(line: &str) -> u64 {
     let line = without_colours(line);
     let line = RUN.replace_all(&line, "/");
     let words = line.as_bytes().split(|it| it.is_ascii() && !it.is_ascii_alphanumeric());
-    let bytes = words.filter(|word| !is_number(word)).flatten();
+    hash(words.filter(|word| !is_number(word)).flatten())
+}
+
+/// Hashes whom a line is about: its file, and those of the `names` that it has.
+pub fn subject(file: &str, line: &str, names: &[&str]) -> u64 {
+    let words = line.split(|it: char| !it.is_alphanumeric() && !matches!(it, '.' | '-'));
+    hash(words.filter(|word| names.contains(word)).chain([file]).flat_map(str::as_bytes))
+}
+
+fn hash<'a>(bytes: impl Iterator<Item = &'a u8>) -> u64 {
     bytes.fold(FNV.0, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(FNV.1))
 }
 
@@ -44,7 +53,7 @@ pub fn without_colours(line: &str) -> Cow<'_, str> {
 
 /// Returns the kinds that passing runs had, if this run belongs to a campaign or search with any.
 pub fn of_passing_runs(run: &Path) -> Option<BTreeSet<u64>> {
-    stored(run.canonicalize().ok()?.ancestors().nth(3)?)
+    stored(run.canonicalize().ok()?.ancestors().nth(3)?).filter(|kinds| kinds.len() < PASSING_MAX)
 }
 
 /// Adds the kinds of a run that passed to those of the campaign or search in `folder`.

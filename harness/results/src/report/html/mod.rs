@@ -46,7 +46,7 @@ pub(super) use self::runs::page as runs_page;
 pub(super) use self::search::search;
 pub(super) use self::unfinished::page as unfinished_page;
 use super::word;
-use crate::logs::{MergedLog, with_incidents};
+use crate::logs::{LINES_IN_REPORTS, MergedLog, with_incidents};
 use crate::story::Story;
 
 const STYLE: &str = include_str!("style.css");
@@ -86,8 +86,16 @@ pub(super) fn page(
 ) -> anyhow::Result<String> {
     let recording = Recording::read(path, options)?;
     let judgement = &*with_incidents(judgement, &recording.history);
-    let log = info
-        .map(|info| MergedLog::of(path, info, judgement, &recording.history, &recording.traces));
+    let log = info.map(|info| {
+        MergedLog::of(
+            path,
+            info,
+            judgement,
+            &recording.history,
+            &recording.traces,
+            LINES_IN_REPORTS,
+        )
+    });
     let quotes = Quotes { links: links.into(), log: log.unwrap_or_default() };
     let story = Story::of(judgement, info.map_or(&[], |info| &info.nodes));
     let name = path.file_name().unwrap_or(path.as_os_str()).to_string_lossy();

@@ -61,9 +61,17 @@ impl Quotes {
                     counted(excerpt.omitted as u64, "line"),
                     [from, from.saturating_add(length)].map(seconds),
                 );
-                let note =
-                    format!("{lines} omitted; see faultline logs RUN --from {first} --to {last}");
-                rows.push(json!([from / tick, "omitted", first, "", "", note]));
+                let note = format!(
+                    "{lines} omitted since {first} s; see faultline logs RUN --from {first} --to {last}"
+                );
+                rows.push(json!([
+                    from.saturating_add(length - 1) / tick,
+                    "omitted",
+                    "",
+                    "",
+                    "",
+                    note
+                ]));
             }
             let cells = |row: &Row<'_>| {
                 json!([

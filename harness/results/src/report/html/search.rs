@@ -102,14 +102,15 @@ fn list(directory: &Path, items: &[Item<'_>], with_logs: bool) -> String {
     format!("<ul>{}</ul>\n", String::from_iter(items.iter().map(entry)))
 }
 
-fn item(directory: &Path, Item { text, path }: &Item<'_>) -> String {
+fn item(directory: &Path, Item { text, path, again }: &Item<'_>) -> String {
     let link = path.map(|path| {
         let name = path.to_string_lossy();
         let page =
             if directory.join(path).join("report.html").is_file() { "/report.html" } else { "" };
         format!(" <a href=\"{}{page}\">{}</a>", address(&name), escape(&name))
     });
-    prose(text) + &link.unwrap_or_default()
+    let again = again.map(|command| format!("<br>again: <code>{}</code>", escape(command)));
+    prose(text) + &link.unwrap_or_default() + &again.unwrap_or_default()
 }
 
 /// Escapes a text, and shows what is between two backticks as code.

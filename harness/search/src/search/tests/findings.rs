@@ -222,7 +222,6 @@ fn one_withheld_violation_keeps_a_search_from_passing() {
 
 #[test]
 fn limit_of_the_user_that_a_slow_host_excused_is_a_possible_violation() {
-    use crate::search::verdict;
     use checker::verdict::{CheckReport, Verdict};
     let mut late = CheckReport::new("recovery", Verdict::Unknown, "late");
     late.figures.insert(checker::properties::host::EXCUSED.into(), 1.into());

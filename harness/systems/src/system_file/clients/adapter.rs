@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use checker::history::Cause;
-use faultline_base::logs::LogWriter;
+use faultline_base::run_directory::logs::LogWriter;
 use faultline_base::sanitize::shortened;
 use faultline_spec::plan::Operation;
 use faultline_spec::template::{Scope, Template, arguments};

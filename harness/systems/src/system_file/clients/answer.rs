@@ -91,7 +91,8 @@ pub(super) fn forbidden(operation: &Operation, error: impl Into<String>) -> Outc
         Action::Acquire(_) | Action::Release(_) | Action::Transfer { .. } => {
             Outcome::refused(operation, error).because(Cause::State)
         }
-        // No state forbids the others for long, so their refusal does not show that the system works.
+        // No state forbids the others for long, so their refusal does not show that the system
+        // works.
         _ => Outcome::refused(operation, error),
     }
 }

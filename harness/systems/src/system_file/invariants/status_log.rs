@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use faultline_base::logs::LogWriter;
+use faultline_base::run_directory::logs::LogWriter;
+use faultline_base::sanitize::secrets::{looks_secret, without_literals};
 use faultline_base::sanitize::shortened;
 use faultline_spec::template::Scope;
 use serde_json::Value;
@@ -42,8 +43,9 @@ impl StatusLog {
     }
 
     fn write(&mut self, lines: impl IntoIterator<Item = String>) {
-        let text =
-            String::from_iter(lines.into_iter().map(|it| shortened(&it, LINE_CHARS_MAX) + "\n"));
+        let text = String::from_iter(
+            lines.into_iter().map(|it| shortened(&without_literals(&it), LINE_CHARS_MAX) + "\n"),
+        );
         self.file.iter_mut().filter(|_| !text.is_empty()).for_each(|it| it.write(text.as_bytes()));
     }
 }
@@ -79,6 +81,11 @@ fn changes(before: &Fields, now: &Fields) -> Vec<String> {
     let changed = now.iter().filter(|(path, value)| before.get(*path) != Some(value));
     let changed = changed.map(|(path, value)| match (before.get(path), value) {
         (_, None) => path.clone(),
+        (old, Some(new))
+            if old.into_iter().flatten().chain([new]).any(|it| is_secret(path, it)) =>
+        {
+            format!("{path} has a new value")
+        }
         // The word keeps it from being folded with the increases.
         (Some(Some(old)), Some(new)) if new.is_number() && new.as_f64() < old.as_f64() => {
             format!("{path}: {old} -> {new} (decreased)")
@@ -88,6 +95,11 @@ fn changes(before: &Fields, now: &Fields) -> Vec<String> {
     });
     let gone = before.iter().filter(|(path, value)| value.is_some() && !now.contains_key(*path));
     changed.chain(gone.map(|(path, _)| format!("{path} is gone"))).collect()
+}
+
+/// A status may include the configuration of its node.
+fn is_secret(path: &str, value: &Value) -> bool {
+    value.as_str().is_some_and(|text| looks_secret(path, text))
 }
 
 #[cfg(test)]
@@ -101,6 +113,8 @@ mod tests {
 
     #[test]
     fn only_what_changed_is_logged() {
+        let secrets = [r#"{"db":{"password":"old-made-up"}}"#, r#"{"db":{"password":null}}"#];
+        assert_eq!(between(secrets), ["body.db.password has a new value"]);
         let json = [r#"{"id":1,"log":[9],"term":2,"vote":3}"#, r#"{"id":1,"log":[7],"term":3}"#];
         assert_eq!(
             between(json),

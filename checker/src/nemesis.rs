@@ -8,6 +8,9 @@ mod lines;
 
 pub use self::lines::{FaultLine, NodeLine, Note};
 
+/// What is recorded as unsupported when a node exits with an `EINTR` that the harness may cause.
+pub const INTERRUPTED_CALLS: &str = "signals during intercepted calls (EINTR)";
+
 /// The packets that links cannot carry, as lines `unsupported` name them.
 pub mod dropped {
     /// A TCP proxy relays no datagrams.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
+use checker::nemesis::INTERRUPTED_CALLS;
 use faultline_base::random::stream;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_os::disk::damage::{self, Damaged};
@@ -93,7 +94,7 @@ impl Cluster {
         };
         let is_held = self.intercepted.contains_key(name) || self.clocks.contains_key(name);
         if is_held && last_lines.iter().any(names_it) {
-            self.nodes[name].unsupported.report("signals during intercepted calls (EINTR)");
+            self.nodes[name].unsupported.report(INTERRUPTED_CALLS);
         }
     }
 

@@ -7,7 +7,7 @@ use super::super::evidence::{self, SHARED_DISK_LOST, last_error};
 use super::super::{availability, convergence, nodes_alive, progress, recovery, state_digests};
 use super::completed_between;
 use crate::history::{Event, History, View};
-use crate::nemesis::{FaultLine, Note};
+use crate::nemesis::{FaultLine, INTERRUPTED_CALLS, Note, dropped};
 use crate::properties::answers::is_served;
 use crate::properties::host::EXCUSED;
 use crate::text::{escaped, name};
@@ -88,9 +88,11 @@ fn has_served_since(history: &History, refusal: &Event, until: u64) -> bool {
 }
 
 /// Whether a refusal is a fault that never heals. A node gets no error for a dropped packet, so it
-/// cannot do without it as it can without a call.
+/// cannot do without it as it can without a call. A signal may interrupt any later call too.
 fn is_lasting(refusal: &Event) -> bool {
-    FaultLine::of(refusal).what().is_some_and(|what| crate::nemesis::dropped::ALL.contains(&what))
+    FaultLine::of(refusal)
+        .what()
+        .is_some_and(|what| dropped::ALL.contains(&what) || what == INTERRUPTED_CALLS)
 }
 
 fn unsupported(history: &History, counts: impl Fn(&Event) -> bool) -> Option<String> {

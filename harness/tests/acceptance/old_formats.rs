@@ -86,6 +86,22 @@ fn assert_kept(then: &Value, now: &Value, path: &str) {
                 assert_kept(check, kept, &format!("{path}.{name}"));
             }
         }
+        (Value::Array(then), Value::Array(now))
+            if path.ends_with(r#""linearizable".violations"#) =>
+        {
+            assert_eq!(then.len(), now.len(), "{path}");
+            for then in then {
+                let now = now.iter().find(|now| now["key"] == then["key"]).expect(path);
+                // Earlier releases proved the last stale read of a key.
+                let is_stale = |it: &Value| it["summary"].as_str().unwrap().contains("stale read");
+                if !(is_stale(then)
+                    && is_stale(now)
+                    && now["time"].as_u64() < then["time"].as_u64())
+                {
+                    assert_kept(then, now, &format!("{path}.{}", then["key"]));
+                }
+            }
+        }
         (Value::Array(then), Value::Array(now)) => {
             assert_eq!(then.len(), now.len(), "{path}");
             let pairs = then.iter().zip(now).enumerate();

@@ -205,7 +205,7 @@ fn clock_of_a_node_shows_what_the_fault_says() {
     let run = |fault: &str, arguments: &[&str]| {
         let faults = format!("[{{ at: 1s, for: 500ms, all_of: [{fault}] }}]");
         place.file("w.yaml", &workload("", "3s", &faults));
-        let run = place.output(&[&["run", "w.yaml", "--seed", "1"], arguments].concat());
+        let run = place.output_or_unknown(&[&["run", "w.yaml", "--seed", "1"], arguments].concat());
         (run.status.code(), text(&run))
     };
     let (code, said) = run("clock: { node: n1, which: monotonic, jump: 1h }", &[]);

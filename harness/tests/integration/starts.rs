@@ -116,8 +116,8 @@ fn run_with_bug(bug: &str, ready: &str, faults: &str) -> Option<(i32, String)> {
     place.file("system.yaml", &system);
     let workload = WORKLOAD.replace("counter", "echo");
     place.file("toy.yaml", &format!("{workload}duration: 3s\nfaults: {faults}\n"));
-    let output = place.output(&["run", "toy.yaml", "--seed", "1"]);
-    let again = place.output(&["check", "runs/latest"]);
+    let output = place.output_or_unknown(&["run", "toy.yaml", "--seed", "1"]);
+    let again = place.output_or_unknown(&["check", "runs/latest"]);
     assert_eq!(again.status.code(), output.status.code(), "{}", text(&output));
     let report = unwrapped(&text(&output));
     Some((output.status.code()?, report))

@@ -214,7 +214,7 @@ fn replaced_node_is_removed_and_joins_with_an_empty_disk() {
         let rules =
             format!("members: {{ add: {}, remove: {} }}\n", request("true"), request(remove));
         place.file("system.yaml", &(system.replace("node:\n  program:", members) + &rules));
-        unwrapped(&text(&place.output(&run)))
+        unwrapped(&text(&place.output_or_unknown(&run)))
     };
     // The counters are in memory, so verdicts tell nothing here.
     let replaced = members("true");

@@ -71,6 +71,11 @@ impl Place {
         self.output_expecting(arguments, |_| false)
     }
 
+    /// The same for a run whose verdict may well be unknown.
+    pub(crate) fn output_or_unknown(&self, arguments: &[&str]) -> Output {
+        self.output_expecting(arguments, |output| !text(output).contains("the host was too slow"))
+    }
+
     /// The same. A run that ends as expected is not repeated, however slow the host was.
     pub(crate) fn output_expecting(
         &self,

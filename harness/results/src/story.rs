@@ -2,7 +2,7 @@
 
 use checker::judge::RunVerdict;
 use checker::properties::incidents::Incident;
-use checker::properties::{convergence, state_digests};
+use checker::properties::{availability, convergence, progress, state_digests};
 use checker::verdict::{FaultReport, Verdict, Violation};
 use checker::violation_groups::{STALE_READ, ViolationGroup};
 use faultline_base::console::counted;
@@ -41,7 +41,12 @@ impl<'a> Story<'a> {
     pub(crate) fn of(verdict: &'a RunVerdict, nodes: &[String]) -> Self {
         let mut entries = Vec::new();
         for check in verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
-            entries.extend(ViolationGroup::all(check, nodes).into_iter().map(|group| Entry {
+            let mut groups = ViolationGroup::all(check, nodes);
+            // The operation that ends an outage says nothing about its cause.
+            if [progress::NAME, availability::NAME].contains(&&*check.name) {
+                groups.iter_mut().for_each(|group| group.nodes.clear());
+            }
+            entries.extend(groups.into_iter().map(|group| Entry {
                 check: &check.name,
                 proof: &check.violations[group.proof],
                 incident:

@@ -17,8 +17,8 @@ use super::{Line, Origin, Source};
 use crate::story::seconds;
 
 const COMMANDS: &str = "commands.log";
-const ESTIMATED: &str = "times with ~ were not recorded: they come from the timestamps in a log, or \
-    else from the start or the exit of its process";
+const ESTIMATED: &str = "times with ~ were not recorded: they come from the timestamps in a log, \
+    which can be a second or two late, or else from the start or the exit of its process";
 
 /// Reads logs until they have `lines_max` lines, first those that were written nearest to a moment.
 pub(super) fn lines(

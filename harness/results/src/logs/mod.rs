@@ -129,7 +129,12 @@ impl MergedLog {
         lines_max: usize,
     ) -> Self {
         let (story, mut caveats) = (Story::of(verdict, &info.nodes), Vec::new());
-        let around_violation = story.entries.first().map(Selection::leading_to);
+        let shutdown = events::shutdown(history).unwrap_or(u64::MAX);
+        let around_violation = story.entries.first().map(|first| {
+            let around = Selection::leading_to(first);
+            // What nodes log while they are stopped explains no earlier violation.
+            Selection { to: around.to.min(shutdown.max(first.proof.time.unwrap_or(0))), ..around }
+        });
         let moment = around_violation.as_ref().map_or(0, |it| it.moment);
         let mut lines = files::lines(run, info, history, (moment, lines_max), &mut caveats);
         lines.extend(events::of_traces(traces, "trace"));
@@ -149,7 +154,7 @@ impl MergedLog {
             worst_incident: worst.map_or(0, |incident| incident.began),
             caveats,
         };
-        log.mark(run, events::shutdown(history).unwrap_or(u64::MAX));
+        log.mark(run, shutdown);
         log
     }
 

@@ -1,8 +1,8 @@
 //! A slow host stretches a deadline by the time that it took from the run. It excuses nothing
 //! else: a stale read is a violation on any host.
 //!
-//! For example, a limit of 3 s becomes one of 12 s while other programs slow the nodes down four
-//! times. A system that misses only the plain deadline is unknown, and one that misses the
+//! For example, a limit of 4 s becomes one of 6 s while other programs take a third of the
+//! time. A system that misses only the plain deadline is unknown, and one that misses the
 //! stretched deadline fails. `noise.rs` computes the lost time, for the checks and the harness.
 //!
 //! Nodes that respond quickly were not held up, so their waits for a CPU excuse no outage

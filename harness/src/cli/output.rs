@@ -33,7 +33,7 @@ pub(super) struct ReportOutput {
     /// Print only the incidents, the first violation and the verdict [default on a terminal]
     #[arg(long, conflicts_with_all = ["quiet", "json"], overrides_with = "full")]
     short: bool,
-    /// Print every fault, check and proof [default in a pipe]
+    /// Print all faults and checks too [default in a pipe]
     #[arg(long, conflicts_with_all = ["quiet", "json"])]
     full: bool,
 }

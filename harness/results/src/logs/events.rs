@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use checker::history::History;
+use checker::history::{self, History};
 use checker::judge::RunVerdict;
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::trace::{Event, Trace};
@@ -44,36 +44,36 @@ pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
         );
     }
     add(shutdown(history), "phase", None, "the test is over, and the nodes are stopped".into());
-    for event in history.nemesis() {
-        let (node, field) = (event.node.as_deref().unwrap_or_default(), |name| {
-            event.value[name].as_str().unwrap_or_default()
-        });
-        let (name, text) = match event.f.as_str() {
-            "phase" => ("phase", field("phase").into()),
-            "operator" => ("operator", field("action").into()),
-            "leader" => {
-                let term = event.value["term"].as_u64().map(|term| format!(" of term {term}"));
-                ("leader", format!("{node} is the leader{}", term.unwrap_or_default()))
-            }
-            _ if Note::NodeDied.is(event) || Note::NodeExited.is(event) => (
-                "exit",
-                format!("{node} exited ({})", NodeLine::of(event).status().unwrap_or_default()),
-            ),
-            _ if Note::NodeRestarted.is(event) => {
-                let nodes = Vec::from_iter(FaultLine::of(event).nodes().filter_map(|it| it.node()));
-                ("restart", format!("{} restarted", nodes.join(", ")))
-            }
-            _ if Note::Unsupported.is(event) => {
-                ("refused", format!("{node} used {}", field("what")))
-            }
-            _ if Note::NotReady.is(event) || Note::Problem.is(event) => {
-                ("problem", format!("{node} {}", field("what")).trim().into())
-            }
-            _ => continue,
-        };
-        add(Some(event.time), name, event.node.as_deref(), text);
-    }
+    lines.extend(history.nemesis().iter().filter_map(of_observation));
     lines
+}
+
+/// Describes a line of the history, if it helps to read the logs.
+fn of_observation(event: &history::Event) -> Option<Line> {
+    let node = event.node.as_deref().unwrap_or_default();
+    let field = |name| event.value[name].as_str().unwrap_or_default();
+    let (name, text): (_, String) = match event.f.as_str() {
+        "phase" => ("phase", field("phase").into()),
+        "operator" => ("operator", field("action").into()),
+        "leader" => {
+            let term = event.value["term"].as_u64().map(|term| format!(" of term {term}"));
+            ("leader", format!("{node} is the leader{}", term.unwrap_or_default()))
+        }
+        _ if Note::NodeDied.is(event) || Note::NodeExited.is(event) => (
+            "exit",
+            format!("{node} exited ({})", NodeLine::of(event).status().unwrap_or_default()),
+        ),
+        _ if Note::NodeRestarted.is(event) => {
+            let nodes = Vec::from_iter(FaultLine::of(event).nodes().filter_map(|it| it.node()));
+            ("restart", format!("{} restarted", nodes.join(", ")))
+        }
+        _ if Note::Unsupported.is(event) => ("refused", format!("{node} used {}", field("what"))),
+        _ if Note::NotReady.is(event) || Note::Problem.is(event) => {
+            ("problem", format!("{node} {}", field("what")).trim().into())
+        }
+        _ => return None,
+    };
+    Some(line(Origin::Event, event.time, name, event.node.as_deref(), &text))
 }
 
 /// Returns when the harness began to stop all nodes.

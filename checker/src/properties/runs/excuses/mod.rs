@@ -147,7 +147,7 @@ mod tests {
     use crate::history::{Event, Stage};
 
     /// A line of the evidence of a fault about n1.
-    fn struck(fault: &str, f: &str, stage: Stage, line: &str) -> Event {
+    fn fault_line(fault: &str, f: &str, stage: Stage, line: &str) -> Event {
         let nodes = format!(r#"{{"nodes":[{{"node":"n1",{line}}}]}}"#);
         Event { fault: Some(fault.into()), stage: Some(stage), ..nemesis(f, &nodes) }
     }
@@ -173,11 +173,12 @@ mod tests {
 
     #[test]
     fn disturbed_process_may_exit_and_its_successor_may_not() {
-        let started = struck("f1", "kill", Stage::End, r#""pid":7,"new_pid":8,"incarnation":2"#);
-        let begins = struck("f2", "start-disk", Stage::Done, r#""pid":8"#);
+        let started =
+            fault_line("f1", "kill", Stage::End, r#""pid":7,"new_pid":8,"incarnation":2"#);
+        let begins = fault_line("f2", "start-disk", Stage::Done, r#""pid":8"#);
         let ends = |disturbed| {
             let line = format!(r#""pid":8,"operations":{{"disturbed":{disturbed}}}"#);
-            struck("f2", "stop-disk", Stage::End, &line)
+            fault_line("f2", "stop-disk", Stage::End, &line)
         };
         let events = |disturbed| vec![started.clone(), begins.clone(), ends(disturbed)];
         assert_eq!(explained(&events(1)), [false, true, false, false]);
@@ -192,7 +193,8 @@ mod tests {
 
     #[test]
     fn process_may_end_before_the_evidence_of_its_disk_fault_is_written() {
-        let line = |stage, time| Event { time, ..struck("f1", "start-disk", stage, r#""pid":7"#) };
+        let line =
+            |stage, time| Event { time, ..fault_line("f1", "start-disk", stage, r#""pid":7"#) };
         let plan = |time| Event { value: Value::Null, ..line(Stage::Plan, time) };
         assert!(explained(&[plan(8), line(Stage::Done, 11)])[0]);
         assert!(!explained(&[plan(10), line(Stage::Done, 11)])[0]);
@@ -206,7 +208,7 @@ mod tests {
             let (fault, stage) = (Some("f1".into()), Some(Stage::Plan));
             Event { fault, stage, ..nemesis("start-disk", &value) }
         };
-        let begins = struck("f1", "start-disk", Stage::Done, r#""pid":7"#);
+        let begins = fault_line("f1", "start-disk", Stage::Done, r#""pid":7"#);
         let verdicts = |status: &str, line: &str| {
             let disturbances = [r#""error":"EIO""#, r#""delay":"100ms""#, r#""stall":true"#];
             let evidence =
@@ -226,14 +228,15 @@ mod tests {
     #[test]
     fn damaged_data_explain_every_end_until_the_node_is_a_new_member() {
         let damage = r#""pid":7,"damaged":[{"file":"wal","bytes":3}],"new_pid":8,"incarnation":2"#;
-        let damage = struck("f1", "restart", Stage::End, damage);
-        let kill = struck("f2", "restart", Stage::End, r#""pid":8,"new_pid":9,"incarnation":3"#);
-        let replaced = struck("f3", "remove-member", Stage::Done, r#""pid":9,"aside":"x""#);
+        let damage = fault_line("f1", "restart", Stage::End, damage);
+        let kill =
+            fault_line("f2", "restart", Stage::End, r#""pid":8,"new_pid":9,"incarnation":3"#);
+        let replaced = fault_line("f3", "remove-member", Stage::Done, r#""pid":9,"aside":"x""#);
         let mut events = vec![damage, kill];
         assert_eq!(explained(&events), [false, true, true, true]);
         events.push(replaced);
         assert_eq!(explained(&events), [false, true, true, false]);
-        let untouched = struck("f1", "damage-files", Stage::Done, r#""pid":7,"damaged":[]"#);
+        let untouched = fault_line("f1", "damage-files", Stage::Done, r#""pid":7,"damaged":[]"#);
         assert_eq!(explained(&[untouched]), [false; 4]);
     }
 }

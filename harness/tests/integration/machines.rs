@@ -113,12 +113,14 @@ fn server_gets_the_signal_that_its_wrapper_ignores() {
 fn crash_is_a_violation_also_during_a_stop_or_a_restart() {
     let on_stop = |action| format!("trap \"{action}\" TERM; echo up; while :; do sleep 0.05; done");
     let (crashes, terminate) = (on_stop("kill -SEGV \\$\\$"), "terminate: { node: n1 }");
+    // It outlives its wrapper, which could otherwise reap it and discard its status.
+    let wrapped = on_stop("while kill -0 $PPID; do sleep 0.01; done; kill -SEGV \\$\\$");
     let at_start = "[ $1 = 2 ] && kill -ABRT $$; echo up; exec sleep 99";
     let daemon = "setsid --fork sh -c 'until [ -e seen ]; do sleep 0.05; done; kill -BUS $$'\n\
                   echo up; exec sleep 99";
     let cases = [
-        (crashes.clone(), Some(terminate), Some("signal 11")),
-        (format!("sh -c '{crashes}'; :"), Some(terminate), Some("signal 11")),
+        (crashes, Some(terminate), Some("signal 11")),
+        (format!("sh -c '{wrapped}'; :"), Some(terminate), Some("signal 11")),
         (on_stop("exit 134"), None, Some("exit status: 134")),
         (at_start.into(), Some("restart: { node: n1 }"), Some("signal 6")),
         (daemon.into(), None, Some("signal 7")),

@@ -12,9 +12,9 @@ const TEXT_MAX: usize = 500;
 const DETAILS_MAX: usize = 1_800;
 const ASSERT: &str = "antithesis_assert";
 
-/// A JSON string, or a number that only Python writes.
+/// A JSON string, or a number that only Python or C++ writes.
 static NOT_FINITE: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r#""(?:[^"\\]|\\.)*"|(NaN|-?Infinity|-?[0-9]{300,})"#).expect("it is valid")
+    Regex::new(r#""(?:[^"\\]|\\.)*"|(-?(?i:nan|infinity|inf)|-?[0-9]{300,})"#).expect("it is valid")
 });
 /// Half of a character, as Python writes for bytes that it could not decode.
 static SURROGATE: LazyLock<Regex> =
@@ -45,8 +45,10 @@ impl Parser {
     pub(super) fn push(&mut self, bytes: &[u8]) -> Vec<Record> {
         self.pending.extend(bytes);
         let (mut records, mut rest) = (Vec::new(), self.pending.trim_ascii_start());
-        // Parsing a long record again for each of its indented lines would take quadratic time.
-        let is_inner = rest.len() > 64 * 1024 && bytes.len() < 1024 && bytes.starts_with(b"  ");
+        // Parsing a long record again for each of its pieces would take quadratic time.
+        let is_indented_line = bytes.len() < 1024 && bytes.starts_with(b"  ");
+        let is_within_line = !bytes.contains(&b'\n') && !bytes.ends_with(b"}}");
+        let is_inner = rest.len() > 64 * 1024 && (is_indented_line || is_within_line);
         if !is_inner && (bytes.contains(&b'\n') || bytes.contains(&b'}')) {
             while let Some((record, length)) = first(rest) {
                 records.push(record);
@@ -109,6 +111,8 @@ fn record(value: &Value) -> Record {
     let read = match value.get(ASSERT) {
         Some(fields) => assertion(fields),
         None if value["antithesis_setup"]["status"] == "complete" => Some(Record::Setup),
+        // As the SDK for TypeScript writes it.
+        None if value["antithesis_setup"] == "complete" => Some(Record::Setup),
         None => value.is_object().then_some(Record::Other),
     };
     read.unwrap_or_else(|| Record::Unreadable(message(&value.to_string())))
@@ -203,11 +207,12 @@ mod tests {
         for (text, records) in [
             (format!("{bad}{bad}\r\n\n"), "Violated Violated"),
             (bad.replace(',', ",\n  "), "Violated"),
-            (bad.replace('7', "[NaN,-Infinity]") + "\n", "Violated"),
+            (bad.replace('7', "[NaN,-Infinity,-nan,inf]") + "\n", "Violated"),
             (format!("{}\n{bad}\n", &bad[..40]), "? Violated"),
             (format!("{{\"event\":\n{bad}\n"), "Other Violated"),
             (bad.replace('7', &format!(r#"["\udc80",{}]"#, "9".repeat(400))), "Violated"),
             (bad[..9].into(), "?"),
+            (r#"{"antithesis_setup":"complete"}"#.into(), "Setup"),
             (r#"{"antithesis_setup":{"status":"complete"}}{"event":{"a"#.into(), "Setup Other"),
         ] {
             assert_eq!([read(&text, 1), read(&text, 999)], [records; 2], "{text}");

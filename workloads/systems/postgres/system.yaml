@@ -24,7 +24,7 @@ node:
   files:
     pg_hba.conf: host all all 0.0.0.0/0 trust   # any client, without a password
   initialize:
-    - ["{{ with.programs }}/initdb", -D, "{{ node.data }}/db", -U, postgres, -A, trust, --no-locale]
+    - ["{{ with.programs }}/initdb", -D, "{{ node.data }}/db", -U, postgres, -A, trust, -E, UTF8, --no-locale]
   user: postgres   # PostgreSQL refuses to run as root
   stop: { signal: INT, grace: 10s }
 

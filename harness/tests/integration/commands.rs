@@ -32,9 +32,12 @@ fn workload(faults: &str) -> String {
 #[test]
 fn template_follows_its_schedule_whatever_it_prints_or_leaves_running() {
     let place = template(&[
-        ("first_a", "mkdir running; head -c 9000000 /dev/zero; sleep 999 &"),
+        ("first_a", "mkdir running; echo a >table; head -c 9000000 /dev/zero; sleep 999 &"),
         ("first_b", "exec ${0%b}a"),
-        ("parallel_driver_a", "touch running/$$; sleep 0.05; rm running/$$; echo worked"),
+        (
+            "parallel_driver_a",
+            "touch running/$$; sleep 0.05; rm running/$$; sed s/^a$/worked/ table",
+        ),
         ("serial_driver_a", "rmdir running; sleep 0.05; mkdir running"),
         ("anytime_a", "test ! -e over"),
         ("finally_a", "mkdir over; rmdir running; echo '<all done> worked'"),
@@ -102,7 +105,7 @@ fn suite_that_hides_refused_connections_is_unknown_and_a_missing_program_is_name
     place.run(&with("[no-such-program]"), 4, &["cannot find the executable `no-such-program`"]);
     if installed("bash") {
         let hides = with("[bash, -c, 'echo >/dev/tcp/$FAULTLINE_NODES/1; true']");
-        place.run(&(hides + "expect: { recovers_within: 3s }"), 3, &["every TCP connection"]);
+        place.run(&(hides + "expect: { recovers_within: 3s }"), 3, &["also succeeds"]);
     }
 }
 
@@ -166,8 +169,7 @@ fn files_that_drivers_write_after_the_heal_must_matter_to_a_command() {
     run("date >>log", "rm log", 3, &["also succeeds"]);
     let asserts = "! grep -q header table || always kept true >>$ANTITHESIS_SDK_LOCAL_OUTPUT";
     run("! grep -q header table || echo a >>table", asserts, 0, &[]);
-    run("echo a >>table; echo 'psql: ERROR:  no'", checks, 3, &["always printed an error"]);
-    run(checks, checks, 3, &["changed after the heal"]);
+    run(checks, checks, 0, &[]);
 }
 
 #[test]
@@ -176,7 +178,7 @@ fn writes_of_others_are_not_the_work_of_a_driver() {
         let last = ("eventually_a", "grep -q header table");
         template(&[("first_a", first), driver, last]).run(&workload(""), 3, &[expected]);
     };
-    run("echo header >table", ("singleton_driver_a", "sleep 3"), "changed after the heal");
+    run("echo header >table", ("singleton_driver_a", "sleep 3"), "does not fail");
     let beats = "echo header >table; while sleep 0.01; do echo beat >>table; done &";
     run(beats, ("parallel_driver_a", "sleep 0.1; date >>log"), "also succeeds");
 }
@@ -195,37 +197,8 @@ fn what_a_singleton_did_before_the_last_fault_is_no_work() {
             "{ on: { log: { pattern: began } }, for: 100ms, all_of: [pause: { node: n1 }] }";
         place.run(&workload(fault).replace("commands", &keys).replace("2s", "3s"), code, expected);
     };
-    run("true", "sleep 1; echo worked", ", ok_output: worked", 0, &[]);
+    run("true", "sleep 1; test ! -s began; echo worked", ", ok_output: worked", 0, &[]);
     run("echo worked", "echo no", ", ok_output: worked", 3, &["showed no work"]);
-    run("echo a >table", "true", "", 3, &["changed after the heal"]);
-}
-
-#[test]
-fn driver_that_writes_only_its_log_after_a_fault_is_unknown() {
-    let driver = "date >>log; if [ $(wc -l <starts) = 1 ]; then echo a >>table; fi";
-    let place = template(&[("parallel_driver_a", driver)]);
-    let node = "program: sh, arguments: [-c, 'echo >>starts; exec sleep 999'], \
-                working_directory: '{{ node.data }}'";
-    let system = SYSTEM.replace("program: sleep, arguments: ['999']", node);
-    place.file("system.yaml", &system.replace("['true']", "[test, -s, '{{ node.data }}/starts']"));
-    let fault = "{ on: { served: { writes: 6 } }, for: 100ms, all_of: [kill: { node: n1 }] }";
-    let workload = workload(fault).replace("2s", "4s") + "expect: { recovers_within: 2s }";
-    place.run(&workload, 3, &["`table` changed before the first fault, but not after"]);
-}
-
-#[test]
-fn driver_that_prints_errors_after_a_fault_and_exits_with_zero_is_unknown() {
-    if !can_lose_power() {
-        return;
-    }
-    let place = template(&[("parallel_driver_a", "echo a >>log; grep -qx a log; cat state")]);
-    let node = "program: sh, arguments: [-c, 'if [ -e state ]; then echo READONLY; else echo OK; fi \
-                >new; mv new state; exec sleep 999'], working_directory: '{{ node.data }}'";
-    let system = SYSTEM.replace("program: sleep, arguments: ['999']", node);
-    place.file("system.yaml", &system.replace("['true']", "[test, -e, '{{ node.data }}/state']"));
-    let fault = "{ on: { served: { writes: 3 } }, for: 100ms, all_of: [kill: { node: n1 }] }";
-    let workload = workload(fault).replace("2s", "4s") + "expect: { recovers_within: 2s }";
-    place.run(&workload, 3, &["never printed what it did before the first fault", "READONLY"]);
 }
 
 /// Runs a driver against a Redis without files. `restart` are more arguments for its second start.
@@ -253,52 +226,39 @@ fn responses_show_the_errors_that_a_driver_discards() {
     }
     let (adds, full) = ("redis-cli incr a >/dev/null", "--maxmemory 1");
     run_on_redis("", adds, 0, &[]);
-    run_on_redis(full, adds, 3, &["were rejected, as with `OOM command"]);
-    run_on_redis("", "redis-cli incr >/dev/null && echo done", 3, &["`ERR wrong number"]);
-    run_on_redis("", "redis-cli -s socket incr >/dev/null", 3, &["cannot read the responses"]);
+    run_on_redis(full, adds, 3, &["`INCR` requests succeeded before", "the code OOM"]);
+    run_on_redis("", "redis-cli -s socket incr a >/dev/null", 0, &["only the exit code shows"]);
 }
 
-/// Runs a driver against a server without files that gives one `response` to all requests. Its
-/// `assertions` have that in `$got`, which is empty without a connection.
-fn run_on_stub(response: &str, (assertions, require): (&str, &str), code: i32, expected: &[&str]) {
-    let driver = format!(
-        r#"got=$(bash -c 'exec 3<>/dev/tcp/127.0.0.1/7000 && echo put >&3 && head -1 <&3' || true)
-           sometimes() {{ always "$@" | sed s/always/sometimes/; }}
-           {{ {assertions}; }} >>$ANTITHESIS_SDK_LOCAL_OUTPUT"#
+/// Runs `curl` against two HTTP servers, and kills n1. `restart` is what it does when it restarts.
+fn run_on_http(restart: &str, keys: &str, code: i32, expected: &[&str]) {
+    let place = Place::new();
+    let start = format!("if mkdir started; then echo a >page; else {restart}; fi");
+    let system = format!(
+        "node: {{ program: sh, arguments: [-c, '{start}; exec python3 -m http.server'], \
+         working_directory: '{{{{ node.data }}}}' }}\nready: {{ tcp: {{ port: 8000 }} }}\n\
+         leader: none\ncommands: {{ drivers: [[curl, -fsS, '{{{{ node.address }}}}:8000/page']], {keys} }}"
     );
-    let place = template(&[("parallel_driver_a", &driver)]);
-    let server = format!(
-        "import socket\nserver = socket.create_server(('', 7000))\nwhile True:\n    \
-         with server.accept()[0] as peer: peer.recv(99) and peer.send(b'{response}\\n')"
-    );
-    place.file("server.py", &server);
-    let system =
-        SYSTEM.replace("sleep, arguments: ['999']", "python3, arguments: ['{{ here }}/server.py']");
-    place.file("system.yaml", &system.replace("exec: ['true']", "tcp: { port: 7000 }"));
-    let limit = if code == 0 { "" } else { "expect: { recovers_within: 2s }" };
-    let workload = workload("").replace("commands", &format!("commands, require: [{require}]"));
-    place.run(&(workload.replace("2s", "1s") + limit), code, expected);
+    place.file("system.yaml", &system);
+    let fault = "{ on: { served: { writes: 6 } }, for: 1s, all_of: [kill: { node: n1 }] }";
+    place.run(&workload(fault).replace("nodes: 1", "nodes: 2").replace("2s", "4s"), code, expected);
 }
 
 #[test]
-fn rejection_from_the_start_is_unknown_whatever_its_words() {
-    if installed("python3") && installed("bash") && can_lose_power() {
-        run_on_stub("ok", ("test $got", ""), 0, &[]);
-        run_on_stub("nope", ("test $got", ""), 3, &["got `nope`, which may be a rejection"]);
+fn drivers_may_fail_until_each_node_is_back_and_each_must_come_back() {
+    if installed("python3") && installed("curl") {
+        let allowed = "drivers_may_fail: during-incidents";
+        run_on_http("true", "", 1, &["× curl: (7)", "Every failure was during an incident"]);
+        run_on_http("sleep 2", allowed, 0, &["allowed errors: "]);
+        run_on_http("rm page", allowed, 3, &["never succeeded on n1", "404"]);
     }
 }
 
 #[test]
-fn only_a_required_sometimes_replaces_readable_responses() {
-    if !installed("python3") || !installed("bash") || !can_lose_power() {
-        return;
-    }
-    let vacuous = "test -z $got || always kept true";
-    run_on_stub("ERROR", (vacuous, "kept"), 3, &["were rejected, as with `ERROR`"]);
-    run_on_stub(r"\x01", (vacuous, "kept"), 3, &["cannot read the responses"]);
-    let goal = "sometimes ran true; test -z $got || sometimes wrote true";
-    run_on_stub(r"\x01", (goal, "ran"), 3, &["a successful write (reached: `wrote`)"]);
-    run_on_stub(r"\x01", (goal, "ran, wrote"), 0, &[]);
+fn control_tests_ok_output() {
+    let place = template(&[("parallel_driver_a", "echo ok cached")]);
+    let workload = workload("{ at: 500ms, for: 100ms, all_of: [kill: { node: n1 }] }");
+    place.run(&workload.replace("commands", "commands, ok_output: ^ok"), 3, &["also succeeds"]);
 }
 
 #[test]
@@ -327,16 +287,11 @@ fn driver_that_retries_before_it_hides_an_error_is_unknown() {
 }
 
 #[test]
-fn control_that_fails_because_of_the_suite_shows_no_work() {
-    let run = |commands: &[_], expected| {
-        let place = template(commands);
-        place.file("system.yaml", &SYSTEM.replace(", on: n1", ""));
-        place.run(&workload(""), 3, &[expected]);
-    };
+fn controls_do_not_fail_on_each_others_locks() {
     let locks = "mkdir lock; sleep 0.2; rmdir lock";
-    run(&[("serial_driver_a", locks), ("serial_driver_b", locks)], "also succeeds");
-    let logs = ("parallel_driver_a", "date >>work/log");
-    run(&[("first_a", "mkdir work"), logs, ("eventually_a", "rm -r work")], "removed `work`");
+    let place = template(&[("serial_driver_a", locks), ("serial_driver_b", locks)]);
+    place.file("system.yaml", &SYSTEM.replace(", on: n1", ""));
+    place.run(&workload(""), 3, &["also succeeds"]);
 }
 
 #[test]
@@ -357,7 +312,10 @@ fn file_that_is_read_only_until_the_power_loss_holds_no_state() {
     if !can_lose_power() {
         return;
     }
-    let place = template(&[("parallel_driver_a", "echo a >>table; sync table .; echo worked")]);
+    let place = template(&[(
+        "parallel_driver_a",
+        "echo a >>table; sync table .; grep -qx a table; echo worked",
+    )]);
     let node = "sh, arguments: [-c, 'test -e $0 && exec sleep 999; while :; do echo a 1<>$0; done', \
                 '{{ here }}/memory'], working_directory: '{{ node.data }}'";
     place.file("system.yaml", &SYSTEM.replace("sleep, arguments: ['999']", node));

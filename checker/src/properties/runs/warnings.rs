@@ -51,7 +51,7 @@ impl Warning {
         self.name == WRITE_OUTAGE
     }
 
-    fn new(name: &str, message: String, advice: &str) -> Self {
+    pub(super) fn new(name: &str, message: String, advice: &str) -> Self {
         Self { name: name.into(), message, advice: advice.into() }
     }
 }
@@ -68,8 +68,10 @@ pub(crate) fn warnings(history: &History, limit: Option<u64>) -> Vec<Warning> {
     let mut warnings = Vec::from_iter(no_failover(history, &periods));
     // A test command may run for minutes, and does not say what it writes.
     let has_commands = history.nemesis().iter().any(|line| line.f == "suite");
-    // Without a success, the verdict names the cause, such as a wrong password.
-    if !has_commands && history.views().any(|it| is_served(&it)) {
+    if has_commands {
+        warnings.extend(super::commands::warnings(history));
+    } else if history.views().any(|it| is_served(&it)) {
+        // Without a success, the verdict names the cause, such as a wrong password.
         warnings.extend(write_outage(history, &periods, &demands, limit));
         warnings.extend(no_data(history, &demands));
         warnings.extend(low_rate(history, &demands));

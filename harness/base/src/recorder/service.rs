@@ -95,6 +95,11 @@ impl Recorder {
         self.lock().nodes.last_fault
     }
 
+    /// Whether a fault has begun and not ended.
+    pub fn has_active_fault(&self) -> bool {
+        self.lock().nodes.active_faults > 0
+    }
+
     /// How many operations clients have begun on some nodes so far.
     pub fn begun_on(&self, nodes: &[String]) -> u64 {
         let state = self.lock();

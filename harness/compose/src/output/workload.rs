@@ -8,7 +8,6 @@ pub(super) fn write(cluster: &Cluster, system: &str) -> String {
     let mut text = Text::default();
     text.comment("Runs the test templates of the system under faults. Expected verdict: pass.");
     text.line(&format!("system: {{ file: {} }}", scalar(system)));
-    text.comment("With gRPC or TLS, add `require: [MESSAGE]`: an assertion of a successful write.");
     text.line("workload: { kind: commands }");
     text.line("clients: { count: 4, timeout: 60s }   # commands at once; the limit for each");
     text.line("duration: 60s");

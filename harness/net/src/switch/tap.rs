@@ -15,7 +15,7 @@ const TCP: u8 = 6;
 const SYN: u8 = 0x02;
 const ACK: u8 = 0x10;
 
-/// The beginnings of a request and of its response, which is empty if none has been seen.
+/// The beginnings of a request and of its response.
 #[derive(Clone, Debug, Default)]
 pub struct Exchange {
     /// The port of the client.
@@ -47,8 +47,8 @@ struct Pending {
 
 impl Tap {
     /// A request and a response are read until they have these lengths.
-    pub const REQUEST_BYTES: usize = 1_024;
-    pub const RESPONSE_BYTES: usize = 32 * 1_024;
+    const REQUEST_BYTES: usize = 1_024;
+    const RESPONSE_BYTES: usize = 32 * 1_024;
 
     /// Adds the network namespace of the calling thread, unless it is that of the machine.
     pub fn listen(&mut self) -> io::Result<()> {
@@ -65,17 +65,16 @@ impl Tap {
         self.pending.clear();
     }
 
-    /// Returns the new requests, and the exchanges whose response has not grown since the last
-    /// call. Does not wait.
+    /// Returns the exchanges whose response has not grown since the last call. Does not wait.
     pub fn sample(&mut self) -> Vec<Exchange> {
-        let (sockets, mut exchanges) = (std::mem::take(&mut self.sockets), Vec::new());
+        let sockets = std::mem::take(&mut self.sockets);
         let mut packet = vec![0; 2 * Self::RESPONSE_BYTES];
         for socket in &sockets {
             for _ in 0..PACKETS_MAX {
                 let Ok((length, _)) = recv(socket, &mut packet[..], RecvFlags::DONTWAIT) else {
                     break;
                 };
-                exchanges.extend(self.read(&packet[..length]));
+                self.read(&packet[..length]);
             }
         }
         self.sockets = sockets;
@@ -83,12 +82,11 @@ impl Tap {
         let done = self.pending.extract_if(.., |_, it| {
             !std::mem::take(&mut it.has_grown) && (is_full || !it.exchange.response.is_empty())
         });
-        exchanges.extend(done.map(|(_, it)| it.exchange));
-        exchanges
+        done.map(|(_, it)| it.exchange).filter(|it| !it.response.is_empty()).collect()
     }
 
-    /// Reads a packet, and returns the request that it begins.
-    fn read(&mut self, packet: &[u8]) -> Option<Exchange> {
+    /// Adds a packet to its exchange. None if it belongs to none.
+    fn read(&mut self, packet: &[u8]) -> Option<()> {
         let tcp = match *packet {
             [first @ 0x45..=0x4f, _, _, _, _, _, _, 0, _, TCP, ..] => {
                 packet.get(4 * usize::from(first & 0x0f)..)?
@@ -109,15 +107,14 @@ impl Tap {
             let new = Pending { exchange, start: sequence, has_grown: true };
             let it = self.pending.entry((from, to, acknowledged)).or_insert(new);
             let (request, offset) = (&mut it.exchange.request, sequence.wrapping_sub(it.start));
-            let is_new = request.is_empty();
             append(request, offset, data, Self::REQUEST_BYTES);
-            return is_new.then(|| it.exchange.clone());
+            return Some(());
         }
         let mut earlier = self.pending.range_mut((to, from, 0)..=(to, from, sequence));
         let ((_, _, start), it) = earlier.next_back()?;
         it.has_grown |=
             append(&mut it.exchange.response, sequence - start, data, Self::RESPONSE_BYTES);
-        None
+        Some(())
     }
 }
 

@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use faultline_os::disk::FileCalls;
 use faultline_os::processes::Family;
-use rustix::process::Signal;
 
 /// The latest start of each node.
 #[derive(Clone, Debug, Default)]
@@ -18,7 +17,6 @@ pub(crate) struct Hosts {
 pub(crate) struct Host {
     pub(crate) family: Family,
     pub(crate) calls: Option<Arc<FileCalls>>,
-    pub(super) incarnation: u64,
 }
 
 impl Hosts {
@@ -27,11 +25,9 @@ impl Hosts {
         self.lock().get(node).filter(|host| host.family.is_running()).cloned()
     }
 
-    /// If all these nodes are killed, returns a number that changes when one of them restarts.
-    pub(crate) fn outage(&self, nodes: &[String]) -> Option<u64> {
-        let hosts = self.lock();
-        let is_killed = |host: &&Host| host.family.ending() == Some(Signal::KILL);
-        nodes.iter().map(|node| Some(hosts.get(node).filter(is_killed)?.incarnation)).sum()
+    /// Whether no node is down or paused.
+    pub(crate) fn are_all_running(&self) -> bool {
+        self.lock().values().all(|host| host.family.is_running())
     }
 
     pub(super) fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Host>> {

@@ -440,7 +440,7 @@ impl Cluster {
         if let Some(ChangedClocks::OfProcesses(clocks)) = self.clocks.get(name) {
             clocks.follow(process.pid());
         }
-        let host = Host { family: process.family().clone(), calls, incarnation };
+        let host = Host { family: process.family().clone(), calls };
         self.hosts.lock().insert(name.into(), host);
         let node = self.node_mut(name);
         node.family = process.family().clone();

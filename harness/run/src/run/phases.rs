@@ -153,7 +153,8 @@ impl TestBed {
         }
         self.verify_links(&passed, interrupt).await;
         if let Some(suite) = &self.suite {
-            suite.await_work(recovery_limit(workload)).await;
+            let (nodes, has_leader) = (self.injector.expected_nodes(), self.system.has_leaders());
+            suite.await_work(nodes, has_leader, recovery_limit(workload)).await;
             driving.stop.cancel();
             return suite.stop_drivers(driving.clients).await.context("a client panicked");
         }

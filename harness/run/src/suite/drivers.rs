@@ -1,5 +1,6 @@
 //! Schedules the commands that run under faults.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use faultline_base::random::{Random, stream};
@@ -10,7 +11,7 @@ use tokio::time::{Interval, MissedTickBehavior, interval};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
-use super::SuiteRunner;
+use super::{SuiteRunner, lock};
 
 /// Commands that several clients take turns with.
 struct Pool {
@@ -30,15 +31,12 @@ struct Deck {
 impl SuiteRunner {
     /// Starts drivers until `stop`, and waits for those that still run.
     pub(crate) async fn drive(self: Arc<Self>, seed: u64, stop: CancellationToken) {
-        self.listen(false);
+        lock(&self.responses).listen(&self.suite, false);
         let _sampling = AbortOnDropHandle::new(tokio::spawn(self.clone().keep_sampling()));
-        let (mut clients, count) = (JoinSet::new(), self.clients);
-        let of_anytime = if self.outline.has_drivers { count..count + 1 } else { 0..count };
-        for (prefixes, numbers) in
-            [(&[Prefix::Parallel, Prefix::Serial][..], 0..count), (&[Prefix::Anytime], of_anytime)]
-        {
+        let mut clients = JoinSet::new();
+        for prefixes in [&[Prefix::Parallel, Prefix::Serial][..], &[Prefix::Anytime]] {
             let Some(pool) = self.pool(prefixes, seed) else { continue };
-            for client in numbers {
+            for client in self.clients_of(prefixes[0]) {
                 clients.spawn(self.clone().repeat(pool.clone(), client, stop.clone()));
             }
         }
@@ -46,6 +44,14 @@ impl SuiteRunner {
             self.run_once(singleton, &self.drivers).await;
         }
         clients.join_all().await;
+    }
+
+    /// Returns the numbers of the clients that run a kind of command.
+    pub(super) fn clients_of(&self, prefix: Prefix) -> Range<usize> {
+        match prefix {
+            Prefix::Anytime if self.outline.has_drivers => self.clients..self.clients + 1,
+            _ => 0..self.clients,
+        }
     }
 
     fn pool(&self, prefixes: &[Prefix], seed: u64) -> Option<Arc<Pool>> {
@@ -57,7 +63,11 @@ impl SuiteRunner {
     }
 
     async fn repeat(self: Arc<Self>, pool: Arc<Pool>, client: usize, stop: CancellationToken) {
-        let next = async || pool.deck.lock().await.next().await;
+        let next = async || {
+            let mut deck = pool.deck.lock().await;
+            deck.pace.tick().await;
+            self.take_untried(&deck.all, client).unwrap_or_else(|| deck.deal())
+        };
         while let Some(command) = stop.run_until_cancelled(next()).await {
             let _turn = match command.prefix {
                 Prefix::Serial => (None, Some(pool.turn.write().await)),
@@ -72,9 +82,8 @@ impl SuiteRunner {
 }
 
 impl Deck {
-    /// Waits as the rate demands, and returns a command with its nodes in random order.
-    async fn next(&mut self) -> Command {
-        self.pace.tick().await;
+    /// Returns a command with its nodes in random order.
+    fn deal(&mut self) -> Command {
         if self.left.is_empty() {
             self.left.clone_from(&self.all);
             self.random.shuffle(&mut self.left);

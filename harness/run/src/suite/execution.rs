@@ -3,23 +3,20 @@
 use std::process::ExitStatus;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use checker::properties::commands::{End, Execution, LEFTOVERS};
 use faultline_base::recorder::Line;
 use faultline_systems::system_file::suite::{Command, Prefix};
 use tokio::sync::oneshot;
 
-use super::outcome::{Circumstances, has_error_message, is_load_error};
+use super::outcome::{Circumstances, is_load_error};
 use super::process::Processes;
-use super::writes::Writes;
 use super::{Group, SuiteRunner};
 use crate::cluster::Host;
 
 /// The most commands that have ended and still have background processes.
 const LINGERING_MAX: usize = 32;
-/// How often the files are listed while a singleton runs.
-const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
 const WITH_NODE: &str = "killed with its node";
 
 /// A command that is to be executed.
@@ -31,8 +28,6 @@ pub(super) struct Job {
     pub(super) host: Host,
     pub(super) group: Group,
     pub(super) had_disk_error: Arc<AtomicBool>,
-    /// The outage of the whole cluster in which it begins, if any.
-    pub(super) outage: Option<u64>,
 }
 
 impl Job {
@@ -53,6 +48,10 @@ impl Job {
     fn execute(&self, done: oneshot::Sender<End>) {
         let mut execution =
             self.runner.journal().begin(self.client, &self.command, self.node.clone());
+        let pinned = || self.runner.suite.pinned_node(&self.command, self.client);
+        execution.target = self.node.clone().or_else(pinned);
+        // A node may be ready when the execution ends, and not have been when it began.
+        drop(self.runner.incident());
         (execution.end, execution.status) = match self.host.family.join(|| self.start(&execution)) {
             Some(Ok((processes, file))) => return self.follow(processes, file, done),
             Some(Err(error)) if self.host.family.ending().is_none() => {
@@ -89,14 +88,13 @@ impl Job {
         let status = processes.wait(|| self.group.kill.is_cancelled() || is_late());
         let mut execution = runner.suite.sdk.execution(file).unwrap_or_default();
         execution.output = processes.output();
-        execution.prints_error = has_error_message(&execution.output);
         execution.has_ok_output = runner.rules.shows_work(&processes.output_since_mark());
         execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
-        execution.without_cluster = self.outage.is_some() && self.outage == runner.outage();
+        execution.in_incident =
+            prefix.meets_faults().then(|| runner.incident().overlaps(&execution));
         (execution.end, execution.status) = self.classify(status, &execution);
-        let is_early = prefix.f() == "driver" && runner.recorder.first_fault().is_none();
-        if is_early && execution.end == End::Ok {
-            runner.writes.iter().for_each(Writes::note_early_success);
+        if runner.outline.is_success(&execution) || execution.end == End::Ok {
+            runner.incident().note_success(&execution, runner.now());
         }
         self.complete(execution, &processes.line_times(), done);
         let is_crowded = self.group.threads.len() > runner.clients + LINGERING_MAX;
@@ -113,19 +111,14 @@ impl Job {
         runner.suite.sdk.detach(file);
     }
 
-    /// Waits for a singleton, whose output and writes count as work only after the last fault.
+    /// Waits for a singleton, whose output counts as work only after the last fault.
     fn follow_faults(&self, processes: &mut Processes) {
-        let (mut seen, mut sampled, mut is_running) = (None, Instant::now(), true);
-        let writes = || self.runner.writes.iter();
+        let (mut seen, mut is_running) = (None, true);
         while is_running && !self.group.kill.is_cancelled() {
             is_running = processes.is_running();
             let last = self.runner.recorder.last_fault();
             if std::mem::replace(&mut seen, last) != last {
                 processes.mark();
-                writes().for_each(Writes::note_start_of_work);
-            } else if sampled.elapsed() > SAMPLE_INTERVAL {
-                writes().for_each(|it| it.note_progress(last.is_none()));
-                sampled = Instant::now();
             }
         }
     }
@@ -143,6 +136,7 @@ impl Job {
         let circumstances = Circumstances {
             // A final command has no excuse if the system serves.
             may_lose_connection: self.command.prefix.meets_faults() || runner.lacks_work(),
+            in_incident: execution.in_incident == Some(true),
             had_disk_error: execution.had_disk_error,
             is_intercepted: self.host.calls.is_some(),
             may_be_limited: runner.limits_files && self.node.is_some(),

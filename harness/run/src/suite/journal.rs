@@ -1,7 +1,6 @@
 //! Records executions: in the history, and with more of their output in `logs/commands.log`.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use checker::history::{Cause, EventType, Process};
@@ -12,9 +11,13 @@ use faultline_base::sanitize::secrets;
 use faultline_systems::system_file::suite::Command;
 use serde_json::json;
 
+use super::outcome::error_line;
+
 /// The most bytes of output in the history, for a success and for any other end.
 const OF_SUCCESS_MAX: usize = 500;
 const OF_OTHERS_MAX: usize = 2_000;
+/// The most characters of the line that names an error.
+const ERROR_MAX: usize = 200;
 /// From this size on, the log takes only failures. At twice that, it ends.
 const LOG_MAX: usize = 32 << 20;
 
@@ -66,7 +69,9 @@ impl Journal {
     pub(super) fn end(&mut self, client: usize, mut execution: Execution, printed: &[u64]) {
         // Before it is shortened, because half of a secret is not recognised.
         execution.output = secrets::masked(&execution.output).into_owned();
-        execution.wording = wording(&execution.output);
+        if execution.end != End::Ok {
+            execution.error = error_line(&execution.output).chars().take(ERROR_MAX).collect();
+        }
         let (outcome, kept) = match execution.end {
             End::Ok => (EventType::Ok, OF_SUCCESS_MAX),
             End::Failed => (EventType::Fail, OF_OTHERS_MAX),
@@ -130,14 +135,4 @@ impl Journal {
             self.log.write_at(*times.next().unwrap_or(&end), line.as_bytes());
         }
     }
-}
-
-/// Hashes the words of an output. Those with a digit are values, which differ each time, but a
-/// count of 0 says that nothing happened.
-fn wording(output: &str) -> u32 {
-    let words = output.split_whitespace().filter(|word| !word.contains(char::is_numeric));
-    let words = words.flat_map(|word| word.split(|it: char| !it.is_alphabetic()));
-    let zero = output.split_whitespace().find(|word| *word == "0");
-    let words: BTreeSet<_> = words.filter(|word| !word.is_empty()).chain(zero).collect();
-    BuildHasherDefault::<DefaultHasher>::default().hash_one(words) as u32
 }

@@ -1,22 +1,22 @@
 //! Runs the user's own tests in place of clients (`docs/own-tests.md`).
 
-mod connections;
+mod after_heal;
 mod control;
 mod drivers;
-mod evidence;
 mod execution;
+mod incident;
 mod journal;
 mod outcome;
 mod process;
 mod protocols;
 mod responses;
-mod writes;
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::properties::commands::{DOUBT, End, Execution, Outline};
+use checker::properties::commands::{DOUBT, End, Execution, Outline, Serving};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_base::run_directory::logs::LogWriter;
@@ -28,12 +28,12 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use self::connections::Connections;
+use self::after_heal::Pair;
 use self::execution::Job;
+use self::incident::Incident;
 use self::journal::Journal;
 use self::outcome::Rules;
 use self::responses::Responses;
-use self::writes::Writes;
 use crate::cluster::{Cluster, Host, Hosts, StartingNodes};
 
 /// How long background processes may go on after the last command of their group.
@@ -56,6 +56,7 @@ pub(crate) struct SuiteRunner {
     /// The nodes that are still starting after the heal.
     avoided: watch::Sender<Vec<String>>,
     voters: Vec<String>,
+    is_existing_cluster: bool,
     clients: usize,
     /// The least time between the starts of two drivers.
     interval: Duration,
@@ -67,13 +68,12 @@ pub(crate) struct SuiteRunner {
     drivers: Group,
     last: Group,
     heal_began: OnceLock<u64>,
-    /// When the nodes were ready after the heal, and the connections until then.
-    healed: OnceLock<(u64, Connections)>,
-    /// None if `ok_output` defines work, or the cluster has no data that Faultline sees.
-    writes: Option<Writes>,
+    /// Set when the nodes are ready after the heal.
+    serving: OnceLock<Serving>,
+    /// What no client has begun since then.
+    untried: Mutex<BTreeSet<Pair>>,
+    incident: Mutex<Incident>,
     responses: Mutex<Responses>,
-    /// What the final command removed from the suite's own state.
-    removed_by_final: OnceLock<Vec<String>>,
 }
 
 /// Commands that are killed together.
@@ -98,7 +98,7 @@ pub(crate) fn time_limit(workload: &Workload) -> Duration {
     workload.workload.suite().map_or(Duration::ZERO, |suite| {
         // A final command runs again as a control.
         let once = 3 * (suite.listed().count() as u32 + 2) * (suite.long_timeout + NODE_LIMIT);
-        let controls = 2 * (workload.duration + workload.clients.timeout);
+        let controls = 4 * (workload.duration + workload.clients.timeout);
         suite.await_setup.unwrap_or_default() + once + controls + 5 * workload.clients.timeout
     })
 }
@@ -119,10 +119,9 @@ impl SuiteRunner {
         let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
         let clients = workload.clients.count as usize;
         let (outline, voters) = (suite.outline(), workload.system.layout().voters());
-        let needs_writes = !outline.has_ok_output && !workload.system.is_existing_cluster();
         Ok(Arc::new(Self {
             outline,
-            writes: needs_writes.then(|| Writes::of(suite.data(&voters))),
+            is_existing_cluster: workload.system.is_existing_cluster(),
             rules: Rules::of(&suite.spec),
             suite,
             recorder: recorder.clone(),
@@ -140,9 +139,10 @@ impl SuiteRunner {
             drivers: group(),
             last: group(),
             heal_began: OnceLock::new(),
-            healed: OnceLock::new(),
+            serving: OnceLock::new(),
+            untried: Mutex::default(),
+            incident: Mutex::default(),
             responses: Mutex::default(),
-            removed_by_final: OnceLock::new(),
         }))
     }
 
@@ -163,12 +163,7 @@ impl SuiteRunner {
 
     /// Runs the first commands. Returns whether the run can go on.
     pub(crate) async fn run_first(self: &Arc<Self>) -> bool {
-        let succeeded = self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await;
-        // A singleton may end before the heal, so its work counts from here or the last fault.
-        if self.outline.is_singleton {
-            self.writes.iter().for_each(Writes::note_start_of_work);
-        }
-        succeeded
+        self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await
     }
 
     /// Notes that executions count as work from now on.
@@ -193,7 +188,7 @@ impl SuiteRunner {
         )
         .await;
         self.drivers.end(if in_time.is_ok() { BACKGROUND_GRACE } else { Duration::ZERO }).await;
-        self.doubt_unless_effective();
+        self.record_responses();
         match in_time {
             Ok(result) => result,
             Err(_) => ended.await,
@@ -208,11 +203,8 @@ impl SuiteRunner {
                 "a command was cut short, so no `finally_` command may run: add an `eventually_` one",
             );
         }
-        let before = self.suite.sdk.shared_names();
         self.run_in_order(&commands, &self.last).await;
         self.last.end(BACKGROUND_GRACE).await;
-        let after = self.suite.sdk.shared_names();
-        self.removed_by_final.get_or_init(|| before.difference(&after).cloned().collect());
     }
 
     /// Kills all that is left of the commands.
@@ -286,8 +278,7 @@ impl SuiteRunner {
             false => command.nodes.iter().find_map(up)?,
         };
         let (runner, command, group) = (self.clone(), command.clone(), group.clone());
-        let (outage, had_disk_error) = (self.outage(), Arc::default());
-        Some(Job { runner, command, client, node, host, group, had_disk_error, outage })
+        Some(Job { runner, command, client, node, host, group, had_disk_error: Arc::default() })
     }
 
     /// A singleton driver runs for the whole duration.
@@ -296,8 +287,22 @@ impl SuiteRunner {
         (prefix != Prefix::Singleton).then_some(limit)
     }
 
-    fn outage(&self) -> Option<u64> {
-        self.hosts.outage(&self.voters)
+    /// Lists the commands that have to succeed after the heal.
+    fn repeated(&self) -> impl Iterator<Item = &Command> {
+        self.suite.commands.iter().filter(|command| command.prefix.meets_faults())
+    }
+
+    /// Returns the latest incident, updated with the state of the faults and the nodes.
+    fn incident(&self) -> MutexGuard<'_, Incident> {
+        let are_nodes_back = self.hosts.are_all_running()
+            && self.starting.names().is_empty()
+            && self.avoided.borrow().is_empty();
+        let has_healed = are_nodes_back && !self.recorder.has_active_fault();
+        let mut incident = lock(&self.incident);
+        if let Some(last_fault) = self.recorder.last_fault() {
+            incident.note_disturbance(if has_healed { last_fault } else { self.now() });
+        }
+        incident
     }
 
     /// Records why the suite cannot pass.
@@ -310,6 +315,10 @@ impl SuiteRunner {
     }
 
     fn journal(&self) -> MutexGuard<'_, Journal> {
-        self.journal.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.journal)
     }
+}
+
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -5,7 +5,7 @@ use std::process::ExitStatus;
 use std::sync::LazyLock;
 
 use checker::properties::commands::End;
-use faultline_spec::workload::Suite;
+use faultline_spec::workload::{MayFail, Suite};
 use regex::{Regex, RegexBuilder};
 use rustix::process::Signal;
 
@@ -34,19 +34,25 @@ pub(super) fn is_load_error(output: &str) -> bool {
     ANY.is_match(output)
 }
 
-/// Whether a line begins as the errors of `psql`, `redis-cli` and most other clients do.
-pub(super) fn has_error_message(output: &str) -> bool {
-    static ERROR: LazyLock<Regex> = LazyLock::new(|| {
-        let redis = "ERR|NOAUTH|NOPERM|NOREPLICAS|MISCONF|MOVED|OOM|READONLY|WRONGTYPE";
-        let pattern =
-            format!(r"(?m)^(\S+: ?)*((ERROR|FATAL|Traceback|\w*Error|{redis})\b|error: )");
-        Regex::new(&pattern).expect("it is well-formed")
+/// Picks the line of an output that most likely says why a command failed, for the report.
+pub(super) fn error_line(output: &str) -> &str {
+    /// How pytest, most other programs and `go test` print an error.
+    static FORMS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
+        [
+            r"^E   \S",
+            r"(?i-u)(error|exception|fatal|panic)(\]|( [0-9(\[][^:]*)?:) +\w",
+            r"_test\.go:\d+: \S",
+        ]
+        .map(|form| Regex::new(form).expect("it is well-formed"))
     });
-    ERROR.is_match(output)
+    let lines = || output.lines().map(str::trim).filter(|line| !line.is_empty());
+    let found = FORMS.iter().find_map(|form| lines().find(|line| form.is_match(line)));
+    found.or_else(|| lines().next_back()).unwrap_or_default()
 }
 
 /// What the workload says about outcomes.
 pub(super) struct Rules {
+    may_fail_in_incidents: bool,
     info_exits: Vec<u8>,
     info_output: Option<Regex>,
     ok_output: Option<Regex>,
@@ -57,6 +63,7 @@ pub(super) struct Rules {
 pub(super) struct Circumstances {
     /// Whether `info_exits` and `info_output` apply.
     pub(super) may_lose_connection: bool,
+    pub(super) in_incident: bool,
     pub(super) had_disk_error: bool,
     pub(super) is_intercepted: bool,
     /// Whether a fault may have limited its open files.
@@ -73,6 +80,7 @@ impl Rules {
                 .expect("it was validated")
         };
         Self {
+            may_fail_in_incidents: suite.drivers_may_fail == Some(MayFail::DuringIncidents),
             info_exits: suite.info_exits.clone().unwrap_or_default(),
             info_output: suite.info_output.as_ref().map(compile),
             ok_output: suite.ok_output.as_ref().map(compile),
@@ -124,6 +132,8 @@ impl Rules {
             (End::Disturbed, ", its SDK cannot load libvoidstar.so: link it dynamically")
         } else if given.may_lose_connection && (is_listed || matches()) {
             (End::Excused, "")
+        } else if self.may_fail_in_incidents && given.in_incident && signal.is_none() {
+            (End::Excused, " during an incident")
         } else if given.is_intercepted && says("interrupted system call") {
             (End::Disturbed, " after an EINTR that Faultline may have caused")
         } else {
@@ -150,6 +160,28 @@ mod tests {
         ] {
             assert_eq!(is_load_error(output), expected, "{output}");
         }
+    }
+
+    #[test]
+    fn error_is_found_above_the_summary() {
+        for error in
+            ["E   assert 1 == 0", "OSError: reset", "ERROR 2013 (HY000): Lost", "a_test.go:7: EOF"]
+        {
+            assert_eq!(error_line(&format!("except OSError:\n  {error}\n1 failed\n")), error);
+        }
+        assert_eq!(error_line("1 failed\n\n"), "1 failed");
+    }
+
+    #[test]
+    fn drivers_may_fail_only_during_an_incident_and_may_not_crash() {
+        let drivers_may_fail = Some(MayFail::DuringIncidents);
+        let rules = Rules::of(&Suite { drivers_may_fail, ..Suite::default() });
+        let end = |status, in_incident| {
+            let given = Circumstances { in_incident, ..Circumstances::default() };
+            rules.classify(ExitStatus::from_raw(status), "", given).0
+        };
+        assert_eq!(end(1 << 8, true), End::Excused);
+        assert_eq!([end(1 << 8, false), end(11, true)], [End::Failed; 2]);
     }
 
     #[test]

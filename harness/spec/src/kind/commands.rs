@@ -29,6 +29,7 @@ impl Kind for Commands {
             "directory",
             "environment",
             "await_setup",
+            "drivers_may_fail",
             "info_exits",
             "info_output",
             "ok_output",
@@ -78,17 +79,29 @@ pub struct Suite {
     /// How long to wait for the setup record of an SDK. By default none is needed.
     #[serde(default, with = "units::SomeDurationText")]
     pub await_setup: Option<Duration>,
+    /// When drivers may exit with any code; default `never`.
+    pub drivers_may_fail: Option<MayFail>,
     /// The exit codes that are *info*, such as that of a broken connection.
     pub info_exits: Option<Vec<u8>>,
     /// A regular expression: a nonzero exit is *info* if the output matches it.
     pub info_output: Option<String>,
-    /// A regular expression: a driver or final command did real work only if its output matches it.
+    /// A regular expression: a driver or final command succeeds only if its output matches it.
     pub ok_output: Option<String>,
     /// The messages of the assertions that every run must reach, or `all`.
     pub require: Option<Names>,
     /// The time limit of the first and the final commands.
     #[serde(skip)]
     pub long_timeout: Duration,
+}
+
+/// When drivers may fail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum MayFail {
+    /// Only as `info_exits` and `info_output` allow.
+    Never,
+    /// From the start of a fault until it has healed and the driver succeeds again.
+    DuringIncidents,
 }
 
 /// A name, or a list of names.
@@ -132,6 +145,7 @@ impl Suite {
                 [base.environment, work.environment].into_iter().flatten().flatten().collect(),
             ),
             await_setup: work.await_setup.or(base.await_setup),
+            drivers_may_fail: work.drivers_may_fail.or(base.drivers_may_fail),
             info_exits: work.info_exits.or(base.info_exits),
             info_output: work.info_output.or(base.info_output),
             ok_output: work.ok_output.or(base.ok_output),

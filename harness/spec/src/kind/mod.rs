@@ -37,7 +37,7 @@ use checker::properties::Options;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-pub use self::commands::{Names, Suite};
+pub use self::commands::{MayFail, Names, Suite};
 pub(crate) use self::generator::{Extras, Generator};
 pub use self::operation::{Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation};
 pub use self::register::WrongCas;

@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::generator::key_name;
-use super::{Names, ObjectKind, Suite};
+use super::{MayFail, Names, ObjectKind, Suite};
 use crate::objects::ObjectFile;
 use crate::template::Template;
 use crate::yaml::units;
@@ -103,11 +103,13 @@ pub struct Work {
     /// `commands`: how long to wait for the setup record of an SDK. By default none is needed.
     #[serde(default, with = "units::SomeDurationText")]
     pub(super) await_setup: Option<Duration>,
+    /// `commands`: when drivers may exit with any code; default `never`.
+    pub(super) drivers_may_fail: Option<MayFail>,
     /// `commands`: the exit codes that are *info*, such as that of a broken connection.
     pub(super) info_exits: Option<Vec<u8>>,
     /// `commands`: a nonzero exit is *info* if the output matches this regular expression.
     pub(super) info_output: Option<String>,
-    /// `commands`: a driver or final command did real work only if its output matches this regex.
+    /// `commands`: a driver or final command succeeds only if its output matches this regex.
     pub(super) ok_output: Option<String>,
     /// `commands`: the messages of the assertions that every run must reach, or `all`.
     pub(super) require: Option<Names>,

@@ -49,5 +49,5 @@ pub use self::trigger::{
 };
 pub use self::units::{duration_words, share_words};
 pub use crate::check::Check;
-pub use crate::kind::{Names, ObjectKind, Profile, Suite, Work};
+pub use crate::kind::{MayFail, Names, ObjectKind, Profile, Suite, Work};
 pub use crate::yaml::units;

@@ -71,7 +71,8 @@ impl Draft {
         let progress = if system == "raft" { "5s" } else { "10s" };
         let key = if is_file(system) { "file" } else { "kind" };
         if kind == "commands" {
-            let example = "  drivers: [[pytest, -x, tests]]   # replace it by your command\n";
+            let example = "  drivers: [[pytest, -x, tests]]   # replace it by your command\n  \
+                drivers_may_fail: during-incidents   # so check the data in `eventually`\n";
             let drivers = if self.has_commands { "" } else { example };
             return format!(
                 "# Runs your own tests under faults (docs/own-tests.md). Expected verdict: pass.\n\

@@ -1,13 +1,14 @@
 //! Explains what a suite claims, with what may have misled it.
 
 use super::super::evidence::printable;
-use super::{Assertion, Execution, Suite, counted, quoted};
+use super::{Assertion, Execution, Suite, counted, distinct_errors, quoted};
 use crate::properties::findings::evidence;
 use crate::text::{escaped, seconds};
 use crate::verdict::Violation;
 
-/// The most lines of output, and the most killed commands, that a violation shows.
+/// The most lines of output, distinct errors and killed commands that a violation shows.
 const LINES_MAX: usize = 15;
+const ERRORS_MAX: usize = 6;
 const KILLED_MAX: usize = 5;
 
 impl Suite<'_> {
@@ -22,21 +23,18 @@ impl Suite<'_> {
         self.claim(&summary, time, facts, execution)
     }
 
-    /// Describes the first of the `count` failures of a command.
-    pub(super) fn failed(&self, first: &Execution, count: usize) -> Violation {
+    /// Describes the failures of a command, with the output of the first.
+    pub(super) fn failed(&self, failures: &[&Execution]) -> Violation {
+        let first = failures[0];
         // A failure that needs no fault is another finding, with its own fingerprint.
         let had_fault = self.first_fault.is_some_and(|fault| fault <= first.ended);
         let when = if had_fault { "" } else { " before any fault" };
         let (command, status) = (quoted(&first.command), printable(&first.status));
         let summary = format!("{command} failed with {status}{when}");
-        let mut facts = vec![format!("It failed {} in this run.", counted(count, "time"))];
-        if had_fault && !first.is_final() {
-            let advice =
-                "If it only lost its connection, allow that with `info_exits` or `info_output`.";
-            facts.push(advice.into());
-        } else if had_fault {
-            facts.push("A run with `faults: none` shows whether it works at all.".into());
-        }
+        let mut facts = vec![format!("It failed {} in this run:", counted(failures.len(), "time"))];
+        let errors = distinct_errors(failures.iter().copied(), ERRORS_MAX);
+        facts.extend(errors.iter().map(|error| format!("  {error}")));
+        facts.extend(had_fault.then(|| advice(failures)).flatten());
         self.claim(&summary, first.ended, facts, Some(first))
     }
 
@@ -83,6 +81,27 @@ impl Suite<'_> {
             counted(killed.len(), "command"),
             Vec::from_iter(latest).join(", ")
         )
+    }
+}
+
+/// Says how to tell whether failures after a fault are to be expected.
+fn advice(failures: &[&Execution]) -> Option<String> {
+    if failures[0].is_final() {
+        return Some("A run with `faults: none` shows whether it works at all.".into());
+    }
+    match failures.iter().find(|it| it.in_incident != Some(true)) {
+        None => Some(
+            "Every failure was during an incident. If these errors are expected then, add \
+             `drivers_may_fail: during-incidents` to `workload`. That excuses no crash."
+                .into(),
+        ),
+        Some(outside) => outside.in_incident.map(|_| {
+            format!(
+                "The failure at {} was outside any incident. If its error is harmless, allow it \
+                 with `info_output`.",
+                seconds(outside.ended)
+            )
+        }),
     }
 }
 

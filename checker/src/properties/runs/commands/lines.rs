@@ -28,6 +28,18 @@ pub struct Outline {
     pub requires_all: bool,
 }
 
+/// The nodes on which commands must succeed after the heal.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Serving {
+    /// Those that no permanent fault affects.
+    pub nodes: Vec<String>,
+    /// When they were ready.
+    pub since: u64,
+    /// Whether the system has a leader, so that other nodes may reject a command.
+    pub has_leader: bool,
+}
+
 /// One execution of a command.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -41,6 +53,8 @@ pub struct Execution {
     pub command: String,
     /// The node in which it ran.
     pub node: Option<String>,
+    /// The node that it tested: the one in which it ran, or which its templates name as `node`.
+    pub target: Option<String>,
     /// When it began, in nanoseconds since the run began.
     pub began: u64,
     /// When it ended.
@@ -51,24 +65,18 @@ pub struct Execution {
     pub status: String,
     /// The end of its output.
     pub output: String,
-    /// A hash of the words in its output, without those that have a digit.
-    pub wording: u32,
-    /// Whether its output has what looks like an error message.
-    pub prints_error: bool,
+    /// The line of its output that most likely says why it failed. No verdict depends on it.
+    pub error: String,
     /// Whether its output matched `ok_output`.
     pub has_ok_output: bool,
-    /// Whether it wrote any SDK record.
-    pub uses_sdk: bool,
     /// Whether a fault made one of its file operations fail.
     pub had_disk_error: bool,
-    /// Whether all voters were down while it ran.
-    pub without_cluster: bool,
+    /// Whether it ran during an incident. Older histories do not say.
+    pub in_incident: Option<bool>,
     /// The messages of the Always assertions that it found true.
     pub held: BTreeSet<String>,
     /// Those of the Sometimes and Reachable assertions that it reached.
     pub reached: BTreeSet<String>,
-    /// Those of the Sometimes assertions that it found false.
-    pub missed: BTreeSet<String>,
 }
 
 /// How an execution ended.
@@ -133,6 +141,27 @@ pub enum State {
 impl Outline {
     /// The name of its line.
     pub const F: &str = "suite";
+
+    /// Whether an execution exited with 0, and matched `ok_output` if that is set. A load generator
+    /// may never exit, so one that was killed counts by its output or its assertions.
+    pub fn is_success(&self, execution: &Execution) -> bool {
+        match (execution.was_killed(), self.has_ok_output) {
+            (false, false) => execution.end == End::Ok,
+            (false, true) => execution.end == End::Ok && execution.has_ok_output,
+            (true, false) => execution.satisfied().next().is_some(),
+            (true, true) => execution.has_ok_output,
+        }
+    }
+
+    /// Whether it is an execution of a driver. Without drivers, `anytime_` commands are those.
+    pub(super) fn is_driver(&self, execution: &Execution) -> bool {
+        execution.f == if self.has_drivers { "driver" } else { "anytime" }
+    }
+}
+
+impl Serving {
+    /// The name of its line.
+    pub const F: &str = "serving";
 }
 
 impl Assertion {
@@ -163,6 +192,11 @@ impl Execution {
     /// Whether Faultline killed it.
     pub(super) fn was_killed(&self) -> bool {
         matches!(self.end, End::Killed | End::TimedOut)
+    }
+
+    /// Whether its command runs under the scheduled faults.
+    pub(super) fn meets_faults(&self) -> bool {
+        matches!(self.f.as_str(), "driver" | "anytime")
     }
 
     pub(super) fn is_final(&self) -> bool {

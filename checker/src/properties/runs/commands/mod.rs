@@ -1,19 +1,23 @@
-//! The user's own tests: no command failed, no SDK assertion was violated, and the suite did real
-//! work after the last fault (`docs/own-tests.md`).
+//! The user's own tests: no command failed, no SDK assertion was violated, and the commands
+//! succeed after the heal but not without the system (`docs/own-tests.md`).
 
 mod claims;
+mod errors;
 mod lines;
 #[cfg(test)]
 mod tests;
+mod warnings;
 mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
+use self::errors::{distinct_errors, error_line};
 use self::lines::read;
-pub use self::lines::{Assertion, End, Execution, Outline, State};
-pub use self::work::missing_work;
+pub use self::lines::{Assertion, End, Execution, Outline, Serving, State};
+pub(super) use self::warnings::warnings;
+pub use self::work::Work;
 use super::conditions::conditions_at;
 use super::evidence::printable;
 use super::excuses::setup::{lost_shared_disk, open_refusals};
@@ -31,10 +35,14 @@ pub const DOUBT: &str = "suite-doubt";
 pub const LEFTOVERS: &str = "background-killed";
 /// The name of the lines with an execution after the nodes have stopped, which is no operation.
 pub const CONTROL: &str = "control";
+/// The name of the line that says why the controls could not run.
+pub const NO_CONTROL: &str = "no-control";
+/// The name of the line that says whether the responses to the commands were `readable`.
+pub const RESPONSES: &str = "responses";
 /// The source of the records of a process whose environment was cleared.
 pub const UNKNOWN_SOURCE: &str = "a process";
 
-/// The most unreached assertions that the one-line detail names.
+/// The most unreached assertions, and the most errors, that the one-line detail names.
 const NAMED_MAX: usize = 3;
 
 /// Returns for each assertion that a run should reach whether it did, by its message.
@@ -68,7 +76,9 @@ struct Suite<'a> {
     /// The commands that have ever succeeded, or shown other signs of work.
     working: BTreeSet<String>,
     assertions: Vec<(u64, Assertion)>,
-    controls: Vec<(u64, Execution)>,
+    serving: Serving,
+    controls: Vec<Execution>,
+    no_control: Vec<(u64, String)>,
     doubts: Vec<(u64, String)>,
     leftovers: Vec<(u64, String)>,
     first_fault: Option<u64>,
@@ -88,7 +98,9 @@ impl<'a> Suite<'a> {
             working: executions.iter().filter(worked).map(|it| it.command.clone()).collect(),
             executions,
             assertions: read(history, Assertion::F)?,
-            controls: read(history, CONTROL)?,
+            serving: read(history, Serving::F)?.pop().unwrap_or_default().1,
+            controls: read(history, CONTROL)?.into_iter().map(|(_, control)| control).collect(),
+            no_control: read(history, NO_CONTROL)?,
             doubts: read(history, DOUBT)?,
             leftovers: read(history, LEFTOVERS)?,
             first_fault: first_fault.map(|line| line.time),
@@ -106,25 +118,33 @@ impl<'a> Suite<'a> {
                 None => findings.add("violated assertions", || self.violated(*time, assertion)),
             }
         }
-        let mut failed = BTreeMap::new();
+        let mut failed = BTreeMap::<_, Vec<_>>::new();
         for execution in self.executions.iter().filter(|it| it.end == End::Failed) {
             match self.excuse(execution) {
                 Some(cause) if doubts.iter().any(|it| it.ends_with(&cause)) => {}
                 Some(cause) => doubts.push(format!("{}, but {cause}", last_words(execution))),
-                None => failed.entry(&execution.command).or_insert((execution, 0)).1 += 1,
+                None => failed.entry(&execution.command).or_default().push(execution),
             }
         }
-        for (first, count) in failed.into_values() {
-            findings.add("failed commands", || self.failed(first, count));
+        for failures in failed.into_values() {
+            findings.add("failed commands", || self.failed(&failures));
         }
         let is_open = self.executions.iter().any(|it| it.is_final() && it.end == End::Disturbed);
         let possible = (is_open || !doubts.is_empty()).then_some((POSSIBLE_VIOLATION, json!(true)));
         let reached = self.reached();
         doubts.extend(self.doubts().into_iter().chain(self.unmet(&reached)));
         let figures = [("executions", json!(self.executions.len())), ("reached", json!(reached))];
-        let figures = figures.into_iter().chain(possible);
+        let reasons = (doubts.len() > 1).then(|| ("reasons", json!(doubts)));
+        let figures = figures.into_iter().chain(possible).chain(reasons);
         let figures = figures.map(|(name, value)| (name.to_string(), value)).collect();
-        findings.report(NAME, self.scope(&reached), &doubts, figures)
+        let mut report = findings.report(NAME, self.scope(&reached), &doubts, figures);
+        // An excuse can hide a real error, so a pass shows what it has excused.
+        let excused = self.executions.iter().filter(|it| it.end == End::Excused);
+        let errors = distinct_errors(excused, NAMED_MAX);
+        if report.verdict == Verdict::Valid && !errors.is_empty() {
+            report.detail += &format!("; allowed errors: {}", errors.join("; "));
+        }
+        report
     }
 
     /// Names a cause of a failure that lies in the test setup.
@@ -193,9 +213,10 @@ impl<'a> Suite<'a> {
         let mut doubts = Vec::from_iter(self.outage.iter().map(|(_, why)| why.clone()));
         doubts.extend(open.map(|it| format!("a command has no result: {}", last_words(it))));
         doubts.extend(self.doubts.iter().map(|(_, doubt)| printable(doubt)));
-        let all = self.executions.iter().chain(self.controls.iter().map(|(_, it)| it));
-        doubts.extend(match self.healed() {
-            Some(healed) => missing_work(&self.outline, all, self.first_fault, healed),
+        doubts.extend(match self.work() {
+            Some(work) => {
+                work.missing().or_else(|| self.failed_control().filter(|_| !self.trusts_output()))
+            }
             None => Some("the run ended before the heal".into()),
         });
         if self.outline.has_final && !self.executions.iter().any(Execution::is_final) {
@@ -206,6 +227,31 @@ impl<'a> Suite<'a> {
             doubts.push("the history lacks the result of a command".into());
         }
         doubts
+    }
+
+    /// Says why the controls do not show that the drivers need the system.
+    fn failed_control(&self) -> Option<String> {
+        let Some((_, why)) = self.no_control.first() else {
+            return self.work()?.same_as_controls(&self.controls);
+        };
+        Some(format!("no control shows that drivers work ({}): set `ok_output`", printable(why)))
+    }
+
+    /// Whether `ok_output` stands in for the control, with a warning: none could run, or the run
+    /// has no faults and so claims nothing about them.
+    fn trusts_output(&self) -> bool {
+        self.outline.has_ok_output && (!self.no_control.is_empty() || self.first_fault.is_none())
+    }
+
+    fn work(&self) -> Option<Work<'_>> {
+        let Self { outline, executions, serving, first_fault, .. } = self;
+        Some(Work {
+            outline,
+            executions,
+            first_fault: *first_fault,
+            healed: self.healed()?,
+            serving,
+        })
     }
 
     /// Names a final command that may have skipped its checks. A silent one has only its exit code.
@@ -290,9 +336,8 @@ fn quoted(text: &str) -> String {
     format!("`{}`", printable(text))
 }
 
-/// Describes an execution by its status and the last line of its output.
+/// Describes an execution by its status and its error.
 fn last_words(execution: &Execution) -> String {
-    let line = execution.output.lines().map(str::trim).rfind(|line| !line.is_empty());
-    let line = line.map(|line| format!(": {}", printable(line))).unwrap_or_default();
+    let line = error_line(execution).map(|line| format!(": {line}")).unwrap_or_default();
     format!("{} ({}{line})", quoted(&execution.command), printable(&execution.status))
 }

@@ -80,14 +80,16 @@ fn successes_do_not_make_up_for_a_command_without_a_result() {
 }
 
 #[test]
-fn driver_that_succeeds_without_a_cluster_needs_other_evidence() {
-    let run = |last: Value| json!(["fault", { "without_cluster": true }, "heal", last]);
-    is_unknown(json!({}), run(json!({})), "while the cluster is down");
-    let blind = json!({ "without_cluster": true, "held": ["sum"] });
-    let last = json!({ "f": "eventually", "held": ["no loss"] });
-    is_unknown(json!({}), json!([blind, "heal", { "held": ["sum"] }, last]), "cluster is down");
-    passes(json!({}), run(json!({ "reached": ["wrote"] })));
-    passes(json!({ "has_ok_output": true }), run(json!({ "has_ok_output": true })));
+fn command_must_succeed_on_each_node_that_should_serve() {
+    let on = |node, end| json!({ "target": node, "end": end });
+    let run = |before, nodes: &[&str], has_leader| {
+        let serving = json!(["serving", { "nodes": nodes, "has_leader": has_leader }]);
+        json!([on("n1", before), "fault", "heal", serving, on("n1", "excused"), on("n2", "ok")])
+    };
+    is_unknown(json!({}), run("ok", &["n1", "n2"], true), "never succeeded on n1");
+    is_unknown(json!({}), run("excused", &["n1", "n2"], false), "never succeeded on n1");
+    passes(json!({}), run("excused", &["n1", "n2"], true));
+    passes(json!({}), run("ok", &["n2"], false));
 }
 
 #[test]
@@ -101,17 +103,6 @@ fn ok_output_applies_to_each_driver_that_has_matched_and_to_the_final_command() 
     let run = |output| json!(["heal", outline, { "f": "eventually", "output": output }]);
     is_unknown(outline.clone(), run("1 skipped"), "does not match `ok_output`");
     passes(outline.clone(), run(""));
-}
-
-#[test]
-fn suite_that_gives_up_with_zero_is_unknown() {
-    let works =
-        json!({ "uses_sdk": true, "held": ["sum"], "reached": ["put"], "missed": ["error"] });
-    let idles = json!({ "held": ["sum"], "reached": ["error"], "missed": ["put"] });
-    passes(json!({}), json!([works, "fault", idles, "heal", works]));
-    is_unknown(json!({}), json!([works, "fault", "heal", idles]), "`put` always held before");
-    is_unknown(json!({}), json!([works, "fault", "heal", {}]), "no assertion held");
-    is_unknown(json!({}), json!(["heal", { "held": ["sum"], "missed": ["put"] }]), "every Some");
 }
 
 #[test]
@@ -203,7 +194,7 @@ fn failure_of_a_suite_that_never_worked_is_unknown() {
 fn success_counts_only_if_the_control_differs() {
     let run = |end, reached| {
         let control = json!({
-            "f": CONTROL, "command": "d", "without_cluster": true, "end": end, "reached": ["error"],
+            "f": CONTROL, "command": "d", "end": end, "reached": ["error"],
         });
         json!(["fault", "heal", { "reached": [reached] }, [CONTROL, control]])
     };
@@ -224,8 +215,7 @@ fn only_a_running_command_that_does_not_fail_leaves_recovery_open() {
 
 #[test]
 fn unfinished_control_of_a_singleton_shows_nothing() {
-    let control =
-        json!({ "f": CONTROL, "command": "d", "without_cluster": true, "end": "timed-out" });
+    let control = json!({ "f": CONTROL, "command": "d", "end": "timed-out" });
     let run = json!(["fault", "heal", {}, [CONTROL, control]]);
     is_unknown(json!({ "is_singleton": true }), run.clone(), "does not fail");
     passes(json!({}), run);
@@ -237,17 +227,51 @@ fn report_says_that_it_saw_no_assertion() {
 }
 
 #[test]
-fn driver_that_prints_only_other_words_after_the_heal_is_unknown() {
-    let (ok, error) = (json!({ "wording": 1 }), json!({ "wording": 2, "output": "READONLY" }));
-    is_unknown(json!({}), json!([ok, ok, "fault", "heal", error, error]), "READONLY");
-    passes(json!({}), json!([ok, ok, "fault", "heal", error, ok, error]));
-    // Words that never repeated say nothing.
-    passes(json!({}), json!([ok, { "wording": 3 }, "fault", "heal", error]));
+fn control_tests_ok_output_unless_it_cannot_run_or_the_run_has_no_faults() {
+    let matches = json!({ "has_ok_output": true });
+    let control = |does| json!([CONTROL, { "command": "d", "end": "ok", "has_ok_output": does }]);
+    let (run, none) = (|last| json!(["fault", "heal", matches, last]), json!([NO_CONTROL, "why"]));
+    is_unknown(matches.clone(), run(control(true)), "also succeeds");
+    is_unknown(json!({}), run(none.clone()), "no control shows that drivers work (why)");
+    assert_eq!(warnings_of_pass(&matches, run(control(false))), "");
+    assert_eq!(warnings_of_pass(&matches, run(none)), "no-control");
+    assert_eq!(warnings_of_pass(&matches, json!(["heal", matches, control(true)])), "no-control");
+}
+
+#[track_caller]
+fn warnings_of_pass(outline: &Value, steps: Value) -> String {
+    passes(outline.clone(), steps.clone());
+    warnings(&history(outline.clone(), steps)).into_iter().map(|it| it.name).collect()
 }
 
 #[test]
-fn driver_that_always_prints_an_error_is_unknown() {
-    let error = json!({ "prints_error": true });
-    is_unknown(json!({}), json!([error, "heal", error]), "always printed an error");
-    passes(json!({}), json!(["heal", error, {}]));
+fn excuse_outside_an_incident_is_a_warning() {
+    let run = |inside| json!([{ "end": "excused", "in_incident": inside }, "heal", {}]);
+    assert_eq!(warnings_of_pass(&json!({}), run(false)), "failure-outside-incident");
+    assert_eq!(warnings_of_pass(&json!({}), run(true)), "");
+}
+
+#[test]
+fn pass_warns_if_it_has_seen_only_exit_codes() {
+    for (driver, readable, expected) in [
+        (json!({}), false, "exit-code-only"),
+        (json!({}), true, ""),
+        (json!({ "output": "done" }), false, ""),
+        (json!({ "held": ["sum"] }), false, ""),
+    ] {
+        let run = json!(["heal", driver, [RESPONSES, { "readable": readable }]]);
+        assert_eq!(warnings_of_pass(&json!({}), run), expected);
+    }
+}
+
+#[test]
+fn failures_are_counted_by_error_and_those_in_incidents_can_be_allowed() {
+    let explained = |inside: bool| {
+        let failed = |error| json!({ "end": "failed", "error": error, "in_incident": inside });
+        let run = json!([{}, "fault", failed("reset"), failed("n1 refused"), failed("n2 refused")]);
+        report(json!({}), run).violations[0].explanation.join("\n")
+    };
+    assert!(explained(true).contains("  2 × n1 refused\n  1 × reset\n"));
+    assert!(explained(true).contains("drivers_may_fail"));
+    assert!(!explained(false).contains("drivers_may_fail"));
 }

@@ -85,7 +85,6 @@ impl Collector {
     fn note(&self, collected: &mut Collected, file: u64, record: Record) {
         let is_full = collected.text_bytes > TEXT_MIB_MAX << 20;
         let source = collected.source(file);
-        source.execution.iter_mut().for_each(|execution| execution.uses_sdk = true);
         match record {
             Record::Setup => self.set_up.cancel(),
             Record::Other => {}
@@ -178,7 +177,6 @@ impl Source {
         let messages = match assertion.state {
             State::Held => &mut execution.held,
             State::Reached => &mut execution.reached,
-            State::Missed => &mut execution.missed,
             _ => return 0,
         };
         let is_new =

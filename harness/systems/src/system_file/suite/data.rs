@@ -1,4 +1,4 @@
-//! The data of nodes as evidence of a suite's work: which files changed, and a copy to corrupt.
+//! The data of nodes in a suite's control: which files changed, and a copy to corrupt.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -31,14 +31,14 @@ pub struct Data {
 pub struct DataCopy<'a>(&'a Data);
 
 /// Files that may stand for others: `db-wal` for `db`, and `2.log` for `1.log`.
-pub struct Sidecars(BTreeSet<String>);
+struct Sidecars(BTreeSet<String>);
 
 impl Sidecars {
-    pub fn of(files: &[PathBuf]) -> Self {
+    fn of(files: &[PathBuf]) -> Self {
         Self(files.iter().map(|file| without_numbers(file)).collect())
     }
 
-    pub fn stand_for(&self, file: &Path) -> bool {
+    fn stand_for(&self, file: &Path) -> bool {
         let name = without_numbers(file);
         self.0.range(name.clone()..).next().is_some_and(|it| it.starts_with(&name))
     }

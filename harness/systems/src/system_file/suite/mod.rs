@@ -22,7 +22,7 @@ use netns::Namespace;
 
 pub use self::catalog::Command;
 use self::catalog::Origin;
-pub use self::data::{Data, DataCopy, Listing, Sidecars};
+pub use self::data::{Data, DataCopy, Listing};
 pub use self::sdk::Sdk;
 pub(super) use self::template::Files;
 pub use self::template::Prefix;
@@ -110,6 +110,15 @@ impl InstalledSuite {
     /// Whether any command may run in a node.
     pub fn runs_in(&self, node: &str) -> bool {
         self.commands.iter().flat_map(|command| &command.nodes).any(|it| it == node)
+    }
+
+    /// Returns the node that a client tests with a command beside the cluster. None if the command
+    /// does not use `node`, and so chooses by itself.
+    pub fn pinned_node(&self, command: &Command, client: usize) -> Option<String> {
+        let words = if let Origin::List(words) = &command.origin { &words[..] } else { &[] };
+        let variables = self.spec.environment.iter().flat_map(BTreeMap::values);
+        let uses_node = words.iter().chain(variables).any(|template| template.uses("node"));
+        uses_node.then(|| self.serving[client % self.serving.len()].clone())
     }
 
     /// Describes the suite for its check.

@@ -8,7 +8,6 @@
 //!
 //! No fault touches this directory.
 
-use std::collections::BTreeSet;
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
@@ -145,12 +144,6 @@ impl Sdk {
 
     pub(super) fn shared(&self) -> PathBuf {
         self.directory.join("shared")
-    }
-
-    /// Lists the top level of the suite's own state.
-    pub fn shared_names(&self) -> BTreeSet<String> {
-        let entries = fs::read_dir(self.shared()).into_iter().flatten().flatten();
-        entries.map(|entry| entry.file_name().to_string_lossy().into()).collect()
     }
 }
 

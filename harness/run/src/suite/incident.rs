@@ -1,0 +1,65 @@
+//! Decides whether an execution ran during an incident.
+//!
+//! For a command, an incident lasts from the start of a fault until the fault has healed and the
+//! command has succeeded again on each of its nodes. The first success alone does not end it: n2
+//! may serve while n1 still replays its log.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use checker::properties::commands::Execution;
+
+#[derive(Default)]
+pub(super) struct Incident {
+    /// The last time at which a fault was active, or a node had not come back from one.
+    disturbed: Option<u64>,
+    /// By command and node: the times of the first success since then, or else of an earlier one.
+    successes: BTreeMap<String, BTreeMap<Option<String>, Range<u64>>>,
+}
+
+impl Incident {
+    pub(super) fn note_disturbance(&mut self, time: u64) {
+        self.disturbed = self.disturbed.max(Some(time));
+    }
+
+    pub(super) fn note_success(&mut self, execution: &Execution, now: u64) {
+        let nodes = self.successes.entry(execution.command.clone()).or_default();
+        let known = nodes.entry(execution.target.clone()).or_insert(execution.began..now);
+        if Some(known.start) <= self.disturbed {
+            *known = execution.began..now;
+        }
+    }
+
+    /// Whether it overlaps an execution that has just ended.
+    pub(super) fn overlaps(&self, execution: &Execution) -> bool {
+        let Some(disturbed) = self.disturbed else { return false };
+        let Some(nodes) = self.successes.get(&execution.command) else { return true };
+        let had_recovered = |it: &Range<u64>| disturbed < it.start && it.end <= execution.began;
+        !nodes.contains_key(&execution.target) || !nodes.values().all(had_recovered)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn on(node: &str, began: u64) -> Execution {
+        let mut execution = Execution::default();
+        (execution.target, execution.began) = (Some(node.into()), began);
+        execution
+    }
+
+    #[test]
+    fn incident_ends_when_the_command_has_succeeded_again_on_each_node() {
+        let mut incident = Incident::default();
+        incident.note_success(&on("n1", 1), 2);
+        assert!(!incident.overlaps(&on("n2", 3)));
+        incident.note_disturbance(10);
+        incident.note_success(&on("n1", 9), 11);
+        incident.note_success(&on("n2", 11), 12);
+        assert!(incident.overlaps(&on("n2", 13)));
+        incident.note_success(&on("n1", 14), 16);
+        incident.note_success(&on("n1", 18), 19);
+        assert!(incident.overlaps(&on("n2", 15)) && !incident.overlaps(&on("n2", 17)));
+    }
+}

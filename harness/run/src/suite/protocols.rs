@@ -1,0 +1,166 @@
+//! Reads the kinds of request and the status codes of HTTP/1, Redis, PostgreSQL and MySQL.
+
+/// The codes for "it exists already" of HTTP, Redis, PostgreSQL and MySQL. They are no errors,
+/// because many drivers try to create their tables at each start.
+const EXISTS: [&str; 11] = [
+    "409",
+    "BUSYGROUP",
+    "23505",
+    "42710",
+    "42P04",
+    "42P06",
+    "42P07",
+    "1007",
+    "1050",
+    "1061",
+    "1062",
+];
+/// The kind of a request that has only the number of a statement and its data.
+const PREPARED: &str = "EXECUTE";
+
+/// How a server responded to a kind of request, such as `PUT`, `INCR` or `UPDATE`.
+#[derive(Debug)]
+pub(super) struct Status {
+    pub(super) kind: String,
+    pub(super) error: Option<String>,
+}
+
+impl Status {
+    fn new(kind: impl Into<String>, error: Option<String>) -> Self {
+        Self { kind: kind.into(), error: error.filter(|code| !EXISTS.contains(&code.as_str())) }
+    }
+}
+
+/// Reads the beginnings of a request and its response. None if the protocol is another one.
+pub(super) fn statuses(request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
+    // MySQL comes first, because the length of its packet can look like a letter of PostgreSQL.
+    [http, redis, mysql, postgres].into_iter().find_map(|read| read(request, response))
+}
+
+/// `PUT /keys/k7?a=b` counts as `PUT` and as `PUT /keys/*`: the path may name either the operation
+/// or a key that is never used again.
+fn http(request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
+    let code = response.strip_prefix(b"HTTP/1.")?.get(2..5)?;
+    let request = String::from_utf8_lossy(request);
+    let line = request.lines().next()?.split_once(" HTTP/1.").and_then(|it| it.0.split_once(' '));
+    // After `100 Continue`, the body is a request of its own.
+    let Some((method, path)) = line.filter(|_| code != b"100") else { return Some(Vec::new()) };
+    let segments = path.split('?').next()?.split('/');
+    let path =
+        Vec::from_iter(segments.map(|it| if it.contains(char::is_numeric) { "*" } else { it }));
+    let error = matches!(code[0], b'4' | b'5').then(|| String::from_utf8_lossy(code).into());
+    let kinds = [method.into(), format!("{method} {}", path.join("/"))];
+    Some(kinds.map(|kind| Status::new(kind, error.clone())).into())
+}
+
+/// Pairs the commands of a pipeline with their replies, as far as both were sampled.
+fn redis(mut request: &[u8], mut response: &[u8]) -> Option<Vec<Status>> {
+    let is_inline = request.ends_with(b"\r\n") && after_value(response).is_some();
+    if !is_inline && !matches!(request, [b'*', b'1'..=b'9', ..]) {
+        return None;
+    }
+    let mut statuses = Vec::new();
+    while !request.is_empty() && !response.is_empty() {
+        statuses
+            .push(Status::new(first_word(request), response.strip_prefix(b"-").map(first_word)));
+        (request, response) = after_value(request).zip(after_value(response)).unwrap_or_default();
+    }
+    Some(statuses)
+}
+
+/// Skips a value of RESP, the protocol of Redis. None if it is incomplete.
+fn after_value(mut bytes: &[u8]) -> Option<&[u8]> {
+    let mut left = 1_u64;
+    while left > 0 {
+        let end = bytes.windows(2).position(|it| it == b"\r\n")?;
+        let (kind, line) = bytes[..end].split_first()?;
+        // The length of nil is -1.
+        let length = str::from_utf8(line).ok().and_then(|it| it.parse::<u32>().ok());
+        (bytes, left) = (&bytes[end + 2..], left - 1);
+        match (kind, length) {
+            (b'$' | b'=', Some(length)) => bytes = bytes.get(length as usize + 2..)?,
+            (b'*' | b'~' | b'>', Some(length)) => left += u64::from(length),
+            (b'%', Some(length)) => left += 2 * u64::from(length),
+            _ if b"+-:_,#($*".contains(kind) => {}
+            _ => return None,
+        }
+    }
+    Some(bytes)
+}
+
+/// A message has a letter, its length in four bytes, and its content.
+fn postgres(request: &[u8], mut response: &[u8]) -> Option<Vec<Status>> {
+    let is_nul = |byte: &u8| *byte == 0;
+    let kind = match request {
+        [b'Q', 0, _, _, _, query @ ..] => first_word(query),
+        [b'P', 0, _, _, _, named @ ..] => first_word(named.split(is_nul).nth(1)?),
+        [b'B', 0, ..] => PREPARED.into(),
+        [0, 0, _, _, 0, 3, ..] => "login".into(),
+        _ => return None,
+    };
+    if !matches!(response, [b'1'..=b'z', 0, 0, ..]) {
+        return None;
+    }
+    while let [letter, rest @ ..] = response
+        && *letter != b'E'
+    {
+        let length = rest.first_chunk().map(|it| u32::from_be_bytes(*it) as usize);
+        response = length.and_then(|length| rest.get(length..)).unwrap_or_default();
+    }
+    let mut fields = response.get(5..).unwrap_or_default().split(is_nul);
+    let code = fields.find_map(|field| field.strip_prefix(b"C"));
+    Some(vec![Status::new(kind, code.map(|it| String::from_utf8_lossy(it).into()))])
+}
+
+/// A packet has its length in three bytes, its number, and its content.
+fn mysql(mut request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
+    // `COM_STMT_CLOSE` has no response.
+    while let [5, 0, 0, 0, 0x19, _, _, _, _, rest @ ..] = request {
+        request = rest;
+    }
+    let kind = match (request, response.get(2..4)?) {
+        ([_, _, _, 0, 0x03, query @ ..], [0, 1]) => first_word(query),
+        ([_, _, _, 0, 0x17, _, _, _, 0, ..], [0, 1]) => PREPARED.into(),
+        ([_, _, 0, 1, ..], [0, 2]) => "login".into(),
+        _ => return None,
+    };
+    let code = match *response {
+        [_, _, _, _, 0xff, low, high, ..] => Some(u16::from_le_bytes([low, high]).to_string()),
+        _ => None,
+    };
+    Some(vec![Status::new(kind, code)])
+}
+
+fn first_word(text: &[u8]) -> String {
+    let word = text.split(|byte| !byte.is_ascii_alphabetic()).find(|word| !word.is_empty());
+    String::from_utf8_lossy(word.unwrap_or_default()).to_uppercase()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_status_codes_are_errors() {
+        let pipeline = b"*2\r\n$3\r\nget\r\n$1\r\na\r\n*2\r\n$4\r\nincr\r\n$1\r\na\r\n";
+        let cases: [(&[u8], &[u8], _); _] = [
+            (b"PUT /kv/k7?a HTTP/1.1\r\n", b"HTTP/1.0 502 Bad", "PUT:502 PUT /kv/*:502"),
+            (b"GET / HTTP/1.1\r\n", b"HTTP/1.1 200 OK\r\n\r\nerror", "GET: GET /:"),
+            (pipeline, b"$4\r\n-ERR\r\n-OOM command\r\n", "GET: INCR:OOM"),
+            (pipeline, b"*2\r\n$-1\r\n:1\r\n:0\r\n", "GET: INCR:"),
+            (b"Q\0\0\0\x0dupdate a\0", b"E\0\0\0\x13SERROR\0C25006\0\0", "UPDATE:25006"),
+            (b"Q\0\0\0\x0dCREATE a\0", b"E\0\0\0\x13SERROR\0C42P07\0\0", "CREATE:"),
+            (b"P\0\0\0\x0fs\0INSERT\0", b"1\0\0\0\x04E\0\0\0\x0cC53100\0\0", "INSERT:53100"),
+            (b"B\0\0\0\x0c", b"2\0\0\0\x04C\0\0\0\x0bCOMMIT\0", "EXECUTE:"),
+            (b"Q\0\0\0\x03\0\x01UPDATE", b"E\0\0\x01\xff\x0a\x05#HY000", "UPDATE:1290"),
+            (b"\x0a\0\0\0\x17\x01\0\0\0", b"\x07\0\0\x01\0\0\0\x02\0\0\0", "EXECUTE:"),
+        ];
+        for (request, response, expected) in cases {
+            let all = statuses(request, response).unwrap().into_iter();
+            let all = all.map(|it| format!("{}:{}", it.kind, it.error.unwrap_or_default()));
+            assert_eq!(Vec::from_iter(all).join(" "), expected);
+        }
+        assert!(statuses(b"put a\n", b"ERR read only\n").is_none());
+        assert!(statuses(b"\x17\x03\x03\0\x20", b"\x17\x03\x03\0\x20").is_none());
+    }
+}

@@ -101,6 +101,8 @@ lines! {
         effective: flag,
         healed: flag,
         forever: flag,
+        rejected: flag,
+        cut_short: flag,
         beyond_budget: text,
         late_ns: nanoseconds,
         over_ns: nanoseconds,

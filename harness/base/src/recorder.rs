@@ -58,6 +58,8 @@ pub struct Recorder {
 #[derive(Debug)]
 struct State {
     file: BufWriter<File>,
+    /// Whether the history is complete, although the cluster may go on (`--hold`).
+    is_closed: bool,
     next_index: u64,
     counts: BTreeMap<String, OutcomeCounts>,
     /// What nodes did for clients.
@@ -144,6 +146,7 @@ impl Recorder {
             File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
         let state = State {
             file: BufWriter::with_capacity(bytes, file),
+            is_closed: false,
             next_index: 0,
             counts: BTreeMap::new(),
             nodes: Nodes::default(),
@@ -279,6 +282,11 @@ impl Recorder {
         self.lock().stop = Some(run);
     }
 
+    /// Ignores all later events.
+    pub fn close(&self) {
+        self.lock().is_closed = true;
+    }
+
     /// Writes what is left. Returns the first write error, if any.
     pub fn finish(&self) -> Option<String> {
         let mut state = self.lock();
@@ -312,7 +320,7 @@ impl State {
     }
 
     fn append(&mut self, event: &Event, cause: Option<Cause>) {
-        if self.failed.is_some() {
+        if self.failed.is_some() || self.is_closed {
             return;
         }
         let mut line = serde_json::to_vec(event).expect("an event always serialises");

@@ -13,5 +13,6 @@ mod installed;
 pub mod keeper;
 pub mod ledger;
 pub mod processes;
+pub mod session;
 pub mod sink;
 pub mod spawner;

@@ -8,9 +8,10 @@ pub mod clients;
 pub mod cluster;
 mod faults;
 mod observer;
+pub mod on_demand;
 mod run;
 pub mod simulation;
 mod suite;
 mod watch;
 
-pub use self::run::{Finished, Options, Simulated, judge_run, run, simulate};
+pub use self::run::{Finished, Held, Options, Simulated, judge_run, run, simulate};

@@ -77,6 +77,8 @@ pub(crate) type Board = BTreeMap<String, Seen>;
 struct Bulletin {
     board: Mutex<Board>,
     changed: Notify,
+    /// Cuts the pause between two polls short.
+    wanted: Notify,
 }
 
 impl Bulletin {
@@ -138,6 +140,11 @@ impl Observer {
     /// Returns the leader of the highest term, as nodes claim.
     pub(crate) fn leader(&self) -> Option<Leader> {
         leader(&self.bulletin.board())
+    }
+
+    /// Asks all nodes at once, for a user who waits.
+    pub(crate) fn poll_now(&self) {
+        self.bulletin.wanted.notify_waiters();
     }
 
     /// Returns the nodes that are candidates according to their latest status.
@@ -245,7 +252,7 @@ impl Poll {
     async fn run(mut self) {
         let mut last_term = None;
         loop {
-            let asked = self.recorder.now();
+            let (asked, wanted) = (self.recorder.now(), self.bulletin.wanted.notified());
             let status = self.monitor.status(POLL_LIMIT).await;
             self.bulletin.update(|board| {
                 let before = board.get(&self.node).and_then(|seen| seen.leads_since);
@@ -258,7 +265,7 @@ impl Poll {
                 board.insert(self.node.clone(), Seen { asked, leads_since, status });
                 self.note_leaders(board, &mut last_term);
             });
-            tokio::time::sleep(POLL_PAUSE).await;
+            let _ = tokio::time::timeout(POLL_PAUSE, wanted).await;
         }
     }
 

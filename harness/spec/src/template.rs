@@ -56,7 +56,7 @@ impl Template {
     /// Compiles a template. An error is one of the file.
     pub fn parse(source: &str) -> Result<Self, String> {
         if !["{{", "{%", "{#"].iter().any(|mark| source.contains(mark)) {
-            return Ok(Self { source: source.into(), compiled: None });
+            return Ok(Self::literal(source));
         }
         depth::check_template(source).map_err(|reason| about("template", source, &reason))?;
         let mut environment = ENVIRONMENT.clone();
@@ -69,6 +69,11 @@ impl Template {
             check_filters(&ENVIRONMENT, source, code.as_str())?;
         }
         Ok(Self { source: source.into(), compiled: Some(Arc::new(environment)) })
+    }
+
+    /// Returns the template that renders a text as it is, with any braces.
+    pub fn literal(text: &str) -> Self {
+        Self { source: text.into(), compiled: None }
     }
 
     /// Fills in the values.

@@ -14,7 +14,7 @@ use faultline_search::detection::{Conditions, Detection, Kind};
 use faultline_search::runner::Runner;
 use faultline_spec::yaml::{self, Setting};
 
-use super::run::interrupt_in_background;
+use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
 
 /// The number of clean runs whose worth is shown.

@@ -22,8 +22,8 @@ use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
 use super::output::OutputArguments;
 use super::recording::{Recording, Trust};
-use super::run::interrupt_in_background;
 use super::shrink::folder_for_runs;
+use super::signals::interrupt_in_background;
 use super::{Exit, failure, run_failed, usage};
 
 /// Arguments of a bundle.
@@ -271,7 +271,8 @@ impl<'a> Request<'a> {
         let stop = interrupt_in_background()?;
         let shrinker =
             Shrinker::new(failure, place.path(), (time, tries), printed.is_verbose(), stop);
-        let (best, journal) = (shrinker.most_reliable(!no_shrink)?, &shrinker.journal);
+        let shrinks = !no_shrink && !self.recording.workload.is_test();
+        let (best, journal) = (shrinker.most_reliable(shrinks)?, &shrinker.journal);
         journal.close();
         let found = best.filter(|found| found.rate.hits > 0);
         if found.is_none() {

@@ -20,7 +20,7 @@ use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
 
 use super::output::{OutputArguments, WarningArguments};
-use super::run::interrupt_in_background;
+use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
 
 /// The last seed if neither seeds nor time are given.

@@ -13,7 +13,9 @@ use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::err;
 use faultline_os::processes::OURSELVES;
-use rustix::process::{Gid, Signal, Uid, getppid, set_parent_process_death_signal};
+use rustix::process::{
+    Gid, Signal, Uid, getppid, ioctl_tiocsctty, set_parent_process_death_signal, setsid,
+};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 
 /// Arguments of the guard.
@@ -27,12 +29,19 @@ pub(super) struct GuardArguments {
     user: Option<u32>,
     #[arg(long)]
     group: Option<u32>,
+    /// Start a new session, whose terminal is standard input
+    #[arg(long)]
+    session: bool,
     /// The program and its arguments
     #[arg(last = true, required = true)]
     program: Vec<OsString>,
 }
 
 pub(super) fn guard(arguments: GuardArguments) -> ExitCode {
+    if arguments.session {
+        // Standard input may be no terminal, or that of another session.
+        let _ = setsid().and_then(|_| ioctl_tiocsctty(std::io::stdin()));
+    }
     // The kernel forgets the signal when the user changes, so that comes first.
     if let (Some(user), Some(group)) = (arguments.user, arguments.group)
         && let Err(error) = become_user(Uid::from_raw(user), Gid::from_raw(group))

@@ -28,6 +28,7 @@ mod judge_arguments;
 mod keeper;
 mod kv;
 mod list;
+mod live;
 mod logs;
 mod maelstrom;
 mod man;
@@ -47,6 +48,7 @@ mod schema;
 mod search;
 mod serve;
 mod shrink;
+mod signals;
 mod simulate;
 mod sleep;
 mod starter;
@@ -55,6 +57,7 @@ mod tests;
 mod trust;
 mod validate;
 mod verify;
+mod with;
 
 use std::process::ExitCode as ProcessExitCode;
 
@@ -82,6 +85,16 @@ const EXIT_CODES: &str = "Exit codes: 0 pass, 1 fail (a violation), 2 bad usage 
 enum Command {
     /// Run workloads against a cluster, inject faults, and check the history
     Run(run::RunArguments),
+    /// Start a cluster, and run a test or a shell that requests faults
+    With(with::WithArguments),
+    /// Inject a fault into a running cluster, and print its id
+    Fault(live::FaultArguments),
+    /// Heal faults of a running cluster
+    Heal(live::HealArguments),
+    /// Show the nodes, the leader and the faults of a running cluster
+    Status(live::LiveArguments),
+    /// Run a command in a node of a running cluster
+    Exec(live::ExecArguments),
     /// Run a program that was written for Maelstrom, with Maelstrom's own options
     Maelstrom(maelstrom::MaelstromArguments),
     /// Run workloads in a fast, deterministic simulation
@@ -168,6 +181,9 @@ enum Command {
     Sleep(sleep::SleepArguments),
 }
 
+/// Why `plan` and `shrink` refuse a `test`.
+const NO_SCHEDULE: &str = "there is no schedule, because the test requests its own faults";
+
 /// How a command ends. `Err` ends it early, after the reason was printed.
 type Exit = Result<ExitCode, ExitCode>;
 
@@ -183,6 +199,13 @@ pub(crate) fn main() -> ProcessExitCode {
     };
     let exit = match command {
         Command::Run(arguments) => run::run(&arguments),
+        Command::With(arguments) => with::with(&arguments),
+        Command::Fault(arguments) => live::fault(&arguments),
+        Command::Heal(arguments) => live::heal(&arguments),
+        Command::Status(arguments) => live::status(&arguments),
+        Command::Exec(arguments) => {
+            return live::exec(arguments).unwrap_or_else(|code| code as u8).into();
+        }
         Command::Maelstrom(arguments) => maelstrom::maelstrom(&arguments),
         Command::Simulate(arguments) => simulate::simulate(&arguments),
         Command::Search(arguments) => search::search(&arguments),

@@ -35,6 +35,9 @@ pub(super) fn plan(arguments: &PlanArguments) -> Exit {
     let workloads =
         load(std::slice::from_ref(&arguments.file), &arguments.settings, arguments.seed)?;
     for (_, workload) in &workloads {
+        if workload.is_test() {
+            return Err(super::usage(super::NO_SCHEDULE));
+        }
         let seed = arguments.seed.or(workload.seed).unwrap_or(1);
         let workload = &for_seed(workload, seed).map_err(diagnosed)?;
         let (schedule, left_out) = drawn(workload, seed);

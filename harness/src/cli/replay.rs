@@ -17,7 +17,8 @@ use serde_json::json;
 use super::check::LimitArguments;
 use super::output::ReportOutput;
 use super::recording::{Recording, Trust};
-use super::run::{check_out, interrupt_on_signals, own_namespaces, perform, runtime};
+use super::run::{check_out, own_namespaces, perform, runtime};
+use super::signals::interrupt_on_signals;
 use super::{Exit, usage};
 
 /// Arguments of a replay.
@@ -100,7 +101,7 @@ async fn replay_all(
         arguments.output.announce(&format!("{name} with seed {}, time {time}", info.seed));
         let options = options(arguments, recording, programs);
         let file = recording.dir.join("workload.yaml");
-        let run = perform(workload, (&file, info.seed), &options, &interrupt).await;
+        let run = perform(workload, (&file, info.seed), &options, &interrupt, &mut None).await;
         arguments.output.show(&run);
         code = code.merge(run.exit_code());
         done += 1;
@@ -138,6 +139,7 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
         command: command(arguments, recording),
         commit: super::COMMIT,
         fail_fast: false,
+        hold: false,
         limits: arguments.limits.limits(),
         packs: false,
         reports_passes: true,

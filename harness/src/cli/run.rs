@@ -1,7 +1,7 @@
 //! `faultline run FILE…`
 
 use std::hash::{BuildHasher, Hasher};
-use std::io::{ErrorKind, IsTerminal};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::{Instant, SystemTime};
 
@@ -18,7 +18,7 @@ use faultline_os::processes::{Programs, set_own_fingerprint};
 use faultline_results::old_runs;
 use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, RunRecord};
 use faultline_run::cluster::{SetupFailure, StartError};
-use faultline_run::{Finished, Options};
+use faultline_run::{Finished, Held, Options};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::{FileKind, Setting};
 use faultline_systems::load;
@@ -27,6 +27,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
 use super::output::{ReportOutput, WarningArguments};
+use super::signals::{interrupt_on_signals, next_signal};
 use super::{Exit, run_failed, usage};
 
 /// Arguments of a run.
@@ -80,7 +81,7 @@ pub(super) struct RunOptions {
     retries: u16,
     /// The directory of runs
     #[arg(long, value_name = "DIR", default_value = "runs")]
-    out: PathBuf,
+    pub(super) out: PathBuf,
     #[command(flatten)]
     output: ReportOutput,
     #[command(flatten)]
@@ -103,11 +104,14 @@ pub(super) struct RunOptions {
     /// Check during the run, and stop at the first violation
     #[arg(long)]
     fail_fast: bool,
+    /// If a run fails, keep its cluster alive until Ctrl-C, for `faultline status` and `exec`
+    #[arg(long)]
+    hold: bool,
     /// The directory in which the runs of a campaign share prepared clusters
     #[arg(long, value_name = "DIR", hide = true)]
     prepared: Option<PathBuf>,
     #[command(flatten)]
-    assumed: super::doctor::AssumedMissing,
+    pub(super) assumed: super::doctor::AssumedMissing,
 }
 
 /// Workloads to run, and with what.
@@ -220,10 +224,11 @@ pub(super) async fn perform(
     (file, seed): (&Path, u64),
     options: &Options,
     interrupt: &CancellationToken,
+    held: &mut Option<Held>,
 ) -> RunRecord {
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let clock = Instant::now();
-    let outcome = faultline_run::run(workload, seed, options, interrupt).await;
+    let outcome = faultline_run::run(workload, seed, options, interrupt, held).await;
     let outcome = match outcome.and_then(|finished| store(finished, options)) {
         Ok(Finished { directory, info, judgement }) => {
             Outcome::Judged { directory: directory.path().into(), info: info.into(), judgement }
@@ -278,14 +283,7 @@ impl RunArguments {
         let mut command = format!("faultline run {} --seed {seed}", quoted(file));
         command += &workload_flags(&self.settings(), self.plant);
         command += &self.binaries.flags();
-        command += &out_flag(&self.options.out);
-        for (flag, is_given) in [
-            (" --fail-fast", self.options.fail_fast),
-            (" --trust", self.trust),
-            (" --deny-warnings", self.options.warnings.deny_warnings),
-        ] {
-            command += if is_given { flag } else { "" };
-        }
+        command += &self.options.flags(self.trust);
         if workload.runs.is_some() {
             command += " --repeat 1";
         }
@@ -298,6 +296,17 @@ impl RunOptions {
     pub(super) fn run(&self, request: &Request<'_>) -> Exit {
         self.prepare(request)?;
         runtime()?.block_on(self.run_all(request))
+    }
+
+    /// Returns the flags that a repetition of a run needs, each after a space.
+    pub(super) fn flags(&self, trust: bool) -> String {
+        let switches = [
+            (" --fail-fast", self.fail_fast),
+            (" --trust", trust),
+            (" --deny-warnings", self.warnings.deny_warnings),
+        ];
+        let given = switches.into_iter().filter_map(|(flag, is_given)| is_given.then_some(flag));
+        out_flag(&self.out) + &String::from_iter(given)
     }
 
     /// Makes sure that the runs are possible and wanted, and enters their namespaces.
@@ -329,9 +338,20 @@ impl RunOptions {
                 }
                 self.output.announce(&format!("{} with seed {seed}", workload.name));
                 let options = self.options(request, file, (request.command)(file, workload, seed));
-                let run = self.attempt(workload, (file, seed), &options, &interrupt).await;
+                let mut held = None;
+                let run =
+                    self.attempt(workload, (file, seed), &options, &interrupt, &mut held).await;
                 self.output.show(&run);
-                invocation.push(run).map_err(run_failed)?;
+                if self.hold && held.is_none() && run.exit_code() != ExitCode::Valid {
+                    err!(
+                        "faultline: nothing is held, because no check failed while the cluster ran"
+                    );
+                }
+                let pushed = invocation.push(run);
+                if let Some(held) = held {
+                    hold(held, &interrupt).await;
+                }
+                pushed.map_err(run_failed)?;
             }
         }
         self.output.finish(&invocation);
@@ -348,10 +368,11 @@ impl RunOptions {
         case: (&Path, u64),
         options: &Options,
         interrupt: &CancellationToken,
+        held: &mut Option<Held>,
     ) -> RunRecord {
         let mut earlier = Vec::new();
         loop {
-            let run = perform(workload, case, options, interrupt).await;
+            let run = perform(workload, case, options, interrupt, held).await;
             let may_repeat = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
             if !may_repeat || !run.only_lacks_evidence() {
                 return RunRecord { earlier, denies_warnings: self.warnings.deny_warnings, ..run };
@@ -382,6 +403,7 @@ impl RunOptions {
             command,
             commit: super::COMMIT,
             fail_fast: self.fail_fast,
+            hold: self.hold,
             limits: request.limits,
             packs: self.packed && !self.unpacked,
             reports_passes: !self.report_failures_only,
@@ -392,6 +414,16 @@ impl RunOptions {
             rules_must_strike: true,
         }
     }
+}
+
+/// Keeps a cluster alive until a signal. No further run follows.
+async fn hold(held: Held, interrupt: &CancellationToken) {
+    let release = if interrupt.is_cancelled() { interrupt.clone() } else { next_signal() };
+    interrupt.cancel();
+    let run = sanitize::line(&quoted(held.directory()));
+    err!("\nfaultline: the cluster is held until Ctrl-C. In another terminal, try:");
+    err!("  faultline status --run {run}\n  faultline exec --run {run} NODE -- sh");
+    held.keep_until(&release).await;
 }
 
 pub(super) fn runtime() -> Result<tokio::runtime::Runtime, ExitCode> {
@@ -418,46 +450,4 @@ fn explain_failure(error: &anyhow::Error, command: &str) {
 pub(super) fn fresh_seed() -> u64 {
     let random = std::hash::RandomState::new().build_hasher().finish();
     random % 1_000_000_000
-}
-
-/// Like [`interrupt_on_signals`], for a command without an async runtime.
-pub(super) fn interrupt_in_background() -> std::io::Result<CancellationToken> {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let interrupt = runtime.block_on(async { interrupt_on_signals() });
-    std::thread::spawn(move || runtime.block_on(std::future::pending::<()>()));
-    Ok(interrupt)
-}
-
-/// Interrupts the run on the first SIGINT, SIGTERM or SIGHUP: faults are healed and the recording
-/// so far is judged. The second signal ends the harness at once. The kernel ends the nodes with it.
-pub(super) fn interrupt_on_signals() -> CancellationToken {
-    use tokio::signal::unix::{SignalKind, signal};
-    let interrupt = CancellationToken::new();
-    let token = interrupt.clone();
-    tokio::spawn(async move {
-        let [Ok(mut terminate), Ok(mut interrupted), Ok(mut hung_up)] =
-            [SignalKind::terminate(), SignalKind::interrupt(), SignalKind::hangup()].map(signal)
-        else {
-            return;
-        };
-        for last in [false, true] {
-            tokio::select! {
-                _ = terminate.recv() => {}
-                _ = interrupted.recv() => {}
-                _ = hung_up.recv() => {}
-            }
-            if last {
-                err!(
-                    "faultline: aborted; nothing was checked (run `faultline cleanup` to clean \
-                     up)"
-                );
-                std::process::exit(ExitCode::Undecided as i32);
-            }
-            let again =
-                if std::io::stderr().is_terminal() { " (interrupt again to abort)" } else { "" };
-            err!("faultline: interrupted: healing faults, then checking the history so far{again}");
-            token.cancel();
-        }
-    });
-    interrupt
 }

@@ -23,7 +23,8 @@ use faultline_systems::raft::PlantedBug;
 use super::campaign::KnownArguments;
 use super::doctor::{AssumedMissing, refuse, unavailable_faults};
 use super::output::{OutputArguments, WarningArguments};
-use super::run::{fresh_seed, interrupt_in_background};
+use super::run::fresh_seed;
+use super::signals::interrupt_in_background;
 use super::{Exit, run_failed, usage, usage_in_lines};
 
 /// The folder with the workload and the bundle of each finding.

@@ -21,7 +21,8 @@ use super::binaries::BinaryArguments;
 use super::check::LimitArguments;
 use super::output::ReportOutput;
 use super::recording::{Recording, Trust};
-use super::run::{check_out, interrupt_in_background};
+use super::run::check_out;
+use super::signals::interrupt_in_background;
 use super::{Exit, failure, run_failed, usage};
 
 /// Arguments of a search for a smaller workload.
@@ -68,6 +69,9 @@ pub(super) fn shrink(arguments: &ShrinkArguments) -> Exit {
 fn read(arguments: &ShrinkArguments) -> Result<(Recording, BTreeSet<String>), String> {
     let trust = if arguments.trust { Trust::Start } else { Trust::Nothing };
     let recording = Recording::read(&arguments.run, trust, &arguments.limits)?;
+    if recording.workload.is_test() {
+        return Err(format!("{}: `faultline replay` runs it again", super::NO_SCHEDULE));
+    }
     if recording.workload.system.is_existing_cluster() {
         let why = "shrinking runs workloads in parallel, which an existing cluster does not allow: \
                    shrink the workload by hand";

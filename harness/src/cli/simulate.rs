@@ -162,6 +162,7 @@ impl SimulateArguments {
             folder: PathBuf::new(),
             command: self.command(file, seed),
             commit: super::COMMIT,
+            hold: false,
             fail_fast: false,
             limits: self.limits.limits(),
             packs: false,

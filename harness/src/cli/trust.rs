@@ -23,9 +23,10 @@ pub(super) fn ask_before_faults<'a>(
             continue;
         };
         let faults = workload.faults.iter().flat_map(FaultRule::faults);
-        let hooks: Vec<&str> = match workload.drawn.is_empty() {
+        let takes_requests = Fault::KINDS.iter().any(|kind| workload.prepares_for(kind));
+        let hooks: Vec<&str> = match workload.drawn.is_empty() && !takes_requests {
             true => faults.map(Fault::hook_name).collect(),
-            // Another seed may draw any of them.
+            // Another seed may draw any of them, and a command may request any.
             false => file.hooks.keys().map(String::as_str).collect(),
         };
         lines.extend(hooks.into_iter().filter_map(|hook| line(file, hook)));

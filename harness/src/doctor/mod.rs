@@ -117,7 +117,9 @@ pub(crate) fn refusal(
         None => &[],
     };
     let for_files: &[_] = if workload.watches_files() { &[Capability::FileCalls] } else { &[] };
-    needed.extend(for_copies.iter().chain(for_files));
+    let prepared = Fault::requirements().filter(|it| !by_command && workload.prepares_for(it.name));
+    let for_requests = Vec::from_iter(prepared.flat_map(|it| it.needs).copied());
+    needed.extend(for_copies.iter().chain(for_files).chain(&for_requests));
     needed.sort_unstable();
     needed.dedup();
     let findings: Vec<_> = needed.into_iter().map(|capability| probes.of(capability)).collect();
@@ -134,6 +136,7 @@ pub(crate) fn refusal(
     };
     let of_copies = objection("`copies`", for_copies);
     let of_copies = of_copies.or_else(|| objection("watching files", for_files));
+    let of_copies = of_copies.or_else(|| objection("`prepare_for`", &for_requests));
     object(file, workload, objection("every run", EVERY_RUN).or(of_system).or(of_copies), |fault| {
         objection(&format!("`{}`", fault.requirement().name), needs(fault))
     })

@@ -12,7 +12,9 @@ use std::time::Duration;
 use faultline_os::container::Container;
 use faultline_os::disk::FileCalls;
 use faultline_os::keeper::{self, Invocation};
-use faultline_os::processes::{Memory, OURSELVES, SHARED_MEMORY, User, guarded_as};
+use faultline_os::processes::{
+    Memory, OURSELVES, SHARED_MEMORY, User, guarded_as, guarded_session,
+};
 use faultline_os::spawner::Placement;
 use netns::Namespace;
 use rustix::process::Signal;
@@ -69,6 +71,12 @@ impl Program {
     pub fn command(&self) -> Command {
         let (user, path, arguments) = self.invocation();
         self.with_surroundings(guarded_as(user, Path::new(&path), arguments))
+    }
+
+    /// The same in a session of its own, as after a login.
+    pub fn session_command(&self) -> Command {
+        let (user, path, arguments) = self.invocation();
+        self.with_surroundings(guarded_session(user, Path::new(&path), arguments))
     }
 
     /// Returns the command of a keeper that will start it, and what the keeper has to start.

@@ -9,9 +9,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use faultline_base::recorder::Recorder;
 use faultline_net::MessageLinks;
+use faultline_os::spawner::Placement;
 
 use super::client::Client;
-use super::launch::{Launch, NodeStart};
+use super::launch::{Launch, NodeStart, Program};
 use super::status::{Members, StateDigest, Status};
 use super::system_file::fault_commands::FaultCommands;
 use super::system_file::suite::InstalledSuite;
@@ -103,6 +104,11 @@ pub trait System: Debug + Send + Sync {
 
     /// Returns the test commands that run in place of clients, if the workload has any.
     fn suite(&self) -> Option<&Arc<InstalledSuite>> {
+        None
+    }
+
+    /// Returns how any program starts in a node, if that has a user, an image or an environment.
+    fn site(&self, _node: &str) -> Option<(Program, Placement)> {
         None
     }
 

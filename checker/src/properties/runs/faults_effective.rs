@@ -49,7 +49,14 @@ pub fn faults(history: &History) -> Vec<FaultReport> {
 /// Like [`faults`], but each lasts until the harness ended it. Time limits count from there.
 pub(super) fn until_healed(history: &History) -> Vec<FaultReport> {
     let [done, ended] = [Stage::Done, Stage::End].map(|stage| by_fault(history, stage));
-    let planned = history.nemesis().iter().filter(|event| event.stage == Some(Stage::Plan));
+    // Whoever requested such a fault got an error, and does not count on it.
+    let is_rejected = |plan: &Event| {
+        ended
+            .get(&plan.fault.as_deref())
+            .is_some_and(|end| FaultLine::of(end).rejected() == Some(true))
+    };
+    let planned =
+        history.nemesis().iter().filter(|it| it.stage == Some(Stage::Plan) && !is_rejected(it));
     let nodes_talked = nodes_talked(history);
     let report = |plan: &Event| {
         let id = plan.fault.as_deref();
@@ -174,13 +181,20 @@ fn listed(mut items: Vec<String>, separator: &str) -> String {
     items.join(separator)
 }
 
-/// The faults of rules that need not strike at all.
+/// The faults of rules that need not fire at all, and those that a command has healed early.
 fn may_miss<'a>(history: &'a History, rules: &[RuleExpectation]) -> BTreeSet<&'a str> {
     let optional: BTreeSet<_> =
         rules.iter().filter(|rule| rule.at_least == 0).map(|rule| rule.rule as u64).collect();
     let of_rule =
         |event: &&Event| FaultLine::of(event).rule().is_some_and(|rule| optional.contains(&rule));
-    history.nemesis().iter().filter(of_rule).filter_map(|event| event.fault.as_deref()).collect()
+    let is_optional =
+        |event: &&Event| of_rule(event) || FaultLine::of(event).cut_short() == Some(true);
+    history
+        .nemesis()
+        .iter()
+        .filter(is_optional)
+        .filter_map(|event| event.fault.as_deref())
+        .collect()
 }
 
 /// Faults that were not healed, or let through what they should have stopped.
@@ -269,7 +283,7 @@ impl Strikes {
         };
         for (counts, what) in [
             (&self.skipped, "skipped while its own faults were active"),
-            (&self.withheld, "withheld by the fault budget"),
+            (&self.withheld, "withheld by the fault budget or a command"),
         ] {
             if let Some(count) = counts.get(&rule.rule) {
                 words += &format!(" ({count} {what})");

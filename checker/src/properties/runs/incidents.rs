@@ -3,11 +3,13 @@
 //! An *incident* lasts from the start of a fault until the fault has healed and the system serves
 //! again. A fault that starts in that time joins the incident. The system serves again once it has
 //! served a write that began after the heal, or any operation if no client writes any more.
+//! A `test` is one operation that spans all its faults, so their incidents end with their heals.
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::commands::Outline;
 use super::demands::Demands;
 use super::faults_effective::{by_fault, faults};
 use super::gaps::{self, Gap};
@@ -60,8 +62,13 @@ pub fn incidents(history: &History) -> Vec<Incident> {
         return incidents;
     }
     let (demands, leaders) = (Demands::of(history), Leaders::of(history));
+    let has_clients = !is_test(history);
     let [writes, reads] = [true, false].map(|writes| {
-        gaps::among(history, |it| demands.is_write(it) == writes, |it| it.outcome() == Outcome::Ok)
+        gaps::among(
+            history,
+            |it| has_clients && demands.is_write(it) == writes,
+            |it| it.outcome() == Outcome::Ok,
+        )
     });
     // Clients that hang in reads attempt no write, and the other way round.
     let total = gaps::among(history, |_| true, is_served);
@@ -94,6 +101,9 @@ pub(super) fn spans(history: &History) -> Vec<Incident> {
     let demands = Demands::of(history);
     let writes = FirstServed::among(history, |it| demands.tests_writing(it));
     let all = FirstServed::among(history, |_| true);
+    let is_test = is_test(history);
+    let recovery =
+        |heal| if is_test { Some(heal) } else { writes.after(heal).or_else(|| all.after(heal))? };
     let mut incidents: Vec<Incident> = Vec::new();
     for fault in faults(history).into_iter().filter(|fault| fault.began.is_some()) {
         let began = plans.get(&Some(fault.id.as_str())).map_or(0, |plan| plan.time);
@@ -102,11 +112,14 @@ pub(super) fn spans(history: &History) -> Vec<Incident> {
             open.unwrap_or_else(|| Incident { began, healed: Some(began), ..Incident::default() });
         incident.faults.push(fault.id);
         incident.healed = incident.healed.zip(fault.ended).map(|(others, own)| others.max(own));
-        incident.recovered =
-            incident.healed.and_then(|heal| writes.after(heal).or_else(|| all.after(heal))?);
+        incident.recovered = incident.healed.and_then(recovery);
         incidents.push(incident);
     }
     incidents
+}
+
+fn is_test(history: &History) -> bool {
+    Outline::of(history).is_some_and(|outline| outline.is_test)
 }
 
 /// For each operation: when it began, and when it or a later one was first served.

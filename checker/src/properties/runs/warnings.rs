@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::commands::{self, Outline};
 use super::conditions::{Period, Premise, healthy_stretches, periods};
 use super::demands::{Demands, ProgressOf};
 use super::faults_effective::faults;
@@ -67,9 +68,9 @@ pub(crate) fn warnings(history: &History, limit: Option<u64>) -> Vec<Warning> {
     let (periods, demands) = (periods(history), Demands::of(history));
     let mut warnings = Vec::from_iter(no_failover(history, &periods));
     // A test command may run for minutes, and does not say what it writes.
-    let has_commands = history.nemesis().iter().any(|line| line.f == "suite");
+    let has_commands = Outline::of(history).is_some();
     if has_commands {
-        warnings.extend(super::commands::warnings(history));
+        warnings.extend(commands::warnings(history));
     } else if history.views().any(|it| is_served(&it)) {
         // Without a success, the verdict names the cause, such as a wrong password.
         warnings.extend(write_outage(history, &periods, &demands, limit));

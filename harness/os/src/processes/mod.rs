@@ -16,6 +16,7 @@ pub(crate) use self::memory::Visitor;
 pub use self::memory::{Memory, SHARED_MEMORY};
 pub use self::private_directory::{make_private, own_tmp};
 pub use self::program::{
-    OURSELVES, Programs, executable, fingerprint, guarded, guarded_as, set_own_fingerprint, sha256,
+    OURSELVES, Programs, executable, fingerprint, guarded, guarded_as, guarded_session,
+    set_own_fingerprint, sha256,
 };
 pub use self::user::User;

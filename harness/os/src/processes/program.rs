@@ -93,8 +93,17 @@ pub fn guarded(binary: &Path, arguments: Vec<String>) -> Command {
 
 /// Like [`guarded`], for a program that runs as another user.
 pub fn guarded_as(user: Option<User>, binary: &Path, arguments: Vec<String>) -> Command {
+    guard(&[], user, binary, arguments)
+}
+
+/// Like [`guarded_as`], for a program that leads a new session.
+pub fn guarded_session(user: Option<User>, binary: &Path, arguments: Vec<String>) -> Command {
+    guard(&["--session"], user, binary, arguments)
+}
+
+fn guard(flags: &[&str], user: Option<User>, binary: &Path, arguments: Vec<String>) -> Command {
     let mut command = Command::new(OURSELVES);
-    command.args(["guard", "--parent", &std::process::id().to_string()]);
+    command.args(["guard", "--parent", &std::process::id().to_string()]).args(flags);
     if let Some(User { id, group }) = user {
         command.args(["--user", &id.to_string(), "--group", &group.to_string()]);
     }

@@ -34,8 +34,9 @@ impl Cluster {
     pub fn intercept(&mut self, workload: &Workload, recorder: &Arc<Recorder>) {
         let names: Vec<_> = self.nodes.keys().cloned().collect();
         let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
-        let may_miss_state = faults.any(|fault| matches!(fault, Fault::PowerLoss(_)))
-            && !self.system.follows_node_contract();
+        let loses_power = faults.any(|fault| matches!(fault, Fault::PowerLoss(_)))
+            || workload.prepares_for("power_loss");
+        let may_miss_state = loses_power && !self.system.follows_node_contract();
         for name in names {
             let operations = intercepted_operations(workload, &name);
             let (node, recorder) = (name.clone(), recorder.clone());
@@ -246,6 +247,10 @@ fn intercepted_operations(workload: &Workload, node: &str) -> Vec<FileOperation>
     let mut operations: Vec<_> = faults.flat_map(disturbed).flatten().collect();
     operations.extend(workload.triggers().filter_map(awaited));
     operations.extend(OBSERVED.into_iter().filter(|_| workload.system.observe_files));
+    if workload.prepares_for("disk") {
+        use FileOperation::{Fsync, Open, Read, Rename, Write};
+        operations.extend([Fsync, Write, Open, Rename, Read]);
+    }
     operations.sort_unstable();
     operations.dedup();
     operations

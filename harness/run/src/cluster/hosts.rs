@@ -25,6 +25,11 @@ impl Hosts {
         self.lock().get(node).filter(|host| host.family.is_running()).cloned()
     }
 
+    /// Returns the processes of a node, unless it belongs to an existing cluster.
+    pub(crate) fn family(&self, node: &str) -> Option<Family> {
+        Some(self.lock().get(node)?.family.clone())
+    }
+
     /// Whether no node is down or paused.
     pub(crate) fn are_all_running(&self) -> bool {
         self.lock().values().all(|host| host.family.is_running())

@@ -6,6 +6,7 @@ use faultline_base::sanitize;
 use faultline_net::LinkName;
 
 /// What a fault did, in words and in figures.
+#[derive(Debug)]
 pub(super) struct Effect {
     pub(super) effective: bool,
     pub(super) healed: bool,

@@ -8,7 +8,7 @@ use checker::history::Stage;
 use checker::nemesis::{FaultLine, Note};
 use faultline_base::recorder::{Line, WriteCount};
 use faultline_net::Links;
-use faultline_spec::plan::{Damage, PlannedFault, RuleOccurrence, Schedule};
+use faultline_spec::plan::{Damage, PlannedFault, RuleOccurrence};
 use faultline_spec::workload::fault::{Fault, Harm};
 use faultline_spec::workload::{Budget, RunProgress};
 use faultline_systems::{Members, ReadCounts};
@@ -21,13 +21,13 @@ use tokio_util::sync::CancellationToken;
 use super::disk_use::DiskUse;
 use super::dispatch::{self, Method};
 use super::effect::Effect;
-use super::events::Events;
 use super::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use super::lines::{self, note_late, plan};
 use super::outage::OutageMonitor;
+use super::requests::{FaultSummary, Inbox};
 use super::roles::Roles;
 use super::schedule_log::{FaultStart, ScheduleLog};
-use super::scheduler::{Command, DueFault, Ending, RecoveryWait, Scheduler};
+use super::scheduler::{Begun, DueFault, Ending};
 use super::system::TestedSystem;
 use crate::cluster::Exit;
 
@@ -39,8 +39,6 @@ const ENDING_LOOK: Duration = Duration::from_millis(20);
 
 /// How long a node may take to say how it has answered reads.
 const STATUS_LIMIT: Duration = Duration::from_secs(1);
-/// How often the members are compared with the conditions that were recorded last.
-const CONDITIONS_PAUSE: Duration = Duration::from_millis(200);
 
 /// Injects faults and heals them, in the order in which their time comes.
 pub(crate) struct FaultInjector {
@@ -55,7 +53,7 @@ pub(crate) struct FaultInjector {
     /// How many terms had had a leader when faults last moved to the leader.
     pub(super) followed: u64,
     /// Operator actions under way.
-    operations: JoinSet<Operation>,
+    pub(super) operations: JoinSet<Operation>,
     /// Resolves when the latest operator action is over: they take turns.
     last_operation: Option<oneshot::Receiver<()>>,
     /// The members that a node reported last.
@@ -67,9 +65,11 @@ pub(crate) struct FaultInjector {
     pub(super) disk_use: DiskUse,
     /// The writes that were acknowledged since the last node stopped, while none runs.
     pub(super) writes_without_nodes: Option<Arc<WriteCount>>,
-    schedule_log: ScheduleLog,
-    /// The active faults, in words, for the progress line.
-    actions: watch::Sender<Vec<String>>,
+    pub(super) schedule_log: ScheduleLog,
+    pub(super) inbox: Inbox,
+    /// Scheduled faults are withheld until all of these are cancelled.
+    pub(super) suspensions: Vec<CancellationToken>,
+    actions: watch::Sender<Vec<FaultSummary>>,
     /// The nodes that run, for the scheduler.
     pub(super) running: watch::Sender<Vec<String>>,
 }
@@ -78,6 +78,7 @@ pub(super) struct ActiveFault {
     pub(super) planned: PlannedFault,
     /// Whether it stays active to the end of the run.
     forever: bool,
+    is_requested: bool,
     /// What was done, in words.
     pub(super) action: String,
     pub(super) injected: Box<dyn Injected>,
@@ -87,10 +88,10 @@ pub(super) struct ActiveFault {
 }
 
 /// A fault that is being injected.
-struct Starting {
+pub(super) struct Starting {
     due: DueFault,
     /// Told when the fault is active, or will never be.
-    done: oneshot::Sender<()>,
+    done: oneshot::Sender<Begun>,
     start: Option<FaultStart>,
     /// By how much it begins after its time.
     late: Duration,
@@ -100,22 +101,23 @@ struct Starting {
 }
 
 /// The end of an operator action, which ran beside the other faults.
-enum Operation {
+pub(super) enum Operation {
     Began(Box<Starting>, anyhow::Result<Injection>),
     /// The cluster was asked to undo the fault, which can heal now.
     Asked(Box<PlannedFault>, Ended, Box<dyn Injected>),
 }
 
 /// How a fault came to its end.
-struct Ended {
+pub(super) struct Ended {
     /// By how much after its time.
     late: Duration,
     /// How far the run had come when the end began.
     progress: Option<RunProgress>,
     /// Why it ended although its condition was not met in time.
     unmatched: Option<String>,
-    /// Dropped when the fault has healed.
-    _healed: Option<oneshot::Sender<()>>,
+    /// Whether a command has ended a scheduled fault, which may have had no time for an effect.
+    is_cut_short: bool,
+    healed: Option<oneshot::Sender<Effect>>,
 }
 
 impl FaultInjector {
@@ -142,13 +144,15 @@ impl FaultInjector {
             disk_use: DiskUse::default(),
             writes_without_nodes: None,
             schedule_log,
+            inbox: Inbox::default(),
+            suspensions: Vec::new(),
             actions: watch::Sender::new(Vec::new()),
             running: watch::Sender::new(Vec::new()),
         }
     }
 
     /// The active faults, in words.
-    pub(crate) fn actions(&self) -> watch::Receiver<Vec<String>> {
+    pub(crate) fn actions(&self) -> watch::Receiver<Vec<FaultSummary>> {
         self.actions.subscribe()
     }
 
@@ -157,83 +161,9 @@ impl FaultInjector {
         &*self.system.network
     }
 
-    /// Carries out the schedule, which counts from now, until `end` or until it is stopped. What is
-    /// active then stays so until [`Self::heal_all`].
-    pub(crate) async fn run(
-        &mut self,
-        schedule: Schedule,
-        end: Instant,
-        recovery: RecoveryWait,
-        stop: &CancellationToken,
-    ) {
-        let events = Events::new(&self.system, self.running.subscribe());
-        let (sender, mut commands) = mpsc::channel(1);
-        let (began, slow_before) = (Instant::now(), self.system.recorder.slow.total());
-        let ends_early = schedule.ends_with_last_rule();
-        let scheduler = Scheduler::start(schedule, recovery, &events, &sender);
-        // Without this sender, the channel closes when the last rule has ended.
-        let _keeps_open = (!ends_early).then_some(sender);
-        self.schedule_log.begin(events);
-        self.disk_use = DiskUse::start(&self.system.recorder);
-        self.outages = OutageMonitor::start(&self.system);
-        self.note_conditions();
-        let mut look = tokio::time::interval(CONDITIONS_PAUSE);
-        loop {
-            let again = self.next_repeat().unwrap_or(end);
-            let (observer, follows) = (self.system.observer.clone(), self.follows_roles());
-            let followed = self.followed;
-            // A node that takes long to come back may hold the injector up beyond the end. A fault
-            // that began then would be healed at once.
-            let is_over = Instant::now() >= end;
-            tokio::select! {
-                biased; // A simulation has to repeat itself.
-                command = commands.recv(), if !is_over => match command {
-                    Some(command) => self.execute(command).await,
-                    None => break,
-                },
-                Some(exit) = self.exits.recv() => {
-                    self.note_death(&exit);
-                    self.restart_ended_late().await;
-                }
-                Some(done) = self.operations.join_next() => self.operation_ended(done).await,
-                () = observer.led_more_than(followed), if follows => self.follow_roles(),
-                () = tokio::time::sleep_until(again), if again < end => self.repeat_faults().await,
-                _ = look.tick() => {
-                    self.note_conditions();
-                    self.system.cluster.record_file_operations(&self.system.recorder);
-                    self.call_operator(stop).await;
-                }
-                () = tokio::time::sleep_until(end) => break,
-                () = stop.cancelled() => break,
-            }
-        }
-        let was_stalled = self.system.recorder.slow.total() - slow_before > began.elapsed() / 2;
-        // The end may cut the repetitions of a rule short, unless they could be most of the test.
-        let is_needed = |fault: &PlannedFault| {
-            was_stalled || fault.rule.occurrence == 1 && !stop.is_cancelled()
-        };
-        lines::remainder(&self.system.recorder, scheduler.stop(is_needed));
-        if let Ok(Command::Begin { fault, .. }) = commands.try_recv()
-            && is_needed(&fault.planned)
-        {
-            lines::skipped(&self.system.recorder, &fault.planned, lines::TOO_LATE);
-        }
-        self.system.cluster.record_file_operations(&self.system.recorder);
-    }
-
-    async fn execute(&mut self, command: Command) {
-        match command {
-            Command::Begin { fault, done } => self.begin(*fault, done).await,
-            Command::End { id, ending } => {
-                if let Some(index) = self.active.iter().position(|each| each.planned.id == id) {
-                    self.end(index, ending).await;
-                }
-            }
-        }
-    }
-
     /// Ends every fault that is active and is to end, the latest first.
     pub(crate) async fn heal_all(&mut self) {
+        self.inbox.close();
         loop {
             while let Some(index) = self.active.iter().rposition(|active| !active.forever) {
                 self.end(index, Ending::now()).await;
@@ -253,6 +183,7 @@ impl FaultInjector {
     /// Ends the run: undoes what was to stay broken, without bringing nodes back, and stops all
     /// nodes.
     pub(crate) async fn stop_nodes(&mut self) {
+        self.inbox.close();
         self.finish_operations().await;
         self.outages = None;
         self.disk_use.record(&self.system);
@@ -288,20 +219,26 @@ impl FaultInjector {
         }
     }
 
-    async fn begin(&mut self, due: DueFault, done: oneshot::Sender<()>) {
+    pub(super) async fn begin(&mut self, due: DueFault, done: oneshot::Sender<Begun>) {
         let late = due.at.elapsed();
         let roles = Roles { running: self.running(&due.planned.fault), ..due.roles.clone() };
         let planned = &due.planned;
         let damage = Damage::of(&planned.fault, &roles.view(&self.system.layout, planned.seed));
         let beyond_budget = self.beyond_budget(&damage);
-        if let Some(why) = beyond_budget.as_ref().filter(|_| self.budget == Budget::Minority) {
+        let is_suspended =
+            !due.is_requested && self.suspensions.iter().any(|it| !it.is_cancelled());
+        let suspension = is_suspended.then_some("a command has suspended the faults");
+        let excess = beyond_budget.as_deref().filter(|_| self.budget == Budget::Minority);
+        if let Some(why) = excess.or(suspension) {
             let value = FaultLine::default().rule(planned.rule.rule as u64);
             let value = value.detail("fault", plan(planned)).detail("why", why);
             self.system.recorder.record(Line::note(Note::Withheld, value));
+            let _ = done.send(Err(format!("it exceeds the fault budget: {why}")));
             return;
         }
         lines::record(&self.system.recorder, planned, Stage::Plan, plan(planned), None);
-        let start = self.schedule_log.fault_start();
+        // In a replay, the command requests it again.
+        let start = self.schedule_log.fault_start().filter(|_| !due.is_requested);
         // What is being broken is not healthy any more, however long that takes.
         self.under_way.insert(planned.id.clone(), damage.clone());
         let starting = Starting { due, done, start, late, damage, beyond_budget };
@@ -331,7 +268,7 @@ impl FaultInjector {
     fn began(&mut self, starting: Starting, injection: anyhow::Result<Injection>) {
         let Starting { due, done, start, late, damage, beyond_budget } = starting;
         self.under_way.remove(&due.planned.id);
-        match injection {
+        let begun = match injection {
             Ok(Injection { action, evidence, injected }) => {
                 if let Some(start) = start {
                     self.schedule_log.began(&due, start, &action);
@@ -351,14 +288,31 @@ impl FaultInjector {
                 }
                 lines::record(&self.system.recorder, &due.planned, Stage::Done, value, None);
                 let (planned, forever, names) = (due.planned, due.forever, due.roles.names);
-                self.active.push(ActiveFault { planned, forever, action, injected, damage, names });
+                let (is_requested, begun) = (due.is_requested, Ok(action.clone()));
+                self.active.push(ActiveFault {
+                    planned,
+                    forever,
+                    is_requested,
+                    action,
+                    injected,
+                    damage,
+                    names,
+                });
+                begun
             }
             Err(error) => {
-                lines::not_applied(&self.system.recorder, &due.planned, format!("{error:#}"))
+                let why = format!("{error:#}");
+                lines::not_applied(
+                    &self.system.recorder,
+                    &due.planned,
+                    why.clone(),
+                    due.is_requested,
+                );
+                Err(why)
             }
-        }
+        };
         self.changed();
-        let _ = done.send(());
+        let _ = done.send(begun);
     }
 
     /// Returns how the harness injects a fault itself, or None if an operator does.
@@ -400,7 +354,7 @@ impl FaultInjector {
         }
     }
 
-    async fn end(&mut self, index: usize, ending: Ending) {
+    pub(super) async fn end(&mut self, index: usize, ending: Ending) {
         let (late, progress) = (ending.at.elapsed(), self.schedule_log.progress());
         self.note_deaths();
         // An end that comes just now is still what the fault did, and no death.
@@ -410,8 +364,15 @@ impl FaultInjector {
             self.note_deaths();
         }
         let was_missed = self.serves_without_nodes();
-        let ActiveFault { planned, mut injected, damage, .. } = self.active.remove(index);
-        let ended = Ended { late, progress, unmatched: ending.unmatched, _healed: ending.healed };
+        let ActiveFault { planned, mut injected, damage, is_requested, .. } =
+            self.active.remove(index);
+        let ended = Ended {
+            late,
+            progress: progress.filter(|_| !is_requested),
+            unmatched: ending.unmatched,
+            is_cut_short: ending.is_requested && !is_requested,
+            healed: ending.healed,
+        };
         if !injected.must_ask(self.system.cluster.is_over()) {
             let mut effect = injected.heal(&mut self.system).await;
             if was_missed && matches!(planned.fault.harm(), Harm::NodesDown) {
@@ -440,17 +401,28 @@ impl FaultInjector {
     fn ended(&mut self, planned: &PlannedFault, ended: Ended, effect: Effect) {
         self.under_way.remove(&planned.id);
         self.schedule_log.ended(planned, ended.progress);
-        let Effect { effective, healed, effect, evidence } = effect;
-        let value = evidence.effective(effective).healed(healed).effect(&effect);
+        let value = effect
+            .evidence
+            .clone()
+            .effective(effect.effective)
+            .healed(effect.healed)
+            .effect(&effect.effect);
         let mut value = note_late(value, ended.late);
         if let Some(why) = ended.unmatched {
             value = value.unmatched(&why);
         }
+        if ended.is_cut_short {
+            value = value.cut_short(true);
+        }
         lines::record(&self.system.recorder, planned, Stage::End, value, None);
         self.changed();
+        let _ = ended.healed.map(|healed| healed.send(effect));
     }
 
-    async fn operation_ended(&mut self, operation: Result<Operation, tokio::task::JoinError>) {
+    pub(super) async fn operation_ended(
+        &mut self,
+        operation: Result<Operation, tokio::task::JoinError>,
+    ) {
         match operation {
             Ok(Operation::Began(starting, injection)) => self.began(*starting, injection),
             Ok(Operation::Asked(planned, ended, injected)) => {
@@ -492,8 +464,12 @@ impl FaultInjector {
 
     /// Publishes the active faults and the conditions.
     pub(super) fn changed(&mut self) {
-        let words = self.active.iter().map(|active| active.action.clone()).collect();
-        self.actions.send_replace(words);
+        let summary = |it: &ActiveFault| FaultSummary {
+            id: it.planned.id.clone(),
+            action: it.action.clone(),
+            forever: it.forever,
+        };
+        self.actions.send_replace(self.active.iter().map(summary).collect());
         self.outages.iter_mut().for_each(OutageMonitor::reset);
         self.note_conditions();
     }

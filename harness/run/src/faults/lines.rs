@@ -38,7 +38,7 @@ fn never_came(recorder: &Recorder, unmet: &Unmet) {
 /// Records a fault that never became due.
 pub(super) fn skipped(recorder: &Recorder, planned: &PlannedFault, why: &str) {
     record(recorder, planned, Stage::Plan, plan(planned), None);
-    not_applied(recorder, planned, why.into());
+    not_applied(recorder, planned, why.into(), false);
 }
 
 /// Records what the schedule had left to do when the faults ended.
@@ -55,9 +55,14 @@ pub(super) fn remainder(recorder: &Recorder, Remainder { unmet, not_due, skipped
     }
 }
 
-pub(super) fn not_applied(recorder: &Recorder, planned: &PlannedFault, why: String) {
+pub(super) fn not_applied(
+    recorder: &Recorder,
+    planned: &PlannedFault,
+    why: String,
+    is_requested: bool,
+) {
     let end = FaultLine::default().effective(false).healed(true).effect("not applied");
-    let end = end.rule(planned.rule.rule as u64);
+    let end = if is_requested { end.rejected(true) } else { end.rule(planned.rule.rule as u64) };
     record(recorder, planned, Stage::End, end, Some(why));
 }
 

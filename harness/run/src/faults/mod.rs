@@ -3,7 +3,7 @@
 //! One task owns the cluster and the links while faults run. It applies one fault at a time, so two
 //! faults never meet halfway; they overlap in time. Only operator actions, which may take seconds,
 //! run beside the others. The `scheduler` decides *when* faults begin and end, with a task for
-//! each `occurrence` of a rule. `events` observes the run for it.
+//! each `occurrence` of a rule. `events` observes the run for it. Tests send `requests`.
 //!
 //! Each fault has a file, which implements the traits of `injection`, and a row in `dispatch`.
 
@@ -14,6 +14,7 @@ mod deaths;
 mod disk_use;
 mod dispatch;
 mod effect;
+mod event_loop;
 mod event_stream;
 mod events;
 mod hook;
@@ -30,6 +31,7 @@ mod outage;
 mod process;
 mod protocol;
 mod recovery;
+mod requests;
 mod roles;
 mod schedule_log;
 mod scheduler;
@@ -38,6 +40,8 @@ mod transfer;
 
 pub(crate) use self::injector::FaultInjector;
 pub(crate) use self::operator::OperatorActions;
+pub(crate) use self::requests::Requests;
+pub use self::requests::{FaultSummary, Healed};
 pub(crate) use self::schedule_log::ScheduleLog;
 pub(crate) use self::scheduler::RecoveryWait;
 pub(crate) use self::system::TestedSystem;

@@ -15,7 +15,7 @@ use tokio::time::{Instant, timeout};
 use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
 use super::lines;
-use super::scheduler::{Command, DueFault, Ending, RecoveryWait, Report, Unmet};
+use super::scheduler::{Begun, Command, DueFault, Ending, RecoveryWait, Report, Unmet};
 
 /// So many acknowledged writes show that a cluster has recovered.
 const RECOVERED: Served = Served { writes: 5, without: None };
@@ -288,7 +288,7 @@ impl OccurrenceTask {
         step: &Step,
         start: &Start,
         at: Instant,
-    ) -> Option<Vec<oneshot::Receiver<()>>> {
+    ) -> Option<Vec<oneshot::Receiver<Begun>>> {
         // All faults of a step strike at the same moment, so they mean the same leader. It is
         // awaited here and not by the injector, which has other faults to end meanwhile.
         let roles = self.events.find_roles(&step.faults).await;
@@ -296,6 +296,7 @@ impl OccurrenceTask {
         for planned in &step.faults {
             let fault = Box::new(DueFault {
                 planned: planned.clone(),
+                is_requested: false,
                 at,
                 roles: roles.clone(),
                 step: (self.number, self.place),
@@ -361,7 +362,7 @@ async fn end(events: Events, commands: mpsc::Sender<Command>, step: Step) {
     };
     let (at, unmatched) = (Instant::now(), outcome.unmatched());
     for fault in step.faults.into_iter().rev() {
-        let ending = Ending { at, unmatched: unmatched.clone(), healed: None };
+        let ending = Ending { at, unmatched: unmatched.clone(), ..Ending::now() };
         if commands.send(Command::End { id: fault.id, ending }).await.is_err() {
             return;
         }

@@ -10,7 +10,9 @@ use faultline_spec::plan::{Condition, PlannedFault, Schedule};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 
+use super::effect::Effect;
 use super::events::Events;
 use super::occurrence::OccurrenceTask;
 use super::roles::Roles;
@@ -18,16 +20,23 @@ use super::roles::Roles;
 /// What the fault injector is to do.
 #[derive(Debug)]
 pub(super) enum Command {
-    /// Put a fault in force; `done` is told when that is done, or dropped if it is not.
-    Begin { fault: Box<DueFault>, done: oneshot::Sender<()> },
+    /// Put a fault in force; `done` gets the result, or is dropped if the faults end before.
+    Begin { fault: Box<DueFault>, done: oneshot::Sender<Begun> },
     /// End it, if it is in force.
     End { id: String, ending: Ending },
+    /// Withhold scheduled faults until the token is cancelled. The sender is dropped when that holds.
+    Suspend(CancellationToken, oneshot::Sender<()>),
 }
+
+/// What was done to inject a fault, or why it was not.
+pub(super) type Begun = Result<String, String>;
 
 /// A fault whose time has come.
 #[derive(Clone, Debug)]
 pub(super) struct DueFault {
     pub(super) planned: PlannedFault,
+    /// Whether a command has requested it, and not the schedule.
+    pub(super) is_requested: bool,
     /// When it was due.
     pub(super) at: Instant,
     /// Who led and who stood for election then, where the fault strikes one of them.
@@ -49,14 +58,16 @@ pub(super) struct Ending {
     pub(super) at: Instant,
     /// Why it ends although its condition was not met in time.
     pub(super) unmatched: Option<String>,
-    /// Dropped when the fault has healed.
-    pub(super) healed: Option<oneshot::Sender<()>>,
+    /// Whether a command has requested the end.
+    pub(super) is_requested: bool,
+    /// Gets the effect when the fault has healed.
+    pub(super) healed: Option<oneshot::Sender<Effect>>,
 }
 
 impl Ending {
     /// Ends a fault because the run does.
     pub(super) fn now() -> Self {
-        Self { at: Instant::now(), unmatched: None, healed: None }
+        Self { at: Instant::now(), unmatched: None, is_requested: false, healed: None }
     }
 }
 

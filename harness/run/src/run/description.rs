@@ -19,7 +19,8 @@ use faultline_systems::system_file::file::SystemFile;
 use faultline_systems::system_file::{image_digests, program_of};
 use serde_json::json;
 
-use super::{Options, election_timeout, slow_host_limit};
+use super::Options;
+use super::limits::{election_timeout, slow_host_limit};
 
 /// Builds the content of `run.json`.
 pub(super) fn describe(

@@ -11,7 +11,7 @@ use faultline_systems::system_file::file::SystemFile;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::catch_up_limit;
+use super::limits::catch_up_limit;
 use super::test_bed::TestBed;
 
 /// How long a node may take to respond, and the pause between two requests.

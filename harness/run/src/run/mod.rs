@@ -2,11 +2,14 @@
 
 mod description;
 mod digests;
+mod hold;
+mod limits;
 mod logs;
 mod phases;
 mod prepared;
 mod progress;
 mod readiness;
+mod requests;
 mod secrets;
 mod simulate;
 mod test_bed;
@@ -39,25 +42,15 @@ use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use self::description::{describe, judge_plan};
+pub use self::hold::Held;
+use self::limits::{deadline, slow_host_limit};
 use self::prepared::Preparation;
 pub use self::simulate::{Simulated, simulate};
 use self::test_bed::TestBed;
-use crate::cluster::ELECTION_TIMEOUT_MS;
-use crate::suite;
 use crate::watch::Watch;
 
-/// How long the cluster may take to elect its first leader.
-const SETTLE_LIMIT: Duration = Duration::from_secs(15);
-/// How long clients continue after the heal, waiting for the cluster to serve again. The workload
-/// can override this.
-const RECOVERY_LIMIT: Duration = Duration::from_secs(10);
-/// How long preparing the objects may take. No fault has happened yet at that point.
-const PREPARE_LIMIT: Duration = Duration::from_secs(10);
-const FINAL_READS_LIMIT: Duration = Duration::from_secs(10);
 /// How much of the history of a simulation is written at once. Nobody follows it.
 const SIMULATED_BUFFER: usize = 1 << 16;
-/// Extra time for starting, healing and stopping processes on a slow machine.
-const SLACK: Duration = Duration::from_secs(30);
 
 /// The options of a run, from the command line.
 #[derive(Clone, Debug)]
@@ -78,6 +71,8 @@ pub struct Options {
     pub commit: Option<&'static str>,
     /// Whether the first violation ends the run.
     pub fail_fast: bool,
+    /// Whether the cluster of a failing run stays alive.
+    pub hold: bool,
     pub limits: Limits,
     /// Whether to pack the recording if the run passes, and to remove the data of the nodes.
     pub packs: bool,
@@ -111,13 +106,15 @@ pub struct Finished {
 }
 
 /// Runs a workload and judges the recording. Returns an error if the run itself failed (exit 4).
+/// `held` gets the cluster if that is still alive.
 pub async fn run(
     workload: &Workload,
     seed: u64,
     options: &Options,
     interrupt: &CancellationToken,
+    held: &mut Option<Held>,
 ) -> anyhow::Result<Finished> {
-    let (directory, mut info) = record_run(workload, seed, options, interrupt).await?;
+    let (directory, mut info) = record_run(workload, seed, options, interrupt, held).await?;
     let path = directory.path().to_path_buf();
     let question =
         JudgeOptions { limits: options.limits, measure_power: true, ..JudgeOptions::default() };
@@ -135,6 +132,7 @@ pub(crate) async fn record_run(
     seed: u64,
     options: &Options,
     interrupt: &CancellationToken,
+    held: &mut Option<Held>,
 ) -> anyhow::Result<(RunDirectory, RunInfo)> {
     let workload = &for_seed(workload, seed).map_err(|wrong| anyhow::anyhow!("{wrong}"))?;
     secrets::hide(workload)?;
@@ -144,22 +142,32 @@ pub(crate) async fn record_run(
     Preparation { workload, options, info: &info, directory: &directory, interrupt }
         .provide()
         .await?;
-    let deadline = deadline(workload);
+    let deadline =
+        deadline(workload) + if options.hold { hold::CHECK_LIMIT } else { Duration::ZERO };
     let recorded =
         tokio::time::timeout(deadline, record(workload, seed, options, &directory, interrupt));
     let recorded = recorded.await.unwrap_or_else(|_| {
         Err(anyhow::anyhow!("the run exceeded its deadline of {} s", deadline.as_secs()))
     });
+    if let Ok(Some(bed)) = recorded {
+        *held = Some(Held { bed, workload: workload.clone(), directory: directory.clone() });
+        return Ok((directory, info));
+    }
+    clean_up(workload, &directory).await;
+    recorded
+        .map_err(secrets::masked)
+        .with_context(|| format!("run {}", directory.path().display()))?;
+    Ok((directory, info))
+}
+
+/// Removes what must not outlive the cluster.
+async fn clean_up(workload: &Workload, directory: &RunDirectory) {
     if workload.system.is_existing_cluster() {
         repair(directory.path()).await;
     }
     // The keys are valid for this run only, and must not end up in build artefacts.
     let _ = std::fs::remove_dir_all(directory.certs());
-    secrets::scrub(workload, &directory);
-    recorded
-        .map_err(secrets::masked)
-        .with_context(|| format!("run {}", directory.path().display()))?;
-    Ok((directory, info))
+    secrets::scrub(workload, directory);
 }
 
 /// Writes into the directory of a run what is needed to repeat it.
@@ -240,79 +248,14 @@ fn with_status<T>(what: &str, work: impl FnOnce() -> T) -> T {
     })
 }
 
-/// Returns when a run counts as hung. Waits that a slow host extends count twice.
-fn deadline(workload: &Workload) -> Duration {
-    let recovery = recovery_limit(workload);
-    let retrying = workload.clients.retry_for.unwrap_or_default();
-    settle_limit(workload)
-        + PREPARE_LIMIT
-        + SystemFile::of(&workload.system).map_or(Duration::ZERO, |file| {
-            let faults = workload.faults.len() as u32 + 1;
-            let digests =
-                if file.tells_digests() { catch_up_limit(workload) } else { Duration::ZERO };
-            // At the end, nodes get the time of a start to respond, and as much to be ready.
-            let start = file.start_limit(workload.system.nodes);
-            // An operator may be at work when the faults end, and again after the heal.
-            let nodes = workload.system.node_names().len() as u32;
-            let operator = file.recover_limit(nodes).map(|it| 2 * (it + nodes * start) + recovery);
-            2 * (start + recovery)
-                + operator.unwrap_or_default()
-                + file.setup_limit()
-                + faults * file.hooks_limit()
-                + 3 * digests
-        })
-        + workload.duration
-        // A rare kind of operation may first be requested near the end of the wait.
-        + 4 * recovery
-        + retrying
-        + final_reads_limit(workload)
-        + if workload.workload.has_queues() { 2 * workload.drains_within() } else { Duration::ZERO }
-        + suite::time_limit(workload)
-        + SLACK
-}
-
-/// Returns how long the cluster may take to settle. Several elections must fit in, whatever their
-/// timeout.
-fn settle_limit(workload: &Workload) -> Duration {
-    SETTLE_LIMIT + 5 * workload.system.election_timeout.unwrap_or_default()
-}
-
-/// Returns the minimum election timeout of the nodes.
-fn election_timeout(workload: &Workload) -> Duration {
-    workload.system.election_timeout.unwrap_or(Duration::from_millis(ELECTION_TIMEOUT_MS))
-}
-
-/// Returns the delay of a wake-up or a sync above which the host is slow.
-fn slow_host_limit(workload: &Workload) -> Duration {
-    election_timeout(workload) / 2
-}
-
-fn recovery_limit(workload: &Workload) -> Duration {
-    workload.expect.recovers_within.unwrap_or(RECOVERY_LIMIT)
-}
-
-/// Returns how long nodes may take after the heal until all know every change.
-fn catch_up_limit(workload: &Workload) -> Duration {
-    recovery_limit(workload).max(FINAL_READS_LIMIT)
-}
-
-/// Returns how long the final reads may take. Where changes spread in the background, a system has
-/// recovered when every node knows them.
-fn final_reads_limit(workload: &Workload) -> Duration {
-    match workload.workload.is_eventual() {
-        true => catch_up_limit(workload),
-        false => FINAL_READS_LIMIT,
-    }
-}
-
-/// Starts the system, runs all phases, and completes the recording.
+/// Starts the system, runs all phases, and completes the history. Returns the cluster if it is held.
 async fn record(
     workload: &Workload,
     seed: u64,
     options: &Options,
     directory: &RunDirectory,
     interrupt: &CancellationToken,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Option<Box<TestBed>>> {
     let buffer = if options.simulated { SIMULATED_BUFFER } else { 0 };
     let mut recorder = Recorder::buffered(&directory.file("history.jsonl"), buffer)?;
     if let Some(sabotage) = options.sabotage {
@@ -331,33 +274,41 @@ async fn record(
     let watch = watch(workload, options, directory, &recorder, &stop)?;
     let bed = TestBed::start(workload, seed, options, directory, &recorder, &schedule, &stop).await;
     let mut bed = bed.map_err(|error| with_unsupported(error, &recorder))?;
-    let progress = options.progress.then(|| bed.show_progress(workload));
+    // A test has the terminal to itself.
+    let progress = (options.progress && !workload.is_test()).then(|| bed.show_progress(workload));
     let sampler = bed.system.sample_status(&recorder);
     let suite_watch = options.fail_fast.then(|| bed.stop_at_failure(&stop)).flatten();
-    let ran = run_phases(&mut bed, workload, seed, schedule, &stop).await;
+    let ran = run_phases(&mut bed, workload, seed, (schedule, options), &stop).await;
     if let Some(sampler) = sampler {
         sampler.finish().await;
     }
-    let interrupted = ran.map(|()| stop.is_cancelled());
-    let shutdown = recorder.now();
-    bed.shut_down().await;
+    let mut end = json!({ "phase": "end", "interrupted": stop.is_cancelled() });
+    if !options.simulated {
+        end["shutdown_ns"] = json!(recorder.now().as_nanos() as u64);
+    }
+    let may_hold = options.hold && ran.is_ok() && !interrupt.is_cancelled();
+    if may_hold {
+        bed.injector.note_deaths();
+    }
+    let is_held = may_hold && hold::has_failed(directory, &end, options);
+    if !is_held {
+        bed.shut_down().await;
+    }
     if let Some(noise) = noise {
         noise.finish();
     }
-    let mut end = json!({ "phase": "end", "interrupted": interrupted? });
-    if !options.simulated {
-        end["shutdown_ns"] = json!(shutdown.as_nanos() as u64);
-    }
+    ran?;
     if let Some((watch, feed)) = watch.zip(recorder.take_feed())
         && (watch.finish(feed) || suite_watch.is_some_and(|task| task.is_finished()))
     {
         end["stopped_by"] = "violation".into();
     }
     recorder.record(Line::nemesis("phase", end));
+    recorder.close();
     drop(progress);
     match recorder.finish() {
         Some(error) => bail!("cannot write the history: {error}"),
-        None => Ok(()),
+        None => Ok(is_held.then(|| Box::new(bed))),
     }
 }
 
@@ -374,7 +325,7 @@ async fn run_phases(
     bed: &mut TestBed,
     workload: &Workload,
     seed: u64,
-    schedule: Schedule,
+    plan: (Schedule, &Options),
     stop: &CancellationToken,
 ) -> anyhow::Result<()> {
     if stop.is_cancelled() || !bed.settle(workload, stop).await || !bed.prepare(workload).await {
@@ -390,7 +341,7 @@ async fn run_phases(
         return Ok(());
     }
     let first_digest = bed.first_digest(workload).await;
-    let driving = bed.drive(workload, seed, schedule, stop).await;
+    let driving = bed.drive(workload, seed, plan, stop).await;
     bed.injector.heal_all().await;
     let _watch = bed.stop_without_majority(workload, stop);
     bed.heal(workload, driving, stop).await?;
@@ -431,26 +382,4 @@ fn watch(
     let (watch, feed) = Watch::start(judge.map_err(anyhow::Error::msg)?, stop.clone());
     recorder.feed(feed);
     Ok(Some(watch))
-}
-
-#[cfg(test)]
-mod tests {
-    use faultline_systems::load::check_text;
-
-    use super::*;
-
-    #[test]
-    fn nodes_have_the_time_that_the_workload_gives_them_to_learn_of_changes() {
-        let limit = |kind: &str, expect: &str| {
-            let text = format!(
-                "system: {{ kind: raft, nodes: 3 }}\n\
-                 clients: {{ count: 3, rate: 10/s, follower_reads: true }}\n\
-                 workload: {{ kind: {kind}, keys: 1 }}\nduration: 5s\nexpect: {{ {expect} }}\n"
-            );
-            final_reads_limit(&check_text(Path::new("w.yaml"), &text).unwrap()).as_secs()
-        };
-        assert_eq!(limit("pn-counter", "recovers_within: 1m"), 60);
-        assert_eq!(limit("pn-counter", "recovers_within: 1s"), 10);
-        assert_eq!(limit("counter", "recovers_within: 1m"), 10);
-    }
 }

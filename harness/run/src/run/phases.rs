@@ -16,13 +16,14 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::Options;
 use super::description::{demands, required_successes};
-use super::logs::record_log_positions;
-use super::test_bed::{TestBed, phase};
-use super::{
+use super::limits::{
     FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, final_reads_limit, recovery_limit,
     settle_limit,
 };
+use super::logs::record_log_positions;
+use super::test_bed::{TestBed, phase};
 use crate::faults::RecoveryWait;
 
 /// How long to wait for a restarted node before the operator looks at the cluster again.
@@ -82,14 +83,24 @@ impl TestBed {
         &mut self,
         workload: &Workload,
         seed: u64,
-        schedule: Schedule,
+        (schedule, options): (Schedule, &Options),
         interrupt: &CancellationToken,
     ) -> Driving {
         self.recorder.record(Line::nemesis(Demands::F, json!(demands(workload))));
-        let stop = CancellationToken::new();
+        self.injector.accept_requests();
+        let (stop, faults_end) = (CancellationToken::new(), interrupt.child_token());
         let clients = AbortOnDropHandle::new(if let Some(suite) = &self.suite {
             phase(&self.recorder, "drive");
-            tokio::spawn(suite.clone().drive(seed, stop.clone()))
+            if workload.is_test() {
+                let test = suite.clone().run_test(workload.duration, options.progress);
+                let ends_faults = faults_end.clone().drop_guard();
+                tokio::spawn(async move {
+                    test.await;
+                    drop(ends_faults);
+                })
+            } else {
+                tokio::spawn(suite.clone().drive(seed, stop.clone()))
+            }
         } else {
             let clients = self.clients.open(workload, seed).await;
             phase(&self.recorder, "drive");
@@ -101,7 +112,8 @@ impl TestBed {
             limit: recovery_wait(workload),
             is_strict: workload.expect.stall_limit.is_some(),
         };
-        self.injector.run(schedule, end, recovery, interrupt).await;
+        self.injector.run(schedule, end, recovery, &faults_end).await;
+        self.await_requesters(workload, interrupt).await;
         Driving { clients, stop }
     }
 
@@ -250,6 +262,7 @@ impl TestBed {
         if let Some(suite) = &self.suite {
             suite.run_controls().await;
         }
+        self.server = None;
         self.injector.close().await;
     }
 

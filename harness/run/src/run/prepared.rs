@@ -20,8 +20,9 @@ use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
+use super::limits::deadline;
 use super::test_bed::TestBed;
-use super::{Options, deadline, keep_inputs};
+use super::{Options, keep_inputs};
 
 /// The seed with which every cluster is formed, whichever run needs it first.
 const SEED: u64 = 0;

@@ -14,7 +14,7 @@ use faultline_systems::system_file::file::SystemFile;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::catch_up_limit;
+use super::limits::catch_up_limit;
 use super::test_bed::TestBed;
 
 /// How long a node may take to respond, after other nodes have used up the time.

@@ -27,7 +27,8 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     let start = thread_time();
     let (recorded, virtual_time) = runtime.block_on(async {
         let start = tokio::time::Instant::now();
-        let recorded = record_run(workload, seed, options, &CancellationToken::new()).await;
+        let recorded =
+            record_run(workload, seed, options, &CancellationToken::new(), &mut None).await;
         (recorded, start.elapsed())
     });
     drop(runtime); // Tasks that are left hold files open.

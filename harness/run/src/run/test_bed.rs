@@ -31,13 +31,15 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
+use super::Options;
 use super::description::knows_election_timeout;
+use super::limits::election_timeout;
 use super::progress::{Progress, Snapshot};
-use super::{Options, election_timeout};
 use crate::clients::ClientPool;
 use crate::cluster::{Cluster, Platform};
 use crate::faults::{FaultInjector, OperatorActions, ScheduleLog, TestedSystem};
 use crate::observer::Observer;
+use crate::on_demand::Server;
 use crate::simulation::{Simulation, SimulationSetup};
 use crate::suite::SuiteRunner;
 
@@ -55,6 +57,8 @@ pub(super) struct TestBed {
     pub(super) knows_timeouts: bool,
     /// Whether some node was recorded as not ready.
     pub(super) has_unready_node: AtomicBool,
+    /// Takes requests, if the run has commands or may be held.
+    pub(super) server: Option<Server>,
 }
 
 impl TestBed {
@@ -72,6 +76,8 @@ impl TestBed {
         let names = workload.system.node_names();
         let surroundings = Surroundings::open(workload, seed, options, directory, recorder)?;
         let Surroundings { system, links, platform } = surroundings;
+        let spawner =
+            if let Platform::Machine(spawner) = &platform { Some(spawner.clone()) } else { None };
         let (exit_sender, exits) = mpsc::unbounded_channel();
         if let Some(file) =
             SystemFile::of(&workload.system).filter(|file| file.is_existing_cluster())
@@ -110,7 +116,7 @@ impl TestBed {
             operator: OperatorActions::new(system.clone(), observer.clone(), recorder.clone()),
             system: system.clone(),
             cluster,
-            network: links,
+            network: links.clone(),
             observer: observer.clone(),
             recorder: recorder.clone(),
             layout: workload.system.layout(),
@@ -120,7 +126,7 @@ impl TestBed {
         let knows_timeouts = knows_election_timeout(workload, options);
         let recorder = recorder.clone();
         let has_unready_node = false.into();
-        Ok(Self {
+        let mut bed = Self {
             injector,
             clients,
             suite,
@@ -130,7 +136,12 @@ impl TestBed {
             names,
             knows_timeouts,
             has_unready_node,
-        })
+            server: None,
+        };
+        if let Some(spawner) = spawner.filter(|_| bed.suite.is_some() || options.hold) {
+            bed.listen(workload, seed, directory, (links, spawner));
+        }
+        Ok(bed)
     }
 
     /// Shows the progress of the run until the task is aborted.
@@ -144,7 +155,7 @@ impl TestBed {
             let began = recorder.now();
             let mut last = (began, 0);
             loop {
-                let faults = actions.borrow().clone();
+                let faults = actions.borrow().iter().map(|it| it.action.clone()).collect();
                 let draining = drain.lock().expect("no client panics").words();
                 let now = snapshot(&recorder, &observer, began + total, faults, &mut last);
                 progress.update(&Snapshot { draining, ..now });
@@ -317,10 +328,11 @@ fn readable_switch(
     let changes = |fault: &Fault| fault.history_kind().has(Effect::ChangesMembers);
     let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
     let voters = workload.system.layout().voters();
+    let may_be_requested = workload.prepares_for("members") || workload.prepares_for("replace");
     let reading = Reading {
         protocol,
         nodes: voters.into_iter().map(|name| (switch.address(&name), name)).collect(),
-        has_fixed_members: !faults.any(changes),
+        has_fixed_members: !faults.any(changes) && !may_be_requested,
         folder: directory.file("wire"),
         recorder: recorder.clone(),
     };
@@ -335,6 +347,9 @@ fn disks(workload: &Workload, schedule: &Schedule, recorder: &Arc<Recorder>) -> 
     match workload.follows_writes() {
         true => LossyDisks::new(names.into_iter().collect(), entries, writeback)
             .record_writes(recorder.clone()),
+        false if workload.prepares_for("power_loss") => {
+            LossyDisks::new(names.into_iter().collect(), entries, writeback)
+        }
         false => LossyDisks::new(schedule.fragile(&names), entries, writeback),
     }
 }

@@ -22,9 +22,13 @@ const SLACK: Duration = Duration::from_secs(3);
 const TRIES: usize = 3;
 
 impl SuiteRunner {
-    /// Runs and records the controls, unless the run cannot pass anyway.
+    /// Runs and records the controls, unless the run cannot pass anyway. Commands that request
+    /// faults have none, because they always fail without the run.
     pub(crate) async fn run_controls(self: &Arc<Self>) {
-        if self.violated().is_cancelled() || self.interrupt.is_cancelled() || self.lacks_work() {
+        let is_over = self.violated().is_cancelled() || self.interrupt.is_cancelled();
+        let has_driver =
+            self.repeated().any(|it| it.prefix.f() == "driver" || !self.outline.has_drivers);
+        if is_over || !has_driver || self.lacks_work() {
             return;
         }
         let runner = self.clone();
@@ -110,8 +114,7 @@ impl SuiteRunner {
     /// Executes a command without the nodes. Fails if something else kept it from a result.
     fn control(&self, command: &Command) -> anyhow::Result<Execution> {
         let (suite, node) = (&self.suite, command.nodes.first().map(String::as_str));
-        let (mut program, placement) =
-            suite.program(command, node, 0).map_err(anyhow::Error::msg)?;
+        let (mut program, placement) = self.program(command, node, 0)?;
         let file = suite.sdk.attach(&mut program, CONTROL.into(), Some(Execution::default()))?;
         let mut processes =
             Processes::start(&suite.spawner, &program, placement, &Family::default())?;
@@ -119,7 +122,7 @@ impl SuiteRunner {
         let status = processes.wait(|| Instant::now() > deadline || self.interrupt.is_cancelled());
         processes.finish(|| true);
         let (mut control, output) =
-            (suite.sdk.execution(file).unwrap_or_default(), processes.output());
+            (suite.sdk.execution(file).unwrap_or_default(), processes.output.text());
         suite.sdk.detach(file);
         ensure!(!self.interrupt.is_cancelled(), "interrupted");
         (control.f, control.command) = (CONTROL.into(), command.name.clone());

@@ -73,7 +73,9 @@ impl SuiteRunner {
                 Prefix::Serial => (None, Some(pool.turn.write().await)),
                 _ => (Some(pool.turn.read().await), None),
             };
-            let is_over = stop.is_cancelled() || self.drivers.kill.is_cancelled();
+            let is_over = stop.is_cancelled()
+                || self.drivers.kill.is_cancelled()
+                || !self.may_start(&command);
             if let Some(job) = self.job(&command, client, &self.drivers).filter(|_| !is_over) {
                 job.run().await;
             }

@@ -65,8 +65,7 @@ impl Job {
     /// Returns the processes, and the number of the file with their SDK records.
     fn start(&self, execution: &Execution) -> anyhow::Result<(Processes, u64)> {
         let (suite, node) = (&self.runner.suite, self.node.as_deref());
-        let program = suite.program(&self.command, node, self.client);
-        let (mut program, placement) = program.map_err(anyhow::Error::msg)?;
+        let (mut program, placement) = self.runner.program(&self.command, node, self.client)?;
         program.calls.clone_from(&self.host.calls);
         // What `first` writes is state too, unlike the files of the node's own start.
         let of_first = self.host.calls.iter().filter(|_| self.command.prefix == Prefix::First);
@@ -87,8 +86,9 @@ impl Job {
         }
         let status = processes.wait(|| self.group.kill.is_cancelled() || is_late());
         let mut execution = runner.suite.sdk.execution(file).unwrap_or_default();
-        execution.output = processes.output();
-        execution.has_ok_output = runner.rules.shows_work(&processes.output_since_mark());
+        execution.output = processes.output.text();
+        execution.has_ok_output = runner.rules.shows_work(&processes.output.since_mark());
+        execution.requested_fault = runner.journal().requesters.has_requested(&execution);
         execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
         execution.in_incident =
             prefix.meets_faults().then(|| runner.incident().overlaps(&execution));
@@ -96,7 +96,7 @@ impl Job {
         if runner.outline.is_success(&execution) || execution.end == End::Ok {
             runner.incident().note_success(&execution, runner.now());
         }
-        self.complete(execution, &processes.line_times(), done);
+        self.complete(execution, &processes.output.line_times(), done);
         let is_crowded = self.group.threads.len() > runner.clients + LINGERING_MAX;
         // What `first` starts may serve the whole run.
         let is_up =
@@ -118,25 +118,31 @@ impl Job {
             is_running = processes.is_running();
             let last = self.runner.recorder.last_fault();
             if std::mem::replace(&mut seen, last) != last {
-                processes.mark();
+                processes.output.mark();
             }
         }
     }
 
     fn classify(&self, status: Option<ExitStatus>, execution: &Execution) -> (End, String) {
         let runner = &self.runner;
+        let was_refused =
+            self.command.prefix.meets_faults() && runner.journal().requesters.was_late(execution);
         let status = match status {
             _ if self.host.family.ending().is_some() => return (End::Killed, WITH_NODE.into()),
             None if self.group.kill.is_cancelled() => {
                 return (End::Killed, "killed at the end".into());
             }
             None => return (End::TimedOut, "timed out".into()),
+            Some(status) if !status.success() && was_refused => {
+                return (End::Excused, "its fault came after the final heal".into());
+            }
             Some(status) => status,
         };
         let circumstances = Circumstances {
             // A final command has no excuse if the system serves.
             may_lose_connection: self.command.prefix.meets_faults() || runner.lacks_work(),
-            in_incident: execution.in_incident == Some(true),
+            // A driver that has requested a fault asserts how the system behaves during it.
+            in_incident: execution.in_incident == Some(true) && !execution.requested_fault,
             had_disk_error: execution.had_disk_error,
             is_intercepted: self.host.calls.is_some(),
             may_be_limited: runner.limits_files && self.node.is_some(),

@@ -12,6 +12,7 @@ use faultline_systems::system_file::suite::Command;
 use serde_json::json;
 
 use super::outcome::error_line;
+use super::requesters::Requesters;
 
 /// The most bytes of output in the history, for a success and for any other end.
 const OF_SUCCESS_MAX: usize = 500;
@@ -26,6 +27,7 @@ pub(super) struct Journal {
     pub(super) executions: Vec<Execution>,
     /// Whether background processes were killed.
     pub(super) had_leftovers: bool,
+    pub(super) requesters: Requesters,
     recorder: Arc<Recorder>,
     log: LogWriter,
     logged: usize,
@@ -41,6 +43,7 @@ impl Journal {
         Self {
             executions,
             had_leftovers: false,
+            requesters: Requesters::default(),
             recorder,
             log,
             logged: 0,
@@ -62,11 +65,13 @@ impl Journal {
         (execution.id, execution.node) = (self.begun, node);
         (execution.f, execution.command) = (command.prefix.f().into(), command.name.clone());
         execution.began = self.record(client, &execution, EventType::Invoke);
+        self.requesters.begin(&execution);
         execution
     }
 
     /// Records a completion. `printed` has the time of each line of its output.
     pub(super) fn end(&mut self, client: usize, mut execution: Execution, printed: &[u64]) {
+        self.requesters.end(&execution);
         // Before it is shortened, because half of a secret is not recognised.
         execution.output = secrets::masked(&execution.output).into_owned();
         if execution.end != End::Ok {
@@ -74,6 +79,8 @@ impl Journal {
         }
         let (outcome, kept) = match execution.end {
             End::Ok => (EventType::Ok, OF_SUCCESS_MAX),
+            // A load generator may never exit.
+            End::TimedOut if execution.has_ok_output => (EventType::Ok, OF_SUCCESS_MAX),
             End::Failed => (EventType::Fail, OF_OTHERS_MAX),
             _ => (EventType::Info, OF_OTHERS_MAX),
         };

@@ -4,11 +4,14 @@ mod after_heal;
 mod control;
 mod drivers;
 mod execution;
+mod foreground;
 mod incident;
 mod journal;
 mod outcome;
+mod output;
 mod process;
 mod protocols;
+mod requesters;
 mod responses;
 
 use std::collections::BTreeSet;
@@ -20,7 +23,9 @@ use checker::properties::commands::{DOUBT, End, Execution, Outline, Serving};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_base::run_directory::logs::LogWriter;
+use faultline_os::spawner::Placement;
 use faultline_spec::workload::{Fault, FaultRule, Workload, duration_words};
+use faultline_systems::Program;
 use faultline_systems::system_file::suite::{Command, InstalledSuite, Prefix};
 use serde_json::json;
 use tokio::sync::watch;
@@ -35,6 +40,7 @@ use self::journal::Journal;
 use self::outcome::Rules;
 use self::responses::Responses;
 use crate::cluster::{Cluster, Host, Hosts, StartingNodes};
+use crate::on_demand::Access;
 
 /// How long background processes may go on after the last command of their group.
 const BACKGROUND_GRACE: Duration = Duration::from_secs(3);
@@ -74,6 +80,8 @@ pub(crate) struct SuiteRunner {
     untried: Mutex<BTreeSet<Pair>>,
     incident: Mutex<Incident>,
     responses: Mutex<Responses>,
+    /// How commands reach the run, if it has a socket.
+    pub(crate) access: OnceLock<Access>,
 }
 
 /// Commands that are killed together.
@@ -99,7 +107,7 @@ pub(crate) fn time_limit(workload: &Workload) -> Duration {
         // A final command runs again as a control.
         let once = 3 * (suite.listed().count() as u32 + 2) * (suite.long_timeout + NODE_LIMIT);
         let controls = 4 * (workload.duration + workload.clients.timeout);
-        suite.await_setup.unwrap_or_default() + once + controls + 5 * workload.clients.timeout
+        suite.await_setup.unwrap_or_default() + once + controls + 6 * workload.clients.timeout
     })
 }
 
@@ -143,6 +151,7 @@ impl SuiteRunner {
             untried: Mutex::default(),
             incident: Mutex::default(),
             responses: Mutex::default(),
+            access: OnceLock::new(),
         }))
     }
 
@@ -164,6 +173,16 @@ impl SuiteRunner {
     /// Runs the first commands. Returns whether the run can go on.
     pub(crate) async fn run_first(self: &Arc<Self>) -> bool {
         self.run_in_order(&self.suite.with(&[Prefix::First]), &self.first).await
+    }
+
+    /// Notes that an execution has requested a fault, and whether the faults were over by then.
+    pub(crate) fn note_request(&self, execution: u64, is_late: bool) {
+        self.journal().requesters.note_request(execution, is_late);
+    }
+
+    /// Starts no more drivers that request faults. Returns whether one still runs.
+    pub(crate) fn stop_requesters(&self) -> bool {
+        self.journal().requesters.close()
     }
 
     /// Notes that executions count as work from now on.
@@ -222,7 +241,9 @@ impl SuiteRunner {
     /// Whether a driver has to succeed after the heal. A singleton does not start again, and a
     /// failure has decided the run.
     pub(crate) fn awaits_drivers(&self) -> bool {
-        !self.outline.is_singleton && !self.violated().is_cancelled()
+        self.repeated().next().is_some()
+            && !self.outline.is_singleton
+            && !self.violated().is_cancelled()
     }
 
     /// A template gets only one, because each may destroy the data.
@@ -289,7 +310,27 @@ impl SuiteRunner {
 
     /// Lists the commands that have to succeed after the heal.
     fn repeated(&self) -> impl Iterator<Item = &Command> {
-        self.suite.commands.iter().filter(|command| command.prefix.meets_faults())
+        self.suite
+            .commands
+            .iter()
+            .filter(|command| command.prefix.meets_faults() && self.may_start(command))
+    }
+
+    fn may_start(&self, command: &Command) -> bool {
+        self.journal().requesters.may_start(&command.name)
+    }
+
+    /// Returns how a client starts a command, in a node or beside the cluster.
+    fn program(
+        &self,
+        command: &Command,
+        node: Option<&str>,
+        client: usize,
+    ) -> anyhow::Result<(Program, Placement)> {
+        let (mut program, placement) =
+            self.suite.program(command, node, client).map_err(anyhow::Error::msg)?;
+        self.access.get().into_iter().for_each(|access| access.grant(&mut program));
+        Ok((program, placement))
     }
 
     /// Returns the latest incident, updated with the state of the faults and the nodes.

@@ -1,12 +1,10 @@
-//! The processes of one command, and the end of their output.
+//! The processes of one command.
 
-use std::collections::VecDeque;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
-use faultline_base::recorder::monotonic;
 use faultline_os::keeper::{Kept, Report};
 use faultline_os::processes::Family;
 use faultline_os::spawner::{Placement, Spawner};
@@ -15,10 +13,9 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::{Errno, ioctl_fionbio, read};
 use rustix::process::Signal;
 
+use super::output::Output;
 use crate::cluster::{describe, is_crash};
 
-/// How much of the output is kept, from its end.
-const OUTPUT_MAX: usize = 64 * 1024;
 /// The most reads of a pipe in a row. They empty the largest one.
 const READS_MAX: usize = 16;
 /// How often a wait looks at its condition.
@@ -29,13 +26,7 @@ const KILL_LIMIT: Duration = Duration::from_secs(5);
 pub(super) struct Processes {
     kept: Kept,
     pipes: Vec<OwnedFd>,
-    output: Vec<u8>,
-    /// The number of bytes before `output`.
-    omitted: usize,
-    /// For each read: the number of bytes so far, and the time on the monotonic clock.
-    arrivals: VecDeque<(usize, u64)>,
-    /// The number of bytes before the last mark.
-    marked: usize,
+    pub(super) output: Output,
     status: Option<ExitStatus>,
     are_gone: bool,
     /// Whether a process has crashed that had no parent left to notice it.
@@ -57,10 +48,7 @@ impl Processes {
         Ok(Self {
             kept,
             pipes,
-            output: Vec::new(),
-            omitted: 0,
-            arrivals: VecDeque::new(),
-            marked: 0,
+            output: Output::default(),
             status: None,
             are_gone: false,
             has_crashed_orphan: false,
@@ -96,34 +84,6 @@ impl Processes {
         has_leftovers
     }
 
-    /// Returns the end of standard output and standard error.
-    pub(super) fn output(&self) -> String {
-        let text = String::from_utf8_lossy(&self.output);
-        match self.omitted {
-            0 => text.into(),
-            omitted => format!("[{omitted} bytes omitted]\n{text}"),
-        }
-    }
-
-    /// Returns when each line of [`Self::output`] arrived.
-    pub(super) fn line_times(&self) -> Vec<u64> {
-        let of_omission = (self.omitted > 0).then_some(0);
-        let lengths = self.output.split_inclusive(|byte| *byte == b'\n').map(<[u8]>::len);
-        let time = |end: &mut usize, length| {
-            *end += length;
-            Some(self.arrivals.get(self.arrivals.partition_point(|(bytes, _)| bytes < end))?.1)
-        };
-        of_omission.into_iter().chain(lengths).scan(self.omitted, time).collect()
-    }
-
-    pub(super) fn mark(&mut self) {
-        self.marked = self.omitted + self.output.len();
-    }
-
-    pub(super) fn output_since_mark(&self) -> String {
-        String::from_utf8_lossy(&self.output[self.marked.saturating_sub(self.omitted)..]).into()
-    }
-
     fn kill(&mut self) {
         let began = Instant::now();
         while !self.are_gone && began.elapsed() < KILL_LIMIT {
@@ -150,22 +110,16 @@ impl Processes {
             }
         }
         self.pipes.retain(|pipe| drain(pipe, &mut self.output));
-        self.omitted += self.output.drain(..self.output.len().saturating_sub(OUTPUT_MAX)).len();
-        let bytes = self.omitted + self.output.len();
-        if self.arrivals.back().is_none_or(|(before, _)| *before < bytes) {
-            self.arrivals.push_back((bytes, monotonic()));
-        }
-        self.arrivals.drain(..self.arrivals.partition_point(|(bytes, _)| *bytes < self.omitted));
     }
 }
 
 /// Reads what a pipe has. Returns whether more may come.
-fn drain(pipe: &OwnedFd, output: &mut Vec<u8>) -> bool {
-    let mut bytes = [0; OUTPUT_MAX];
+fn drain(pipe: &OwnedFd, output: &mut Output) -> bool {
+    let mut bytes = [0; 64 * 1024];
     for _ in 0..READS_MAX {
         match read(pipe, &mut bytes) {
             Ok(0) => return false,
-            Ok(count) => output.extend(&bytes[..count]),
+            Ok(count) => output.push(&bytes[..count]),
             Err(error) => return matches!(error, Errno::AGAIN | Errno::INTR),
         }
     }

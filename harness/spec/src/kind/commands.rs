@@ -25,6 +25,8 @@ impl Kind for Commands {
             "first",
             "drivers",
             "eventually",
+            "test",
+            "prepare_for",
             "on",
             "directory",
             "environment",
@@ -89,6 +91,12 @@ pub struct Suite {
     pub ok_output: Option<String>,
     /// The messages of the assertions that every run must reach, or `all`.
     pub require: Option<Names>,
+    /// The kinds of fault for which nodes are prepared at their start, so that commands can request
+    /// them, such as `disk` and `power_loss`.
+    pub prepare_for: Option<Vec<String>>,
+    /// The command that runs once in place of drivers. Only a workload can name it.
+    #[serde(skip)]
+    pub test: Option<Vec<Template>>,
     /// The time limit of the first and the final commands.
     #[serde(skip)]
     pub long_timeout: Duration,
@@ -125,13 +133,21 @@ impl Suite {
     /// Returns the suite of a workload in the directory `here`. Its keys override those of `base`,
     /// which a system file in `there` has.
     pub fn merged(work: Work, here: &Path, mut base: Self, there: &Path) -> Self {
+        if work.test.is_some() {
+            // The other keys describe the system file's own commands.
+            base = Self {
+                environment: base.environment,
+                await_setup: base.await_setup,
+                ..Self::default()
+            };
+        }
         let has_lists = work.first.is_some() || work.drivers.is_some() || work.eventually.is_some();
         if work.template.is_some() {
             (base.first, base.drivers, base.eventually) = (None, None, None);
         }
         let directory = match work.directory {
             Some(directory) => here.join(directory),
-            None if has_lists || work.template.is_some() => here.into(),
+            None if has_lists || work.template.is_some() || work.test.is_some() => here.into(),
             None => there.join(base.directory.unwrap_or_default()),
         };
         Self {
@@ -150,6 +166,8 @@ impl Suite {
             info_output: work.info_output.or(base.info_output),
             ok_output: work.ok_output.or(base.ok_output),
             require: work.require.or(base.require),
+            prepare_for: work.prepare_for.or(base.prepare_for),
+            test: work.test.map(|words| words.iter().map(|it| Template::literal(it)).collect()),
             long_timeout: base.long_timeout,
         }
     }
@@ -159,11 +177,14 @@ impl Suite {
         self.directory.as_deref().unwrap_or_else(|| Path::new("."))
     }
 
-    /// Returns the commands of `first`, `drivers` and `eventually`, each with its key.
+    /// Returns the commands of `first`, `drivers`, `eventually` and `test`, each with its key.
     pub fn listed(&self) -> impl Iterator<Item = (&'static str, &Vec<Template>)> {
         let lists =
             [("first", &self.first), ("drivers", &self.drivers), ("eventually", &self.eventually)];
-        lists.into_iter().flat_map(|(key, list)| list.iter().flatten().map(move |it| (key, it)))
+        let lists = lists
+            .into_iter()
+            .flat_map(|(key, list)| list.iter().flatten().map(move |it| (key, it)));
+        lists.chain(self.test.iter().map(|words| ("test", words)))
     }
 
     /// Returns the errors, each with its key.
@@ -175,7 +196,11 @@ impl Suite {
         let has_drivers = self.listed().any(|(key, _)| key == "drivers");
         let message =
             "name the commands: set `drivers`, as in `drivers: [[pytest, -x]]`, or `template`";
-        refuse(self.template.is_none() && !has_drivers, "drivers", message);
+        refuse(self.template.is_none() && !has_drivers && self.test.is_none(), "drivers", message);
+        let is_scheduled = has_drivers || self.template.is_some() || self.on.is_some();
+        let message = "`test` cannot be combined with `drivers`, `template` or `on`";
+        refuse(self.test.is_some() && is_scheduled, "test", message);
+
         let message = "`template` cannot be combined with `first`, `drivers` or `eventually`";
         refuse(self.template.is_some() && self.listed().next().is_some(), "template", message);
         self.listed().for_each(|(key, words)| refuse(words.is_empty(), key, "a command is empty"));

@@ -78,7 +78,7 @@ impl Work {
         }
         let keys = given! {
             template, first, drivers, eventually, on, directory, environment, await_setup,
-            drivers_may_fail, info_exits, info_output, ok_output, require,
+            drivers_may_fail, info_exits, info_output, ok_output, require, test, prepare_for,
             zero, elements, txn_length, writes_per_key, active_keys, accounts, balance, consistency,
             delivery, ttl, drift; eventual, grow_only, commits
         };

@@ -94,6 +94,12 @@ pub struct Work {
     pub(super) drivers: Option<Vec<Vec<Template>>>,
     /// `commands`: commands that run once, in order, after the heal.
     pub(super) eventually: Option<Vec<Vec<Template>>>,
+    /// `commands`: in place of drivers, one command that runs once and requests its own faults. Its
+    /// words are no templates, and `duration` is its time limit.
+    pub(super) test: Option<Vec<String>>,
+    /// `commands`: the kinds of fault for which nodes are prepared at their start, so that commands
+    /// can request them, such as `disk` and `power_loss`.
+    pub(super) prepare_for: Option<Vec<String>>,
     /// `commands`: the roles or nodes in which they run, and whose faults they share.
     pub(super) on: Option<Names>,
     /// `commands`: where relative paths begin; default the directory of the file that names them.

@@ -17,6 +17,7 @@ mod leaderless;
 mod limits;
 mod maelstrom;
 mod message_kind;
+mod on_demand;
 mod protocol;
 mod rule;
 mod selection;

@@ -280,7 +280,7 @@ impl Workload {
     /// Whether a fault strikes single messages between nodes.
     pub fn strikes_messages(&self) -> bool {
         let mut faults = self.faults.iter().flat_map(FaultRule::faults);
-        faults.any(|fault| matches!(fault, Fault::Messages(_)))
+        faults.any(|fault| matches!(fault, Fault::Messages(_))) || self.prepares_for("messages")
     }
 
     /// Whether a fault upgrades nodes to another binary, which the command line must name.

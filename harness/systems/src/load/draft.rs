@@ -141,7 +141,7 @@ faults:
 }
 
 /// Whether a name is that of a file that describes a system or an object.
-fn is_file(name: &str) -> bool {
+pub fn is_file(name: &str) -> bool {
     [".yaml", ".yml"].iter().any(|end| name.ends_with(end))
 }
 

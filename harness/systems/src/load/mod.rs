@@ -22,7 +22,7 @@ use faultline_spec::workload::{
 use faultline_spec::yaml::{self, Diagnostic, Diagnostics, Parsed, Setting, words};
 use serde_json::json;
 
-pub use self::draft::Draft;
+pub use self::draft::{Draft, is_file};
 pub use self::find::find;
 pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
 pub use self::objection::object;
@@ -101,6 +101,12 @@ pub fn load_recorded(
 /// Parses the text of a workload that has no file yet.
 pub fn check_text(path: &Path, text: &str) -> Result<Workload, Diagnostics> {
     parse_all(Source::new(path, text, path.parent().unwrap_or_else(|| Path::new(""))), None)
+}
+
+/// The same with values that the command line sets. Relative paths begin in the current directory.
+pub fn from_text(name: &Path, text: &str, settings: &[Setting]) -> Result<Workload, Diagnostics> {
+    let source = Source { settings: settings.to_vec(), ..Source::new(name, text, Path::new("")) };
+    parse_all(source, None)
 }
 
 /// Says so if `system.nodes` has no effect and might mislead.

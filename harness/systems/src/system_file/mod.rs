@@ -39,6 +39,7 @@ use anyhow::Context;
 use async_trait::async_trait;
 use faultline_base::recorder::Recorder;
 use faultline_net::{Links, MessageLinks};
+use faultline_os::spawner::Placement;
 use faultline_spec::template::Scope;
 use faultline_spec::workload::SystemSection;
 use serde_json::Value;
@@ -67,6 +68,7 @@ pub use self::secrets::{Secret, sealed};
 use self::suite::InstalledSuite;
 use super::{Client, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System};
 use crate::SetupError;
+use crate::launch::Program;
 
 /// How long a node may take to answer a request of the harness.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
@@ -308,6 +310,12 @@ impl System for SystemFromFile {
 
     fn data_owners(&self, node: &str) -> Vec<String> {
         self.nodes.data_owners(node)
+    }
+
+    fn site(&self, node: &str) -> Option<(Program, Placement)> {
+        let site = self.nodes.launcher().sites().get(node)?.clone();
+        let placement = site.base.placement(site.namespace, site.memory.as_ref());
+        Some((site.base, placement))
     }
 
     fn suite(&self) -> Option<&Arc<InstalledSuite>> {

@@ -31,6 +31,9 @@ impl Suite<'_> {
         let when = if had_fault { "" } else { " before any fault" };
         let (command, status) = (quoted(&first.command), printable(&first.status));
         let summary = format!("{command} failed with {status}{when}");
+        if first.f == "test" {
+            return self.claim(&summary, first.ended, Vec::new(), Some(first));
+        }
         let mut facts = vec![format!("It failed {} in this run:", counted(failures.len(), "time"))];
         let errors = distinct_errors(failures.iter().copied(), ERRORS_MAX);
         facts.extend(errors.iter().map(|error| format!("  {error}")));
@@ -50,7 +53,7 @@ impl Suite<'_> {
         if execution.is_some_and(|it| it.had_disk_error) {
             explanation.push("A disk error had been injected into this command.".into());
         }
-        explanation.push(self.killed_before(time));
+        explanation.extend((!self.outline.is_test).then(|| self.killed_before(time)));
         let id = execution.map(|it| it.id);
         let operation = id.and_then(|id| self.history.views().find(|it| it.value() == id));
         Violation {
@@ -88,6 +91,9 @@ impl Suite<'_> {
 fn advice(failures: &[&Execution]) -> Option<String> {
     if failures[0].is_final() {
         return Some("A run with `faults: none` shows whether it works at all.".into());
+    }
+    if failures[0].requested_fault {
+        return None;
     }
     match failures.iter().find(|it| it.in_incident != Some(true)) {
         None => Some(

@@ -16,6 +16,8 @@ pub struct Outline {
     pub template: Option<String>,
     /// Whether its only driver runs once.
     pub is_singleton: bool,
+    /// Whether it is one `test` that requests its own faults. Its exit code alone decides.
+    pub is_test: bool,
     /// Whether it has a driver, and not only `anytime_` commands.
     pub has_drivers: bool,
     /// Whether it has a final command.
@@ -73,6 +75,8 @@ pub struct Execution {
     pub had_disk_error: bool,
     /// Whether it ran during an incident. Older histories do not say.
     pub in_incident: Option<bool>,
+    /// Whether it requested a fault. Such a command is not started after the heal.
+    pub requested_fault: bool,
     /// The messages of the Always assertions that it found true.
     pub held: BTreeSet<String>,
     /// Those of the Sometimes and Reachable assertions that it reached.
@@ -141,6 +145,11 @@ pub enum State {
 impl Outline {
     /// The name of its line.
     pub const F: &str = "suite";
+
+    /// Reads that of a run, if it has commands.
+    pub(crate) fn of(history: &History) -> Option<Self> {
+        Some(read(history, Self::F).ok()?.pop()?.1)
+    }
 
     /// Whether an execution exited with 0, and matched `ok_output` if that is set. A load generator
     /// may never exit, so one that was killed counts by its output or its assertions.

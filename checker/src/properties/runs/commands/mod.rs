@@ -160,6 +160,9 @@ impl<'a> Suite<'a> {
     /// Says so if nothing shows that the suite can work at all. A final command or a singleton has
     /// no second execution to compare with, so only a failure before any fault discredits it.
     fn broken(&self, failed: &Execution) -> Option<String> {
+        if failed.f == "test" || failed.requested_fault {
+            return None; // Each of its executions is a whole test.
+        }
         let is_early = |it: &Execution| self.first_fault.is_none_or(|fault| it.ended < fault);
         let never_worked = |it: &&Execution| {
             it.end == End::Failed && !it.is_final() && !self.working.contains(&it.command)

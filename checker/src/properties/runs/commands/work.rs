@@ -24,6 +24,9 @@ pub struct Work<'a> {
 impl Work<'_> {
     /// Says which success is missing after the heal.
     pub fn missing(&self) -> Option<String> {
+        if self.outline.is_test {
+            return self.unfinished_test();
+        }
         let commands = BTreeSet::from_iter(self.repeated().map(|it| it.command.as_str()));
         (self.idle_singleton().or_else(|| self.idle_drivers()))
             .or_else(|| commands.into_iter().find_map(|command| self.failing(command)))
@@ -57,6 +60,14 @@ impl Work<'_> {
              `ok_output` to text that it prints only if it works (logs/commands.log has both \
              outputs)"
         ))
+    }
+
+    fn unfinished_test(&self) -> Option<String> {
+        let Some(test) = self.executions.iter().find(|it| it.f == "test") else {
+            return Some("the test did not run".into());
+        };
+        let has_passed = test.end == End::Ok && self.outline.is_success(test);
+        (!has_passed).then(|| format!("the test did not succeed: {}", last_words(test)))
     }
 
     /// A singleton is not restarted, so it has to outlast the faults.
@@ -134,8 +145,10 @@ impl Work<'_> {
         execution.f == "driver" && execution.end == End::Killed && execution.ended > self.healed
     }
 
+    /// A driver that requests faults cannot run after the heal, so its earlier executions count.
     fn is_after_heal(&self, execution: &Execution) -> bool {
-        self.healed <= if self.outline.is_singleton { execution.ended } else { execution.began }
+        let time = if self.outline.is_singleton { execution.ended } else { execution.began };
+        self.healed <= time || execution.requested_fault
     }
 
     fn after_heal(&self) -> impl DoubleEndedIterator<Item = &Execution> {

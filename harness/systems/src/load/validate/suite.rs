@@ -1,6 +1,6 @@
 //! Validates `kind: commands`, and the keys that only it may leave out.
 
-use faultline_spec::workload::{Names, ObjectKind, Suite};
+use faultline_spec::workload::{Fault, Names, ObjectKind, Suite};
 use faultline_spec::yaml::{Segment, suggest};
 
 use super::Validation;
@@ -30,6 +30,16 @@ impl Validation<'_> {
         for (key, message) in file.suite_errors(suite) {
             self.require(false, &path!["workload", key], message);
         }
+        for kind in suite.prepare_for.iter().flatten() {
+            let message = format!("unknown fault `{kind}`{}", suggest(kind, &Fault::KINDS));
+            self.require(
+                Fault::KINDS.contains(&kind.as_str()),
+                &path!["workload", "prepare_for"],
+                message,
+            );
+        }
+        let message = "a `test` requests its own faults: remove `faults`, or use `drivers`";
+        self.require(!workload.is_test() || workload.faults.is_empty(), &path!["faults"], message);
         self.suite_nodes(suite);
     }
 

@@ -33,7 +33,7 @@ impl SystemFile {
         let section =
             |text, key| serde_yaml::from_str::<Value>(text).unwrap_or_default()[key].clone();
         let sections = [section(&self.text, "commands"), section(workload, "workload")];
-        let keys = ["template", "first", "drivers", "eventually"];
+        let keys = ["template", "first", "drivers", "eventually", "test"];
         let words = sections.iter().flat_map(|it| keys.map(|key| &it[key])).flat_map(words);
         // pytest names a test as `FILE::NAME`.
         let words = words.filter_map(|word| word.split("::").next());

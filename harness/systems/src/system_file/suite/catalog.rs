@@ -43,6 +43,7 @@ pub(super) fn listed(suite: &Suite, on: &[String]) -> Vec<Command> {
         let prefix = match key {
             "first" => Prefix::First,
             "drivers" => Prefix::Parallel,
+            "test" => Prefix::Test,
             _ => Prefix::Eventually,
         };
         commands.push(Command {
@@ -122,7 +123,7 @@ pub(super) fn choose(mut commands: Vec<Command>, random: &mut Random) -> Vec<Com
     commands.retain(|command| match command.prefix {
         Prefix::First | Prefix::Singleton => false,
         Prefix::Parallel | Prefix::Serial => singleton.is_none(),
-        Prefix::Anytime | Prefix::Eventually | Prefix::Finally => true,
+        Prefix::Anytime | Prefix::Eventually | Prefix::Finally | Prefix::Test => true,
     });
     first.into_iter().chain(singleton).chain(commands).collect()
 }

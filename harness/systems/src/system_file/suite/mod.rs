@@ -126,6 +126,7 @@ impl InstalledSuite {
         let mut outline = Outline::default();
         outline.template.clone_from(&self.template);
         outline.is_singleton = !self.with(&[Prefix::Singleton]).is_empty();
+        outline.is_test = self.spec.test.is_some();
         outline.has_drivers = self.commands.iter().any(|it| it.prefix.f() == "driver");
         outline.has_final = !self.with(&[Prefix::Eventually, Prefix::Finally]).is_empty();
         outline.has_ok_output = self.spec.ok_output.is_some();

@@ -16,6 +16,8 @@ pub enum Prefix {
     Anytime,
     Eventually,
     Finally,
+    /// The `test` of a workload. No template has one.
+    Test,
 }
 
 const PREFIXES: [(&str, Prefix); 7] = [
@@ -37,12 +39,13 @@ impl Prefix {
             Self::Anytime => "anytime",
             Self::Eventually => "eventually",
             Self::Finally => "finally",
+            Self::Test => "test",
         }
     }
 
-    /// Whether it runs while faults are injected.
+    /// Whether it runs under the scheduled faults.
     pub fn meets_faults(self) -> bool {
-        !matches!(self, Self::First | Self::Eventually | Self::Finally)
+        !matches!(self, Self::First | Self::Eventually | Self::Finally | Self::Test)
     }
 
     fn of(name: &str) -> Option<Self> {

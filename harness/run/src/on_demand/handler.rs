@@ -1,0 +1,151 @@
+//! Carries out the requests for faults and for the status.
+
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use faultline_net::Links;
+use faultline_os::spawner::Spawner;
+use faultline_spec::plan::CLIENTS;
+use faultline_spec::workload::{Fault, Workload};
+use faultline_spec::yaml;
+use faultline_systems::System;
+use faultline_systems::load::objection_to;
+use faultline_systems::system_file::file::SystemFile;
+use serde_json::{Value, json};
+use tokio::runtime::Handle;
+
+use super::{FaultSummary, Healed, NodeStatus, Refusal, Request, Status};
+use crate::cluster::{Hosts, StartingNodes};
+use crate::faults::Requests;
+use crate::observer::Observer;
+
+/// Gets the number of an execution that has requested a fault, and whether it was too late for that.
+pub(crate) type RequestHook = Box<dyn Fn(u64, bool) + Send + Sync>;
+
+/// What requests need of a run.
+pub(crate) struct Handler {
+    pub(crate) workload: Workload,
+    pub(crate) requests: Requests,
+    pub(crate) system: Arc<dyn System>,
+    pub(crate) links: Arc<dyn Links>,
+    pub(crate) observer: Arc<Observer>,
+    pub(crate) hosts: Hosts,
+    pub(crate) starting: StartingNodes,
+    pub(crate) spawner: Spawner,
+    pub(crate) note_request: RequestHook,
+}
+
+impl Handler {
+    pub(super) fn handle(
+        self: Arc<Self>,
+        request: Request,
+        stream: &UnixStream,
+        runtime: &Handle,
+    ) -> Result<Value, Refusal> {
+        // As a task, which simply ends if the runtime does.
+        let task = match request {
+            Request::Status => return Ok(json!(self.status())),
+            Request::Exec(exec) => return Ok(json!(self.exec(exec, stream)?)),
+            Request::Fault { yaml, execution } => {
+                runtime.spawn(async move { Ok(json!(self.fault(&yaml, execution).await?)) })
+            }
+            Request::Heal { ids } => {
+                runtime.spawn(async move { Ok(json!(self.heal(&ids).await?)) })
+            }
+            Request::StopFaults(time) => {
+                runtime.spawn(async move { Ok(json!(self.stop_faults(time).await?)) })
+            }
+        };
+        runtime.block_on(task).map_err(|_| Refusal::Failed("the run has ended".into()))?
+    }
+
+    async fn fault(&self, text: &str, execution: Option<u64>) -> Result<FaultSummary, Refusal> {
+        let fault = self.parse(text).map_err(Refusal::Invalid)?;
+        let begun = self.requests.begin(fault).await;
+        execution.into_iter().for_each(|it| (self.note_request)(it, begun.is_none()));
+        let too_late =
+            || Err("faults are injected only after `first` and before the final heal".into());
+        begun
+            .unwrap_or_else(too_late)
+            .map_err(|why| Refusal::Failed(format!("not injected: {why}")))
+    }
+
+    fn parse(&self, text: &str) -> Result<Fault, String> {
+        let (fault, _) = yaml::parse::<Fault>(Path::new("fault"), text).map_err(|wrong| {
+            let problems = Vec::from_iter(wrong.problems.into_iter().map(|it| it.message));
+            format!(
+                "{}. A fault looks like 'kill: {{ node: n1 }}'",
+                problems.join("; ").trim_end_matches(['.', '?'])
+            )
+        })?;
+        objection_to(&self.workload, &fault).map_or(Ok(()), Err)?;
+        let (kind, is_existing) = (fault.kind(), self.workload.system.is_existing_cluster());
+        if !Fault::kinds_to_prepare(is_existing).contains(&kind) || self.workload.prepares_for(kind)
+        {
+            return Ok(fault);
+        }
+        let remedy = match self.workload.workload.suite() {
+            None => "request it in `faultline with` instead".into(),
+            Some(_) if self.workload.is_test() => format!("start it with `--prepare-for {kind}`"),
+            Some(_) => format!("add `prepare_for: [{kind}]` to `workload`"),
+        };
+        Err(format!("this run is not prepared for `{kind}`: {remedy}"))
+    }
+
+    async fn heal(&self, ids: &[String]) -> Result<Vec<Healed>, Refusal> {
+        let active = self.requests.active().into_iter().rev().filter(|fault| !fault.forever);
+        let active = Vec::from_iter(active.map(|fault| fault.id));
+        if let Some(id) =
+            ids.iter().find(|id| !active.contains(id) && !self.requests.has_issued(id))
+        {
+            let why = format!("there is no fault `{id}` to heal: `faultline status` lists them");
+            return Err(Refusal::Invalid(why));
+        }
+        let mut results = Vec::new();
+        for id in active.into_iter().filter(|id| ids.is_empty() || ids.contains(id)) {
+            results.extend(self.requests.end(id).await);
+        }
+        let unready = self.requests.await_restarts().await;
+        results.extend(unready.map(|node| Err(format!("{node} restarted, but did not get ready"))));
+        results.into_iter().collect::<Result<_, _>>().map_err(Refusal::Failed)
+    }
+
+    /// The quiet time begins when the nodes are back.
+    async fn stop_faults(&self, time: Duration) -> Result<Vec<Healed>, Refusal> {
+        let suspension = self.requests.suspend().await;
+        let healed = self.heal(&[]).await;
+        tokio::spawn(async move {
+            tokio::time::sleep(time).await;
+            drop(suspension);
+        });
+        healed
+    }
+
+    pub(super) fn status(&self) -> Status {
+        let names = self.workload.system.node_names();
+        let nodes = Vec::from_iter(names.into_iter().map(|name| self.node_status(name)));
+        // The last poll may be from just before a kill.
+        let is_stopped = |node: &String| self.hosts.family(node).is_some_and(|it| !it.is_running());
+        let leader = self.observer.leader().map(|it| it.node).filter(|node| !is_stopped(node));
+        Status { nodes, leader, faults: self.requests.active() }
+    }
+
+    fn node_status(&self, name: String) -> NodeStatus {
+        let family = self.hosts.family(&name);
+        let state = match &family {
+            None => "unknown",
+            Some(family) if family.ending().is_some() => "down",
+            Some(family) if !family.is_running() => "paused",
+            Some(_) if self.starting.is_unready(&name) => "starting",
+            Some(_) => "running",
+        };
+        let listed = SystemFile::of(&self.workload.system).into_iter().flat_map(|file| &file.nodes);
+        let listed = listed.filter(|node| node.name == name).map(|node| node.address.clone());
+        let address = self.links.address_seen_by(CLIENTS, &name).map(|it| it.to_string());
+        let address = listed.chain(address).next();
+        let pid = family.and_then(|family| family.pids().first().copied());
+        NodeStatus { name, address, state: state.into(), pid }
+    }
+}

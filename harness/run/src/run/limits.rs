@@ -1,0 +1,109 @@
+//! How long a run and its phases may take.
+
+use std::time::Duration;
+
+use faultline_spec::workload::Workload;
+use faultline_systems::system_file::file::SystemFile;
+
+use crate::cluster::ELECTION_TIMEOUT_MS;
+use crate::suite;
+
+/// How long the cluster may take to elect its first leader.
+const SETTLE_LIMIT: Duration = Duration::from_secs(15);
+/// How long clients continue after the heal, waiting for the cluster to serve again. The workload
+/// can override this.
+pub(super) const RECOVERY_LIMIT: Duration = Duration::from_secs(10);
+/// How long preparing the objects may take. No fault has happened yet at that point.
+pub(super) const PREPARE_LIMIT: Duration = Duration::from_secs(10);
+pub(super) const FINAL_READS_LIMIT: Duration = Duration::from_secs(10);
+/// Extra time for starting, healing and stopping processes on a slow machine.
+const SLACK: Duration = Duration::from_secs(30);
+
+/// Returns when a run counts as hung. Waits that a slow host extends count twice.
+pub(super) fn deadline(workload: &Workload) -> Duration {
+    let recovery = recovery_limit(workload);
+    let retrying = workload.clients.retry_for.unwrap_or_default();
+    settle_limit(workload)
+        + PREPARE_LIMIT
+        + SystemFile::of(&workload.system).map_or(Duration::ZERO, |file| {
+            let faults = workload.faults.len() as u32 + 1;
+            let digests =
+                if file.tells_digests() { catch_up_limit(workload) } else { Duration::ZERO };
+            // At the end, nodes get the time of a start to respond, and as much to be ready.
+            let start = file.start_limit(workload.system.nodes);
+            // An operator may be at work when the faults end, and again after the heal.
+            let nodes = workload.system.node_names().len() as u32;
+            let operator = file.recover_limit(nodes).map(|it| 2 * (it + nodes * start) + recovery);
+            2 * (start + recovery)
+                + operator.unwrap_or_default()
+                + file.setup_limit()
+                + faults * file.hooks_limit()
+                + 3 * digests
+        })
+        + workload.duration
+        // A rare kind of operation may first be requested near the end of the wait.
+        + 4 * recovery
+        + retrying
+        + final_reads_limit(workload)
+        + if workload.workload.has_queues() { 2 * workload.drains_within() } else { Duration::ZERO }
+        + suite::time_limit(workload)
+        + SLACK
+}
+
+/// Returns how long the cluster may take to settle. Several elections must fit in, whatever their
+/// timeout.
+pub(super) fn settle_limit(workload: &Workload) -> Duration {
+    SETTLE_LIMIT + 5 * workload.system.election_timeout.unwrap_or_default()
+}
+
+/// Returns the minimum election timeout of the nodes.
+pub(super) fn election_timeout(workload: &Workload) -> Duration {
+    workload.system.election_timeout.unwrap_or(Duration::from_millis(ELECTION_TIMEOUT_MS))
+}
+
+/// Returns the delay of a wake-up or a sync above which the host is slow.
+pub(super) fn slow_host_limit(workload: &Workload) -> Duration {
+    election_timeout(workload) / 2
+}
+
+pub(super) fn recovery_limit(workload: &Workload) -> Duration {
+    workload.expect.recovers_within.unwrap_or(RECOVERY_LIMIT)
+}
+
+/// Returns how long nodes may take after the heal until all know every change.
+pub(super) fn catch_up_limit(workload: &Workload) -> Duration {
+    recovery_limit(workload).max(FINAL_READS_LIMIT)
+}
+
+/// Returns how long the final reads may take. Where changes spread in the background, a system has
+/// recovered when every node knows them.
+pub(super) fn final_reads_limit(workload: &Workload) -> Duration {
+    match workload.workload.is_eventual() {
+        true => catch_up_limit(workload),
+        false => FINAL_READS_LIMIT,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use faultline_systems::load::check_text;
+
+    use super::*;
+
+    #[test]
+    fn nodes_have_the_time_that_the_workload_gives_them_to_learn_of_changes() {
+        let limit = |kind: &str, expect: &str| {
+            let text = format!(
+                "system: {{ kind: raft, nodes: 3 }}\n\
+                 clients: {{ count: 3, rate: 10/s, follower_reads: true }}\n\
+                 workload: {{ kind: {kind}, keys: 1 }}\nduration: 5s\nexpect: {{ {expect} }}\n"
+            );
+            final_reads_limit(&check_text(Path::new("w.yaml"), &text).unwrap()).as_secs()
+        };
+        assert_eq!(limit("pn-counter", "recovers_within: 1m"), 60);
+        assert_eq!(limit("pn-counter", "recovers_within: 1s"), 10);
+        assert_eq!(limit("counter", "recovers_within: 1m"), 10);
+    }
+}

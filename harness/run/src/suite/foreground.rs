@@ -1,0 +1,85 @@
+//! Runs the `test` of a workload, which is the command of `faultline with`, on the user's terminal.
+
+use std::process::ExitStatus;
+use std::sync::{Arc, LazyLock};
+use std::time::{Duration, Instant};
+
+use checker::properties::commands::{End, Execution};
+use faultline_base::sanitize::secrets::masked_bytes;
+use faultline_os::session::{Session, Stream, Streams};
+use faultline_systems::system_file::suite::{Command, Prefix};
+use regex::Regex;
+use rustix::process::Signal;
+use tokio::task::spawn_blocking;
+
+use super::SuiteRunner;
+use super::output::Output;
+
+/// How long a test may clean up after SIGTERM.
+const GRACE: Duration = Duration::from_secs(2);
+/// Colours and other commands for a terminal, which would clutter the report.
+static ESCAPES: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r"\x1b\[[0-?]*[ -/]*[@-~]|\x1b\][^\x07\n]*\x07|\r").expect("it is well-formed")
+});
+
+impl SuiteRunner {
+    /// Executes and records the test. Its output goes to standard error unless it `owns_output`.
+    pub(crate) async fn run_test(self: Arc<Self>, limit: Duration, owns_output: bool) {
+        let run = move || {
+            let command = self.suite.with(&[Prefix::Test])[0];
+            let (mut execution, mut output) =
+                (self.journal().begin(0, command, None), Output::default());
+            let status = self.attend(command, &execution, (limit, owns_output), &mut output);
+            execution.output = ESCAPES.replace_all(&output.text(), "").into();
+            execution.has_ok_output = self.rules.shows_work(&execution.output);
+            (execution.end, execution.status) = match status {
+                Ok(Some(status)) => {
+                    self.rules.classify(status, &execution.output, Default::default())
+                }
+                Ok(None) if self.interrupt.is_cancelled() => (End::Killed, "interrupted".into()),
+                Ok(None) => (End::TimedOut, "timed out".into()),
+                Err(error) => (End::Disturbed, format!("not started: {error:#}")),
+            };
+            self.journal().end(0, execution, &output.line_times());
+        };
+        spawn_blocking(run).await.expect("recording a test does not panic");
+    }
+
+    /// Starts the test, and relays its input and output until it ends. None if it was ended.
+    fn attend(
+        &self,
+        command: &Command,
+        execution: &Execution,
+        (limit, owns_output): (Duration, bool),
+        output: &mut Output,
+    ) -> anyhow::Result<Option<ExitStatus>> {
+        let (mut program, placement) = self.program(command, None, 0)?;
+        self.suite.sdk.attach(
+            &mut program,
+            format!("`{}`", command.name),
+            Some(execution.clone()),
+        )?;
+        let (mut streams, theirs) = Streams::open(owns_output)?;
+        let mut session =
+            Session::start(&self.suite.spawner, placement, program.session_command(), theirs)?;
+        let mut wait = |session: &mut Session, is_up: &dyn Fn() -> bool| loop {
+            // Output is read last, so it is complete after an exit.
+            let status = session.status();
+            streams.relay(|stream, bytes| {
+                output.push(bytes);
+                let _ =
+                    if owns_output { stream } else { Stream::Errors }.write(&masked_bytes(bytes));
+            });
+            if status.is_some() || is_up() {
+                break status;
+            }
+        };
+        let deadline = Instant::now() + limit;
+        let status =
+            wait(&mut session, &|| self.interrupt.is_cancelled() || Instant::now() > deadline);
+        session.signal(Signal::TERM);
+        let deadline = Instant::now() + GRACE;
+        wait(&mut session, &|| Instant::now() > deadline);
+        Ok(status)
+    }
+}

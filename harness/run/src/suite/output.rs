@@ -1,0 +1,56 @@
+//! The end of the output of a command, and when it arrived.
+
+use std::collections::VecDeque;
+
+use faultline_base::recorder::monotonic;
+
+/// How much of it is kept.
+const BYTES_MAX: usize = 64 * 1024;
+
+#[derive(Default)]
+pub(super) struct Output {
+    bytes: Vec<u8>,
+    /// The number of bytes before them.
+    omitted: usize,
+    /// For each read: the number of bytes so far, and the time on the monotonic clock.
+    arrivals: VecDeque<(usize, u64)>,
+    /// The number of bytes before the last mark.
+    marked: usize,
+}
+
+impl Output {
+    pub(super) fn push(&mut self, bytes: &[u8]) {
+        self.bytes.extend(bytes);
+        self.omitted += self.bytes.drain(..self.bytes.len().saturating_sub(BYTES_MAX)).len();
+        self.arrivals.push_back((self.omitted + self.bytes.len(), monotonic()));
+        self.arrivals.drain(..self.arrivals.partition_point(|(bytes, _)| *bytes < self.omitted));
+    }
+
+    /// Returns the end of standard output and standard error.
+    pub(super) fn text(&self) -> String {
+        let text = String::from_utf8_lossy(&self.bytes);
+        match self.omitted {
+            0 => text.into(),
+            omitted => format!("[{omitted} bytes omitted]\n{text}"),
+        }
+    }
+
+    /// Returns when each line of [`Self::text`] arrived.
+    pub(super) fn line_times(&self) -> Vec<u64> {
+        let of_omission = (self.omitted > 0).then_some(0);
+        let lengths = self.bytes.split_inclusive(|byte| *byte == b'\n').map(<[u8]>::len);
+        let time = |end: &mut usize, length| {
+            *end += length;
+            Some(self.arrivals.get(self.arrivals.partition_point(|(bytes, _)| bytes < end))?.1)
+        };
+        of_omission.into_iter().chain(lengths).scan(self.omitted, time).collect()
+    }
+
+    pub(super) fn mark(&mut self) {
+        self.marked = self.omitted + self.bytes.len();
+    }
+
+    pub(super) fn since_mark(&self) -> String {
+        String::from_utf8_lossy(&self.bytes[self.marked.saturating_sub(self.omitted)..]).into()
+    }
+}

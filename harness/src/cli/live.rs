@@ -1,0 +1,191 @@
+//! `faultline fault`, `heal`, `status` and `exec`: requests to a running cluster.
+
+use std::io::{BufReader, ErrorKind, Write};
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use checker::verdict::ExitCode;
+use clap::Args;
+use faultline_base::console::{Screen, err, out};
+use faultline_base::sanitize;
+use faultline_os::disk::hand_over;
+use faultline_os::session::Streams;
+use faultline_results::report::table;
+use faultline_run::on_demand::{
+    Exec, FaultSummary, Healed, NodeStatus, Refusal, Request, SOCKET_VARIABLE, Status, connect,
+    socket_of,
+};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Deserializer, json};
+
+use super::check::duration;
+use super::{Exit, run_failed, usage};
+
+const EXIT_CODES: &str =
+    "Exit codes: 0 done, 2 a wrong request or no running cluster, 4 it could not be done";
+/// The exit code of a program whose output nobody reads any more, as in a shell.
+const BROKEN_PIPE: u8 = 141;
+
+/// Which run to ask, and how to print its reply.
+#[derive(Debug, Args)]
+pub(super) struct LiveArguments {
+    /// The directory of the run [default: the run that started this command, or runs/latest]
+    #[arg(long, value_name = "RUN_DIR")]
+    run: Option<PathBuf>,
+    /// Print the result as JSON (docs/on-demand.md)
+    #[arg(long)]
+    json: bool,
+}
+
+/// Arguments of a fault.
+#[derive(Debug, Args)]
+#[command(after_help = EXIT_CODES)]
+pub(super) struct FaultArguments {
+    /// The fault as in a workload, such as 'partition: { isolate: leader }'
+    #[arg(value_name = "YAML", required = true)]
+    fault: Vec<String>,
+    #[command(flatten)]
+    live: LiveArguments,
+}
+
+/// Arguments of a heal.
+#[derive(Debug, Args)]
+#[command(after_help = EXIT_CODES)]
+pub(super) struct HealArguments {
+    /// What `faultline fault` has printed [default: all faults]
+    #[arg(value_name = "ID")]
+    ids: Vec<String>,
+    /// Then skip the scheduled faults for this long
+    #[arg(long, value_name = "TIME", value_parser = duration, conflicts_with = "ids")]
+    quiet_for: Option<Duration>,
+    #[command(flatten)]
+    live: LiveArguments,
+}
+
+/// Arguments of a command in a node.
+#[derive(Debug, Args)]
+#[command(after_help = "Exit codes: that of the command, 2 no such node or no running cluster, \
+    4 the command could not start")]
+pub(super) struct ExecArguments {
+    /// A node, `leader`, or `clients` to run a program of this machine in the cluster's network
+    node: String,
+    /// The program and its arguments
+    #[arg(last = true, required = true)]
+    command: Vec<String>,
+    #[command(flatten)]
+    live: LiveArguments,
+}
+
+pub(super) fn fault(FaultArguments { fault, live }: &FaultArguments) -> Exit {
+    let execution = std::env::var("FAULTLINE_EXECUTION").ok().and_then(|it| it.parse().ok());
+    let request = Request::Fault { yaml: fault.join(" "), execution };
+    let fault: FaultSummary = receive(&live.send(&request)?)?;
+    if live.json {
+        out!("{}", json!(fault));
+    } else {
+        err!("faultline: {}", sanitize::line(&fault.action));
+        out!("{}", fault.id);
+    }
+    Ok(ExitCode::Valid)
+}
+
+pub(super) fn heal(HealArguments { ids, quiet_for, live }: &HealArguments) -> Exit {
+    // A test may pass the output of `fault` with its newline.
+    let ids = ids.iter().map(|id| id.trim().into()).collect();
+    let request = quiet_for.map_or(Request::Heal { ids }, Request::StopFaults);
+    let healed: Vec<Healed> = receive(&live.send(&request)?)?;
+    if live.json {
+        out!("{}", json!({ "healed": healed }));
+        return Ok(ExitCode::Valid);
+    }
+    for Healed { id, effective, effect } in healed {
+        let remark = if effective { "" } else { ", which had no effect" };
+        out!("healed {id}{remark}: {}", sanitize::line(&effect));
+    }
+    Ok(ExitCode::Valid)
+}
+
+pub(super) fn status(live: &LiveArguments) -> Exit {
+    let status: Status = receive(&live.send(&Request::Status)?)?;
+    if live.json {
+        out!("{}", json!(status));
+        return Ok(ExitCode::Valid);
+    }
+    let Status { nodes, leader, faults } = sanitize::texts(&status);
+    let mut rows = table(&["node", "address", "state", "pid"], &Screen::of(&std::io::stdout()));
+    for NodeStatus { name, address, state, pid } in nodes {
+        let [address, pid] = [address, pid.map(|it| it.to_string())].map(Option::unwrap_or_default);
+        rows.add_row([name, address, state, pid]);
+    }
+    out!("{}\nleader: {}", rows.trim_fmt(), leader.as_deref().unwrap_or("none"));
+    faults.iter().for_each(|fault| out!("fault {}: {}", fault.id, fault.action));
+    Ok(ExitCode::Valid)
+}
+
+/// Returns the exit code of the command.
+pub(super) fn exec(ExecArguments { node, command, live }: ExecArguments) -> Result<u8, ExitCode> {
+    let (directory, terminal_type) = (std::env::current_dir().ok(), std::env::var("TERM").ok());
+    let directory = directory.filter(|it| it.to_str().is_some());
+    let socket =
+        live.send(&Request::Exec(Exec { node, words: command, directory, terminal_type }))?;
+    let (mut streams, theirs) = Streams::open(!live.json).map_err(run_failed)?;
+    theirs.into_iter().try_for_each(|it| hand_over(&socket, &it)).map_err(run_failed)?;
+    let reply = std::thread::spawn(move || read_reply(&socket));
+    let (mut captured, mut has_ended, mut is_unread) = ([Vec::new(), Vec::new()], false, false);
+    while !has_ended {
+        // Output is read last, so it is complete after an exit.
+        has_ended = reply.is_finished();
+        streams.relay(|stream, bytes| match live.json {
+            true => captured[stream as usize].extend(bytes),
+            false => is_unread |= stream.write(bytes).is_err(),
+        });
+        if is_unread {
+            return Ok(BROKEN_PIPE);
+        }
+    }
+    drop(streams);
+    let code = reply.join().expect("reading does not panic").map_err(refused)?;
+    if live.json {
+        let [stdout, stderr] = captured.each_ref().map(|it| String::from_utf8_lossy(it));
+        out!("{}", json!({ "exit_code": code, "stdout": stdout, "stderr": stderr }));
+    }
+    Ok(code)
+}
+
+impl LiveArguments {
+    fn send(&self, request: &Request) -> Result<UnixStream, ExitCode> {
+        let inherited = || std::env::var_os(SOCKET_VARIABLE).map(PathBuf::from);
+        let socket = self.run.as_deref().map(socket_of).or_else(inherited);
+        let socket = socket.unwrap_or_else(|| socket_of(Path::new("runs/latest")));
+        let run = socket.ancestors().nth(2).unwrap_or(&socket).display();
+        let mut stream = connect(&socket).map_err(|error| match error.kind() {
+            ErrorKind::PermissionDenied => {
+                usage(format!("only the user who started {run} can control it"))
+            }
+            _ => usage(format!(
+                "no cluster takes requests in {run}: start one with `faultline with` or `faultline \
+                 run --hold`, or name its directory with --run"
+            )),
+        })?;
+        stream.write_all(json!(request).to_string().as_bytes()).map_err(run_failed)?;
+        Ok(stream)
+    }
+}
+
+fn receive<T: DeserializeOwned>(socket: &UnixStream) -> Result<T, ExitCode> {
+    read_reply(socket).map_err(refused)
+}
+
+fn read_reply<T: DeserializeOwned>(socket: &UnixStream) -> Result<T, Refusal> {
+    let reply = Result::deserialize(&mut Deserializer::from_reader(BufReader::new(socket)));
+    reply.unwrap_or_else(|_| Err(Refusal::Failed("the run ended without a reply".into())))
+}
+
+fn refused(refusal: Refusal) -> ExitCode {
+    match refusal {
+        Refusal::Invalid(why) => usage(why),
+        Refusal::Failed(why) => run_failed(why),
+    }
+}

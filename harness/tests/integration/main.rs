@@ -24,6 +24,7 @@ mod merged_logs;
 mod network_faults;
 mod nodes;
 mod objects;
+mod on_demand;
 mod prepared;
 mod processes;
 mod protocols;

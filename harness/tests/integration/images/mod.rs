@@ -226,6 +226,19 @@ fn template_of_an_image_runs_after_the_setup_record_and_past_the_placeholder_lib
 }
 
 #[test]
+fn command_in_an_image_without_a_c_library_controls_its_run() {
+    if !installed("busybox") {
+        return;
+    }
+    let place = Place::new();
+    build(&place, "app.tar", &[], "", json!({ "Cmd": ["sleep", "99"] }));
+    let rest = "ready: { exec: ['true'] }\ncommands: { on: n1, ok_output: running, \
+        drivers: [[sh, -ec, '$ANTITHESIS_STOP_FAULTS 1; faultline exec n1 -- true; faultline status']] }";
+    system(&place, "image: 'docker-archive:app.tar'", rest);
+    place.run(&WORKLOAD.replace("echo, keys: 1", "commands"), 0, &[]);
+}
+
+#[test]
 fn final_command_that_cannot_find_its_file_in_the_image_is_unknown() {
     if !installed("busybox") {
         return;

@@ -40,7 +40,7 @@ pub(super) fn error_line(output: &str) -> &str {
     static FORMS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
         [
             r"^E   \S",
-            r"(?i-u)(error|exception|fatal|panic)(\]|( [0-9(\[][^:]*)?:) +\w",
+            r"(?i)(error|exception|fatal|panic)(\]|( [0-9(\[][^:]*)?:) +\w",
             r"_test\.go:\d+: \S",
         ]
         .map(|form| Regex::new(form).expect("it is well-formed"))

@@ -118,6 +118,7 @@ lines! {
         events: number,
         event: json,
         missed: text,
+        suspended: flag,
         waited_ns: nanoseconds,
         name: text,
         left_out: texts,

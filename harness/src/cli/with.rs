@@ -51,7 +51,10 @@ pub(super) struct WithArguments {
 
 pub(super) fn with(arguments: &WithArguments) -> Exit {
     check_out(&arguments.options.out)?;
-    let name = Path::new("with");
+    if ["raft", "maelstrom"].contains(&arguments.system.as_str()) {
+        return Err(usage("`with` needs a system file, or a built-in system such as `etcd`"));
+    }
+    let name = Path::new("test");
     let text = arguments.workload(Draft::system_file(&arguments.system, name).as_ref());
     let workload = load::from_text(name, &text, &arguments.settings).map_err(diagnosed)?;
     arguments.options.run(&Request {

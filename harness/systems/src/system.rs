@@ -107,6 +107,11 @@ pub trait System: Debug + Send + Sync {
         None
     }
 
+    /// Fails if a power loss would miss a volume of an image.
+    fn check_power_loss(&self) -> anyhow::Result<()> {
+        Ok(())
+    }
+
     /// Returns how any program starts in a node, if that has a user, an image or an environment.
     fn site(&self, _node: &str) -> Option<(Program, Placement)> {
         None

@@ -113,7 +113,7 @@ fn stop_faults_heals_and_withholds_scheduled_faults() {
         with_script(r#"if is n1 down; then "$ANTITHESIS_STOP_FAULTS" 99; is n1 running; fi"#);
     let faults = "{ at: 0s, for: 5s, all_of: [kill: { node: n1 }] }, \
                   { on: { served: { writes: 8 } }, for: 100ms, all_of: [kill: { node: n2 }] }";
-    let workload = workload("drivers: [[./test.sh]]", faults) + "expect: { faults: [1, 0] }";
+    let workload = workload("drivers: [[./test.sh]]", faults);
     place.run(&workload.replace("3s", "6s"), 0, &["1 withheld"]);
     assert_eq!(place.end_of("f1")["cut_short"], true);
 }

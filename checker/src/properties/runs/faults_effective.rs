@@ -137,7 +137,9 @@ pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> CheckReport 
     let mut struck = Vec::new();
     for rule in rules.iter().filter(|rule| !strikes.left_out.contains(&rule.rule)) {
         let (count, words) = strikes.describe(rule);
-        if count < rule.at_least {
+        // A suite may ask for quiet periods, but not for a run without any fault.
+        let is_excused = strikes.suspended.contains_key(&rule.rule) && !strikes.struck.is_empty();
+        if count < rule.at_least && !is_excused {
             doubts.push(format!("{words}, expected at least {}", rule.at_least));
         } else {
             struck.push(words);
@@ -237,6 +239,8 @@ struct Strikes {
     skipped: BTreeMap<usize, u64>,
     /// Faults that the budget withheld, by rule.
     withheld: BTreeMap<usize, u64>,
+    /// Those that fell into a quiet period of a command.
+    suspended: BTreeMap<usize, u64>,
     /// Rules that a swarm left out.
     left_out: BTreeSet<usize>,
 }
@@ -249,6 +253,7 @@ impl Strikes {
             struck: BTreeMap::new(),
             skipped: BTreeMap::new(),
             withheld: BTreeMap::new(),
+            suspended: BTreeMap::new(),
             left_out: swarm(history)
                 .flat_map(|swarm| swarm.left_out())
                 .filter_map(rule_number)
@@ -262,6 +267,9 @@ impl Strikes {
                 () if Note::EventsSkipped.is(event) => {
                     let events = FaultLine::of(event).events().unwrap_or_default();
                     *strikes.skipped.entry(rule).or_default() += events;
+                }
+                () if FaultLine::of(event).suspended() == Some(true) => {
+                    *strikes.suspended.entry(rule).or_default() += 1;
                 }
                 () if Note::Withheld.is(event) => *strikes.withheld.entry(rule).or_default() += 1,
                 () if event.fault.as_ref().is_some_and(|id| effective.contains(id)) => {
@@ -283,7 +291,8 @@ impl Strikes {
         };
         for (counts, what) in [
             (&self.skipped, "skipped while its own faults were active"),
-            (&self.withheld, "withheld by the fault budget or a command"),
+            (&self.withheld, "withheld by the fault budget"),
+            (&self.suspended, "withheld, because a command had stopped the faults"),
         ] {
             if let Some(count) = counts.get(&rule.rule) {
                 words += &format!(" ({count} {what})");

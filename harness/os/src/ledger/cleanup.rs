@@ -120,6 +120,8 @@ impl CleanupReport {
                 State::Abandoned(abandoned) => abandoned.undo(self),
             }
         }
+        // The socket for requests, which most runs lack.
+        let _ = std::fs::remove_dir_all(run.join("live"));
         if has_keys {
             let keys = run.join("certs");
             std::fs::remove_dir_all(&keys)

@@ -69,8 +69,10 @@ impl DiskUse {
         }
         let spared = system.cluster.intercepted.values().map(|calls| calls.spared_files());
         let (changed, read): (Vec<_>, Vec<_>) = spared.map(|it| (it.changed, it.read)).unzip();
+        // Its success does not say that it has written anything.
+        let is_test = system.system.suite().is_some_and(|suite| suite.spec.test.is_some());
         let value = match names(read) {
-            _ if has_voter && !self.has_written => {
+            _ if has_voter && !self.has_written && !is_test => {
                 FaultLine::default().acknowledged(self.acknowledged).files(&names(changed))
             }
             read if !read.is_empty() => FaultLine::default().files(&read),

@@ -232,8 +232,9 @@ impl FaultInjector {
         if let Some(why) = excess.or(suspension) {
             let value = FaultLine::default().rule(planned.rule.rule as u64);
             let value = value.detail("fault", plan(planned)).detail("why", why);
+            let value = if is_suspended { value.suspended(true) } else { value };
             self.system.recorder.record(Line::note(Note::Withheld, value));
-            let _ = done.send(Err(format!("it exceeds the fault budget: {why}")));
+            let _ = done.send(Err(format!("it is withheld, because {why}")));
             return;
         }
         lines::record(&self.system.recorder, planned, Stage::Plan, plan(planned), None);

@@ -64,7 +64,9 @@ impl Handler {
     async fn fault(&self, text: &str, execution: Option<u64>) -> Result<FaultSummary, Refusal> {
         let fault = self.parse(text).map_err(Refusal::Invalid)?;
         let begun = self.requests.begin(fault).await;
-        execution.into_iter().for_each(|it| (self.note_request)(it, begun.is_none()));
+        if let (Some(execution), None | Some(Ok(_))) = (execution, &begun) {
+            (self.note_request)(execution, begun.is_none());
+        }
         let too_late =
             || Err("faults are injected only after `first` and before the final heal".into());
         begun
@@ -75,12 +77,12 @@ impl Handler {
     fn parse(&self, text: &str) -> Result<Fault, String> {
         let (fault, _) = yaml::parse::<Fault>(Path::new("fault"), text).map_err(|wrong| {
             let problems = Vec::from_iter(wrong.problems.into_iter().map(|it| it.message));
-            format!(
-                "{}. A fault looks like 'kill: {{ node: n1 }}'",
-                problems.join("; ").trim_end_matches(['.', '?'])
-            )
+            format!("{} (a fault looks like 'kill: {{ node: n1 }}')", problems.join("; "))
         })?;
         objection_to(&self.workload, &fault).map_or(Ok(()), Err)?;
+        if let Fault::PowerLoss(_) = fault {
+            self.system.check_power_loss().map_err(|error| format!("{error:#}"))?;
+        }
         let (kind, is_existing) = (fault.kind(), self.workload.system.is_existing_cluster());
         if !Fault::kinds_to_prepare(is_existing).contains(&kind) || self.workload.prepares_for(kind)
         {

@@ -59,7 +59,8 @@ impl TestBed {
     pub(super) async fn await_requesters(&mut self, workload: &Workload, stop: &CancellationToken) {
         let Some(suite) = &self.suite else { return };
         let deadline = Instant::now() + workload.clients.timeout;
-        while suite.stop_requesters() && Instant::now() < deadline && !stop.is_cancelled() {
+        suite.stop_requesters();
+        while suite.has_running_requester() && Instant::now() < deadline && !stop.is_cancelled() {
             self.injector.serve_requests(PAUSE, stop).await;
         }
     }

@@ -18,8 +18,14 @@ pub(super) type Pair = (String, Option<String>);
 impl SuiteRunner {
     /// Waits until the commands have succeeded on these nodes, or have had the time `limit` and a
     /// whole execution for that.
-    pub(crate) async fn await_work(&self, nodes: Vec<String>, has_leader: bool, limit: Duration) {
+    pub(crate) async fn await_work(
+        &self,
+        mut nodes: Vec<String>,
+        has_leader: bool,
+        limit: Duration,
+    ) {
         lock(&self.responses).listen(&self.suite, true);
+        nodes.retain(|node| self.suite.serving.contains(node) || self.suite.runs_in(node));
         let serving = self.serving.get_or_init(|| Serving { nodes, since: self.now(), has_leader });
         self.recorder.record(Line::nemesis(Serving::F, json!(serving)));
         lock(&self.untried).extend(self.pairs(serving));

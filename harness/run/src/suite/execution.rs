@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 use super::outcome::{Circumstances, is_load_error};
 use super::process::Processes;
-use super::{Group, SuiteRunner};
+use super::{Group, SuiteRunner, lock};
 use crate::cluster::Host;
 
 /// The most commands that have ended and still have background processes.
@@ -51,7 +51,7 @@ impl Job {
         let pinned = || self.runner.suite.pinned_node(&self.command, self.client);
         execution.target = self.node.clone().or_else(pinned);
         // A node may be ready when the execution ends, and not have been when it began.
-        drop(self.runner.incident());
+        self.runner.update_incident();
         (execution.end, execution.status) = match self.host.family.join(|| self.start(&execution)) {
             Some(Ok((processes, file))) => return self.follow(processes, file, done),
             Some(Err(error)) if self.host.family.ending().is_none() => {
@@ -90,11 +90,19 @@ impl Job {
         execution.has_ok_output = runner.rules.shows_work(&processes.output.since_mark());
         execution.requested_fault = runner.journal().requesters.has_requested(&execution);
         execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
+        runner.update_incident();
         execution.in_incident =
-            prefix.meets_faults().then(|| runner.incident().overlaps(&execution));
+            prefix.meets_faults().then(|| lock(&runner.incident).overlaps(&execution));
         (execution.end, execution.status) = self.classify(status, &execution);
+        let has_exited = status.is_some_and(|it| it.code().is_some());
+        let lacked_its_fault =
+            prefix.meets_faults() && runner.journal().requesters.was_late(&execution);
+        if execution.end == End::Failed && has_exited && lacked_its_fault {
+            (execution.end, execution.in_incident) = (End::Excused, None);
+            execution.status += ", it requested a fault after `duration`";
+        }
         if runner.outline.is_success(&execution) || execution.end == End::Ok {
-            runner.incident().note_success(&execution, runner.now());
+            lock(&runner.incident).note_success(&execution, runner.now());
         }
         self.complete(execution, &processes.output.line_times(), done);
         let is_crowded = self.group.threads.len() > runner.clients + LINGERING_MAX;
@@ -125,17 +133,12 @@ impl Job {
 
     fn classify(&self, status: Option<ExitStatus>, execution: &Execution) -> (End, String) {
         let runner = &self.runner;
-        let was_refused =
-            self.command.prefix.meets_faults() && runner.journal().requesters.was_late(execution);
         let status = match status {
             _ if self.host.family.ending().is_some() => return (End::Killed, WITH_NODE.into()),
             None if self.group.kill.is_cancelled() => {
                 return (End::Killed, "killed at the end".into());
             }
             None => return (End::TimedOut, "timed out".into()),
-            Some(status) if !status.success() && was_refused => {
-                return (End::Excused, "its fault came after the final heal".into());
-            }
             Some(status) => status,
         };
         let circumstances = Circumstances {

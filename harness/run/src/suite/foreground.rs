@@ -1,5 +1,6 @@
 //! Runs the `test` of a workload, which is the command of `faultline with`, on the user's terminal.
 
+use std::io::ErrorKind;
 use std::process::ExitStatus;
 use std::sync::{Arc, LazyLock};
 use std::time::{Duration, Instant};
@@ -13,6 +14,7 @@ use rustix::process::Signal;
 use tokio::task::spawn_blocking;
 
 use super::SuiteRunner;
+use super::outcome::is_load_error;
 use super::output::Output;
 
 /// How long a test may clean up after SIGTERM.
@@ -40,6 +42,11 @@ impl SuiteRunner {
                 Ok(None) => (End::TimedOut, "timed out".into()),
                 Err(error) => (End::Disturbed, format!("not started: {error:#}")),
             };
+            let has_begun = self.recorder.first_fault().is_some();
+            if execution.end == End::Failed && !has_begun && is_load_error(&execution.output) {
+                execution.end = End::Disturbed;
+                execution.status += ", it could not be loaded";
+            }
             self.journal().end(0, execution, &output.line_times());
         };
         spawn_blocking(run).await.expect("recording a test does not panic");
@@ -67,8 +74,13 @@ impl SuiteRunner {
             let status = session.status();
             streams.relay(|stream, bytes| {
                 output.push(bytes);
-                let _ =
-                    if owns_output { stream } else { Stream::Errors }.write(&masked_bytes(bytes));
+                let stream = if owns_output { stream } else { Stream::Errors };
+                if stream
+                    .write(&masked_bytes(bytes))
+                    .is_err_and(|it| it.kind() == ErrorKind::BrokenPipe)
+                {
+                    self.interrupt.cancel();
+                }
             });
             if status.is_some() || is_up() {
                 break status;

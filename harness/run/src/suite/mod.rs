@@ -180,9 +180,13 @@ impl SuiteRunner {
         self.journal().requesters.note_request(execution, is_late);
     }
 
-    /// Starts no more drivers that request faults. Returns whether one still runs.
-    pub(crate) fn stop_requesters(&self) -> bool {
-        self.journal().requesters.close()
+    /// Starts no more drivers that request faults.
+    pub(crate) fn stop_requesters(&self) {
+        self.journal().requesters.close();
+    }
+
+    pub(crate) fn has_running_requester(&self) -> bool {
+        self.journal().requesters.is_one_running()
     }
 
     /// Notes that executions count as work from now on.
@@ -333,17 +337,15 @@ impl SuiteRunner {
         Ok((program, placement))
     }
 
-    /// Returns the latest incident, updated with the state of the faults and the nodes.
-    fn incident(&self) -> MutexGuard<'_, Incident> {
+    /// Extends the latest incident if a fault is active, or a node is not back from one.
+    fn update_incident(&self) {
         let are_nodes_back = self.hosts.are_all_running()
             && self.starting.names().is_empty()
             && self.avoided.borrow().is_empty();
         let has_healed = are_nodes_back && !self.recorder.has_active_fault();
-        let mut incident = lock(&self.incident);
         if let Some(last_fault) = self.recorder.last_fault() {
-            incident.note_disturbance(if has_healed { last_fault } else { self.now() });
+            lock(&self.incident).note_disturbance(if has_healed { last_fault } else { self.now() });
         }
-        incident
     }
 
     /// Records why the suite cannot pass.

@@ -16,7 +16,6 @@ pub(super) struct Requesters {
 #[derive(Default)]
 struct Running {
     command: String,
-    has_requested: bool,
     was_late: bool,
 }
 
@@ -34,14 +33,16 @@ impl Requesters {
         let Some(running) = self.running.get_mut(&execution) else { return };
         running.was_late |= is_late;
         if !is_late {
-            running.has_requested = true;
             self.commands.insert(running.command.clone());
         }
     }
 
-    /// Starts none of them from now on. Returns whether one still runs.
-    pub(super) fn close(&mut self) -> bool {
+    /// Starts none of them from now on.
+    pub(super) fn close(&mut self) {
         self.is_closed = true;
+    }
+
+    pub(super) fn is_one_running(&self) -> bool {
         self.running.values().any(|it| self.commands.contains(&it.command))
     }
 
@@ -50,7 +51,7 @@ impl Requesters {
     }
 
     pub(super) fn has_requested(&self, execution: &Execution) -> bool {
-        self.running.get(&execution.id).is_some_and(|it| it.has_requested)
+        self.commands.contains(&execution.command)
     }
 
     /// Whether it requested a fault after the heal, and did not get it.

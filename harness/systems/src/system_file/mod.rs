@@ -312,6 +312,10 @@ impl System for SystemFromFile {
         self.nodes.data_owners(node)
     }
 
+    fn check_power_loss(&self) -> anyhow::Result<()> {
+        self.nodes.check_power_loss()
+    }
+
     fn site(&self, node: &str) -> Option<(Program, Placement)> {
         let site = self.nodes.launcher().sites().get(node)?.clone();
         let placement = site.base.placement(site.namespace, site.memory.as_ref());

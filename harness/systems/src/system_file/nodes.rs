@@ -100,8 +100,10 @@ impl Nodes {
             namespaces: names.iter().filter_map(namespace).collect(),
         };
         let mut faults = setup.workload.faults.iter().flat_map(FaultRule::faults);
-        let loses_power = faults.any(|fault| matches!(fault, Fault::PowerLoss(_)));
-        names.iter().try_for_each(|name| nodes.check(name, loses_power))?;
+        names.iter().try_for_each(|name| nodes.check(name))?;
+        if faults.any(|fault| matches!(fault, Fault::PowerLoss(_))) {
+            nodes.check_power_loss()?;
+        }
         if file.tmp == Tmp::Own && !file.is_existing_cluster() {
             setup.spawner.call(own_tmp).context("cannot mount /tmp: set `tmp: shared`")?;
         }
@@ -296,17 +298,21 @@ impl Nodes {
         ran.map_err(|why| anyhow!("the `{key}` command `{name}` failed: {why}"))
     }
 
+    pub(super) fn check_power_loss(&self) -> anyhow::Result<()> {
+        for (node, spec) in self.own.keys().filter_map(|node| Some((node, self.spec(node)?))) {
+            self.installation(node, spec, &self.first_scope(node, false))?.check_power_loss()?;
+        }
+        Ok(())
+    }
+
     /// Checks before anything starts that a node can run in both of its versions.
-    fn check(&self, node: &str, loses_power: bool) -> anyhow::Result<()> {
+    fn check(&self, node: &str) -> anyhow::Result<()> {
         let Some(spec) = self.spec(node) else { return Ok(()) };
         let needs_switch = spec.image.is_some() || !spec.aliases.is_empty();
         ensure!(!needs_switch || self.namespaces.contains_key(node), NEEDS_SWITCH);
         let [original, next] = [false, true].map(|upgraded| self.first_scope(node, upgraded));
         let original = self.installation(node, spec, &original)?;
         original.check()?;
-        if loses_power {
-            original.check_power_loss()?;
-        }
         if self.system.next_version().is_some() {
             original.check_upgrade(&self.installation(node, spec, &next)?)?;
         }

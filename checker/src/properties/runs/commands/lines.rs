@@ -75,7 +75,7 @@ pub struct Execution {
     pub had_disk_error: bool,
     /// Whether it ran during an incident. Older histories do not say.
     pub in_incident: Option<bool>,
-    /// Whether it requested a fault. Such a command is not started after the heal.
+    /// Whether its command had requested a fault. Such a command is not started after the heal.
     pub requested_fault: bool,
     /// The messages of the Always assertions that it found true.
     pub held: BTreeSet<String>,

@@ -1,5 +1,7 @@
 //! What makes the pass of a suite worth less.
 
+use std::collections::BTreeSet;
+
 use super::super::warnings::Warning;
 use super::errors::distinct_errors;
 use super::{End, Execution, RESPONSES, Suite, counted};
@@ -8,7 +10,12 @@ use crate::text::seconds;
 
 pub(in super::super) fn warnings(history: &History) -> Vec<Warning> {
     let Ok(suite) = Suite::read(history) else { return Vec::new() };
-    let all = [suite.excused_outside_incidents(), suite.untested_output(), suite.only_exit_code()];
+    let all = [
+        suite.excused_outside_incidents(),
+        suite.untested_output(),
+        suite.only_exit_code(),
+        suite.untested_nodes(),
+    ];
     all.into_iter().flatten().collect()
 }
 
@@ -24,6 +31,18 @@ impl Suite<'_> {
         );
         let advice = "no fault explains them, so look for their cause with `faultline logs`";
         Some(Warning::new("failure-outside-incident", message, advice))
+    }
+
+    fn untested_nodes(&self) -> Option<Warning> {
+        let beside = self.executions.iter().filter(|it| it.meets_faults() && it.node.is_none());
+        // A driver without a target may ask any node.
+        let tested: BTreeSet<_> = beside.map(|it| it.target.as_ref()).collect::<Option<_>>()?;
+        let untested = self.serving.nodes.iter().filter(|node| !tested.contains(node));
+        let names = Vec::from_iter(untested.map(|node| super::printable(node))).join(", ");
+        let advice = "set `clients.count` to at least the number of nodes";
+        (!tested.is_empty() && !names.is_empty()).then(|| {
+            Warning::new("untested-node", format!("no driver ran against {names}"), advice)
+        })
     }
 
     fn untested_output(&self) -> Option<Warning> {

@@ -90,7 +90,9 @@ impl Work<'_> {
 
     fn idle_drivers(&self) -> Option<String> {
         let drivers = || self.after_heal().filter(|it| self.outline.is_driver(it));
-        if drivers().any(|it| self.outline.is_success(it)) {
+        // An early success of a driver that requests faults does not show that the system is back.
+        let mut latest = drivers().filter(|it| !it.requested_fault).chain(drivers().next_back());
+        if latest.any(|it| self.outline.is_success(it)) {
             return None;
         }
         let what = match self.outline.has_ok_output {

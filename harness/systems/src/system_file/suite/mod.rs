@@ -47,7 +47,8 @@ pub struct InstalledSuite {
     pub template: Option<String>,
     launcher: Launcher,
     scopes: Arc<BTreeMap<String, Scope>>,
-    serving: Vec<String>,
+    /// The nodes that serve clients.
+    pub serving: Vec<String>,
 }
 
 impl InstalledSuite {

@@ -11,7 +11,7 @@ workload:
 duration: 15s
 faults:
   - { at: 1s, for: 2s, all_of: [disk: { node: follower, on: fsync, delay: 100ms }] }
-  - { at: 4s, for: 2s, all_of: [disk: { node: leader, on: write, error: ENOSPC }] }
+  - { at: 4s, for: 2s, all_of: [disk: { node: leader, files: "*.wal", on: write, error: ENOSPC }] }
   - { at: 7s, for: 1s, all_of: [disk: { node: leader, files: "*.wal", on: fsync, error: EIO }] }
   - { at: 10s, for: 1s, all_of: [disk: { node: leader, on: fsync, stall: true }] }
   - { at: 12s, for: 1s, all_of: [disk: { node: follower, on: write, short: true }] }

@@ -79,7 +79,7 @@ faults:
       - disk: { node: all, on: fsync, delay: { draw: 10ms..300ms } }
       - disk: { node: leader, on: fsync, stall: true }
       - disk: { node: follower, on: fsync, error: EIO, lose: true }
-      - disk: { node: any, on: write, error: ENOSPC }
+      - disk: { node: any, files: "**/*", on: write, error: ENOSPC }
       - disk: { node: any, on: write, short: true, share: 20% }
       - disk: { node: any, on: rename, error: EIO }
   # Clock skew.

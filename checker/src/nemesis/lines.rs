@@ -139,6 +139,7 @@ lines! {
         pid: number,
         new_pid: number,
         incarnation: number,
+        last_incarnation: number,
         status: text,
         log: texts,
         error: text,

@@ -1,12 +1,12 @@
 //! PURE. What the device has of a file, as far as the file has changed since.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::ops::Range;
 
 /// The unit in which old bytes are kept, and in which ext4 allocates blocks.
-const PAGE: u64 = 4096;
+pub(crate) const PAGE: u64 = 4096;
 /// The most writes of one file that are remembered, so that one of them can be torn.
 const WRITES_MAX: usize = 1024;
 
@@ -138,6 +138,22 @@ impl Contents {
         }
     }
 
+    /// Returns the pages that may have been written since the last sync, in a file of `size` bytes.
+    pub(crate) fn written_pages(&self, size: u64) -> BTreeSet<u64> {
+        let mut written = BTreeSet::from_iter(self.writes.iter().flat_map(pages));
+        if self.writes.len() == WRITES_MAX {
+            written.extend(self.pages.keys().copied().chain(pages(&(self.data_end..size))));
+        }
+        written.retain(|page| page * PAGE < size);
+        written
+    }
+
+    /// Returns the durable bytes of a range within a page that has changed.
+    pub(crate) fn old(&self, range: &Range<u64>) -> Option<&[u8]> {
+        let page = self.pages.get(&(range.start / PAGE))?;
+        page.get((range.start % PAGE) as usize..)?.get(..(range.end - range.start) as usize)
+    }
+
     /// Returns the old bytes with their offsets.
     pub(crate) fn old_bytes(&self) -> impl Iterator<Item = (u64, &[u8])> {
         self.pages.iter().map(|(page, bytes)| (page * PAGE, bytes.as_slice()))
@@ -152,6 +168,6 @@ impl Contents {
 }
 
 /// Returns the numbers of the pages from that of the start up to the end.
-fn pages(bytes: &Range<u64>) -> Range<u64> {
+pub(crate) fn pages(bytes: &Range<u64>) -> Range<u64> {
     bytes.start / PAGE..bytes.end.div_ceil(PAGE)
 }

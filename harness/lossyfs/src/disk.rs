@@ -2,19 +2,22 @@
 //! what is not durable.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsStr;
-use std::io;
+use std::ffi::{OsStr, OsString};
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
+use std::{fmt, io};
 
 use fuser::{FileAttr, FileType, INodeNo};
 use rustix::io::Errno;
 
+use crate::faults::Faults;
 use crate::followed::Followed;
 use crate::journal::{DirectoryEntries, Inode, Journal, ROOT};
 use crate::objects::{ObjectStore, Objects};
 use crate::unsupported::Unsupported;
+use crate::unwritten::Unwritten;
 
 /// The set-group-ID bit of the permissions.
 pub(crate) const SET_GROUP: u16 = 0o2000;
@@ -27,7 +30,8 @@ pub(crate) struct Node {
     pub(crate) attributes: FileAttr,
     /// Where a symbolic link leads.
     pub(crate) target: PathBuf,
-    /// The folder that a folder is in.
+    /// Its latest name, and the folder of that.
+    name: OsString,
     pub(crate) parent: Inode,
     /// How many references the kernel holds. It keeps one while the file is in use.
     pub(crate) references: u64,
@@ -44,12 +48,22 @@ pub(crate) struct Kind {
     pub(crate) device: u32,
 }
 
-/// A sync that is about to fail.
-#[derive(Debug)]
-pub(crate) struct FailingSync {
-    pub(crate) error: fuser::Errno,
-    /// A path by which this process reaches the file.
-    pub(crate) path: PathBuf,
+/// Whether a power loss waits for a sync, at which there is something to tear.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Aim {
+    Off,
+    Waiting,
+    /// A sync is held until the power is cut.
+    Holding,
+}
+
+/// Returns how far the clock of a node is ahead, in nanoseconds.
+pub(crate) struct Skew(pub(crate) Box<dyn Fn() -> i64 + Send>);
+
+impl fmt::Debug for Skew {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("Skew")
+    }
 }
 
 /// A disk.
@@ -67,8 +81,10 @@ pub(crate) struct Disk<S = Objects> {
     pub(crate) syncs: u64,
     /// The number of changes of any kind: to contents, names and attributes.
     pub(crate) changes: u64,
-    /// The files whose next sync fails.
-    pub(crate) failing: BTreeMap<Inode, FailingSync>,
+    pub(crate) faults: Option<Arc<dyn Faults>>,
+    pub(crate) unwritten: Unwritten,
+    pub(crate) aim: Aim,
+    pub(crate) skew: Skew,
     pub(crate) unsupported: Unsupported,
     /// What somebody looks for in writes.
     pub(crate) followed: Option<Followed>,
@@ -89,7 +105,10 @@ impl<S: ObjectStore> Disk<S> {
             writes: 0,
             syncs: 0,
             changes: 0,
-            failing: BTreeMap::new(),
+            faults: None,
+            unwritten: Unwritten::new(),
+            aim: Aim::Off,
+            skew: Skew(Box::new(|| 0)),
             unsupported: Unsupported::default(),
             followed: None,
             writeback: None,
@@ -100,7 +119,7 @@ impl<S: ObjectStore> Disk<S> {
 
     /// Adds a file, folder or link that has no name yet.
     pub(crate) fn node(&mut self, kind: Kind, target: PathBuf) -> Inode {
-        let (inode, now) = (self.next, SystemTime::now());
+        let (inode, now) = (self.next, self.now());
         self.next += 1;
         let is_folder = kind.kind == FileType::Directory;
         let attributes = FileAttr {
@@ -120,7 +139,10 @@ impl<S: ObjectStore> Disk<S> {
             blksize: 4096,
             flags: 0,
         };
-        self.nodes.insert(inode, Node { attributes, target, parent: ROOT, references: 0 });
+        self.nodes.insert(
+            inode,
+            Node { attributes, target, name: OsString::new(), parent: ROOT, references: 0 },
+        );
         if is_folder && inode != ROOT {
             self.journal.new_folder(inode);
         }
@@ -129,6 +151,20 @@ impl<S: ObjectStore> Disk<S> {
 
     pub(crate) fn get(&mut self, inode: Inode) -> io::Result<&mut Node> {
         self.nodes.get_mut(&inode).ok_or_else(|| Errno::NOENT.into())
+    }
+
+    /// Returns the time for the attributes of files.
+    pub(crate) fn now(&self) -> SystemTime {
+        let (real, ahead) = (SystemTime::now(), (self.skew.0)());
+        let by = Duration::from_nanos(ahead.unsigned_abs());
+        if ahead < 0 { real - by } else { real + by }
+    }
+
+    /// Returns the latest path of a file on the disk.
+    pub(crate) fn path(&self, inode: Inode) -> PathBuf {
+        let below_root = |inode: &Inode| self.nodes.get(inode).filter(|_| *inode != ROOT);
+        let nodes = std::iter::successors(below_root(&inode), |node| below_root(&node.parent));
+        Vec::from_iter(nodes).into_iter().rev().map(|node| &node.name).collect()
     }
 
     pub(crate) fn find(&self, folder: Inode, name: &OsStr) -> io::Result<Inode> {
@@ -230,10 +266,11 @@ impl<S: ObjectStore> Disk<S> {
         let links = &mut self.get(folder)?.attributes.nlink;
         *links = *links + u32::from(won) - u32::from(lost);
         for inode in before.into_iter().chain(to) {
-            self.get(inode)?.attributes.ctime = SystemTime::now();
+            self.get(inode)?.attributes.ctime = self.now();
         }
         if let Some(inode) = to {
-            self.get(inode)?.parent = folder;
+            let node = self.get(inode)?;
+            (node.name, node.parent) = (name.into(), folder);
         }
         self.touch(folder)
     }
@@ -245,7 +282,7 @@ impl<S: ObjectStore> Disk<S> {
         name: &OsStr,
         value: Option<&[u8]>,
     ) -> io::Result<()> {
-        self.get(inode)?.attributes.ctime = SystemTime::now();
+        self.get(inode)?.attributes.ctime = self.now();
         self.journal.set_xattr(inode, name, value);
         self.writes += 1;
         self.changes += 1;
@@ -263,6 +300,7 @@ impl<S: ObjectStore> Disk<S> {
     pub(crate) fn write(&mut self, inode: Inode, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
         let range = offset..offset + bytes.len() as u64;
+        self.dirty_again(inode, &range)?;
         let objects = &mut self.objects;
         let old =
             self.journal.keep(inode, size, &range, |at, old| objects.read_at(inode, at, old))?;
@@ -281,6 +319,7 @@ impl<S: ObjectStore> Disk<S> {
     /// Cuts a file off, or extends it by zeros.
     pub(crate) fn resize(&mut self, inode: Inode, to: u64) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
+        self.dirty_again(inode, &(to..u64::MAX))?;
         let (objects, range) = (&mut self.objects, to..u64::MAX);
         let old =
             self.journal.keep(inode, size, &range, |at, old| objects.read_at(inode, at, old))?;
@@ -299,6 +338,7 @@ impl<S: ObjectStore> Disk<S> {
     /// Replaces a range of a file by a hole. The size stays.
     pub(crate) fn punch(&mut self, inode: Inode, range: Range<u64>) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
+        self.dirty_again(inode, &range)?;
         let (objects, range) = (&mut self.objects, range.start..range.end.min(size));
         if range.is_empty() {
             return Ok(());
@@ -377,7 +417,7 @@ impl<S: ObjectStore> Disk<S> {
 
     /// Forgets files and folders that nobody can reach any more.
     fn collect(&mut self) {
-        let Self { nameless, nodes, journal, objects, followed, .. } = self;
+        let Self { nameless, nodes, journal, objects, followed, unwritten, .. } = self;
         nameless.retain(|inode| {
             let is_open = nodes.get(inode).is_some_and(|node| node.references > 0);
             let stays = is_open || journal.is_durable(*inode);
@@ -385,6 +425,7 @@ impl<S: ObjectStore> Disk<S> {
                 nodes.remove(inode);
                 journal.forget(*inode);
                 objects.remove(*inode);
+                unwritten.retain(|(file, _), _| file != inode);
                 if let Some(followed) = followed {
                     followed.forget(*inode);
                 }
@@ -419,7 +460,7 @@ impl<S: ObjectStore> Disk<S> {
     }
 
     fn touch(&mut self, inode: Inode) -> io::Result<()> {
-        let (attributes, now) = (&mut self.get(inode)?.attributes, SystemTime::now());
+        let (now, attributes) = (self.now(), &mut self.get(inode)?.attributes);
         (attributes.mtime, attributes.ctime) = (now, now);
         self.changes += 1;
         Ok(())

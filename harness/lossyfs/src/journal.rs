@@ -9,7 +9,7 @@
 //!
 //! A power failure takes these back independently. So a file can be there without its content, and
 //! a synced content can be lost with its name. `tests/ext4/` compares these rules with the kernel.
-//! A failed sync takes back the writes to its file that a power failure would, and nothing else.
+//! A failed sync loses the writes to its file that a power failure would (`unwritten.rs`).
 //!
 //! Owners, permissions and times are durable at once. Nothing becomes durable just because time
 //! passes, unless somebody asks for that: a kernel does write back what has been dirty for long,

@@ -14,6 +14,7 @@
 mod contents;
 mod dirty;
 mod disk;
+mod faults;
 mod filesystem;
 mod followed;
 mod journal;
@@ -24,23 +25,25 @@ mod sink;
 mod torn;
 mod tree;
 mod unsupported;
+mod unwritten;
 mod xattrs;
 
+use std::collections::BTreeSet;
 use std::ffi::CString;
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use fuser::{Config, Session, SessionACL};
+use fuser::{Config, INodeNo, Notifier, Session, SessionACL};
 use rustix::fs::{Mode, OFlags, open};
 use rustix::io::Errno;
 use rustix::mount::{MountFlags, UnmountFlags};
 use rustix::process::{getegid, geteuid};
 
-use self::disk::{Disk, FailingSync};
+use self::disk::{Aim, Disk, Skew};
+pub use self::faults::{Access, AccessKind, Decision, Faults};
 use self::filesystem::{LossyFilesystem, lock};
 use self::followed::Followed;
 pub use self::followed::Follower;
@@ -89,6 +92,8 @@ pub struct LossyDisk {
     folder: PathBuf,
     disk: Arc<Mutex<Disk>>,
     is_stored: bool,
+    /// Tells the kernel that its cache is stale.
+    notifier: Option<Notifier>,
 }
 
 /// Keeps requests to a disk waiting that has just lost its power. When this is dropped, they fail.
@@ -96,7 +101,7 @@ pub struct LossyDisk {
 #[derive(Debug)]
 pub struct PowerOff<'a>(#[expect(dead_code, reason = "it is held, not used")] MutexGuard<'a, Disk>);
 
-/// Acts on a mounted disk, for the system calls of which the kernel tells it too little.
+/// Acts on a mounted disk from other threads.
 #[derive(Clone, Debug)]
 pub struct DiskControl(Arc<Mutex<Disk>>);
 
@@ -114,17 +119,24 @@ impl DiskControl {
         Ok(())
     }
 
-    /// Makes the next sync of a regular file on this disk fail, and discard the writes that it
-    /// should have made durable. The path must stay valid until that sync returns.
-    pub fn fail_next_sync(&self, path: PathBuf, error: Errno) -> io::Result<()> {
-        let (inode, error) = (path.metadata()?.ino(), fuser::Errno::from_i32(error.raw_os_error()));
-        lock(&self.0).failing.insert(inode, FailingSync { error, path });
-        Ok(())
+    /// Asks these faults about every request from now on.
+    pub fn inject(&self, faults: Arc<dyn Faults>) {
+        lock(&self.0).faults = Some(faults);
     }
 
-    /// Cancels the failures of syncs that never came, because their process was killed.
-    pub fn cancel_failures(&self) {
-        lock(&self.0).failing.clear();
+    /// Gives files the times of a clock that is so many nanoseconds ahead.
+    pub fn follow_clock(&self, ahead: impl Fn() -> i64 + Send + 'static) {
+        lock(&self.0).skew = Skew(Box::new(ahead));
+    }
+
+    /// Holds each sync of unsynced writes from now on, until the power is cut.
+    pub fn hold_syncs(&self) {
+        lock(&self.0).aim = Aim::Waiting;
+    }
+
+    /// Whether a sync is held.
+    pub fn holds_sync(&self) -> bool {
+        lock(&self.0).aim == Aim::Holding
     }
 }
 
@@ -134,17 +146,26 @@ impl LossyDisk {
     /// The calling thread must not be in the mount namespace in which it was mounted.
     pub fn start(device: OwnedFd, folder: &Path, rule: DirectoryEntries) -> io::Result<Self> {
         let disk = Arc::new(Mutex::new(Disk::load(folder, rule)?));
-        let started = Self { folder: folder.into(), disk: disk.clone(), is_stored: false };
+        let mut started =
+            Self { folder: folder.into(), disk: disk.clone(), is_stored: false, notifier: None };
         let filesystem = LossyFilesystem::new(disk);
-        let notifier = filesystem.notifier.clone();
         let session = Session::from_fd(filesystem, device, SessionACL::All, Config::default())?;
-        notifier.get_or_init(|| session.notifier());
+        started.notifier = Some(session.notifier());
         // It ends with the mount.
         std::thread::Builder::new().name("lossyfs".into()).spawn(move || session.run())?;
         Ok(started)
     }
 
-    /// Returns the means to sync the disk, or to make a sync fail.
+    /// Drops what failed syncs have left only in the cache, as Linux may at any time.
+    pub fn evict_unwritten(&self) {
+        let pages = std::mem::take(&mut lock(&self.disk).unwritten);
+        for inode in BTreeSet::from_iter(pages.keys().map(|(inode, _)| *inode)) {
+            // It fails if the kernel has forgotten the file.
+            let _ = self.notifier.as_ref().map(|it| it.inval_inode(INodeNo(inode), 0, 0));
+        }
+    }
+
+    /// Returns the means to sync the disk, or to inject faults.
     pub fn control(&self) -> DiskControl {
         DiskControl(self.disk.clone())
     }

@@ -66,8 +66,14 @@ impl<S: ObjectStore> Disk<S> {
         loss.files = named.map(|(inode, bytes)| (paths[inode].clone(), *bytes)).collect();
         for (inode, old) in &undone.contents {
             let sizes = Sizes { durable: old.size, now: self.get(*inode)?.attributes.size };
+            let differs = |sector: &Range<u64>| {
+                let mut now = vec![0; (sector.end - sector.start) as usize];
+                self.objects.read_at(*inode, sector.start, &mut now).is_err()
+                    || old.old(sector) != Some(&now)
+            };
             let torn = torn.as_mut();
-            let torn = torn.and_then(|(which, draw)| tear(*which, &old.writes, sizes, draw));
+            let torn =
+                torn.and_then(|(which, draw)| tear(*which, &old.writes, sizes, differs, draw));
             let (write, parts) = torn.unwrap_or_default();
             restore(&mut self.objects, *inode, old, &parts)?;
             let within = |part: &Range<u64>| {
@@ -82,7 +88,7 @@ impl<S: ObjectStore> Disk<S> {
         Ok(loss)
     }
 
-    /// Takes back what was written to a file since its last sync, as Linux does if a sync fails.
+    /// Takes back what was written to a file since its last sync.
     /// Returns whether there was anything. A size that was set stays, and so do holes.
     pub(crate) fn lose_content(&mut self, inode: Inode) -> io::Result<bool> {
         let Some(old) = self.journal.take_content(inode) else { return Ok(false) };

@@ -8,7 +8,7 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rustix::fs::{FallocateFlags, fallocate};
+use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
 use rustix::io::Errno;
 
 use crate::journal::Inode;
@@ -91,13 +91,15 @@ pub(crate) struct Objects {
     folder: PathBuf,
     /// Files that were used last, latest first.
     open: VecDeque<(Inode, Arc<File>)>,
+    /// The ranges that have blocks by `fallocate`. They look like holes until they are written.
+    reserved: BTreeMap<Inode, Vec<Range<u64>>>,
 }
 
 impl Objects {
     /// Creates the folder.
     pub(crate) fn create(folder: PathBuf) -> io::Result<Self> {
         std::fs::create_dir(&folder)?;
-        Ok(Self { folder, open: VecDeque::new() })
+        Ok(Self { folder, open: VecDeque::new(), reserved: BTreeMap::new() })
     }
 
     pub(crate) fn folder(&self) -> &Path {
@@ -115,11 +117,43 @@ impl Objects {
 
     /// Reserves blocks, if the real file system can.
     pub(crate) fn reserve(&mut self, inode: Inode, range: Range<u64>) -> io::Result<()> {
-        let length = range.end - range.start;
+        let (length, reserved) = (range.end - range.start, self.reserved.entry(inode).or_default());
+        match reserved.iter_mut().rfind(|it| (it.start..=it.end).contains(&range.start)) {
+            Some(earlier) => earlier.end = earlier.end.max(range.end),
+            None => reserved.push(range.clone()),
+        }
         match fallocate(self.file(inode)?, FallocateFlags::KEEP_SIZE, range.start, length) {
             Err(Errno::OPNOTSUPP) => Ok(()),
             other => Ok(other?),
         }
+    }
+
+    /// Whether a range can be written without new blocks. The last block of a file counts as
+    /// exactly full, or a log of small records would not notice a short fault.
+    pub(crate) fn has_blocks(&mut self, inode: Inode, range: &Range<u64>) -> io::Result<bool> {
+        let file = self.file(inode)?;
+        let found = file.metadata()?;
+        // It may have been preallocated before the disk was mounted.
+        let is_dense = found.blocks() * 512 >= found.len();
+        let mut at = range.start;
+        while at < range.end {
+            let data_end =
+                if is_dense { found.len() } else { seek(&file, SeekFrom::Hole(at)).unwrap_or(0) };
+            let reserved =
+                self.reserved.get(&inode).into_iter().flatten().filter(|it| it.contains(&at));
+            match reserved.map(|it| it.end).fold(data_end, u64::max) {
+                end if end > at => at = end,
+                _ => return Ok(false),
+            }
+        }
+        Ok(true)
+    }
+
+    fn unreserve(&mut self, inode: Inode, freed: &Range<u64>) {
+        let Some(reserved) = self.reserved.get_mut(&inode) else { return };
+        let rest =
+            |it: &Range<u64>| [it.start..it.end.min(freed.start), it.start.max(freed.end)..it.end];
+        *reserved = reserved.iter().flat_map(rest).filter(|it| !it.is_empty()).collect();
     }
 
     /// Opens a content for reading and writing, and creates it if it is new.
@@ -161,10 +195,15 @@ impl ObjectStore for Objects {
     }
 
     fn set_len(&mut self, inode: Inode, bytes: u64) -> io::Result<()> {
-        self.file(inode)?.set_len(bytes)
+        let file = self.file(inode)?;
+        if bytes <= file.metadata()?.len() {
+            self.unreserve(inode, &(bytes..u64::MAX));
+        }
+        file.set_len(bytes)
     }
 
     fn punch(&mut self, inode: Inode, range: Range<u64>) -> io::Result<()> {
+        self.unreserve(inode, &range);
         let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
         match fallocate(self.file(inode)?, mode, range.start, range.end - range.start) {
             Err(Errno::OPNOTSUPP) => write_zeros(self, inode, range),
@@ -173,6 +212,7 @@ impl ObjectStore for Objects {
     }
 
     fn remove(&mut self, inode: Inode) {
+        self.reserved.remove(&inode);
         self.open.retain(|(open, _)| *open != inode);
         // A file that was never written has none.
         let _ = std::fs::remove_file(self.path(inode));

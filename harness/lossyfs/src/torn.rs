@@ -31,10 +31,12 @@ pub(crate) struct Sizes {
 }
 
 /// Chooses one of the writes to a file. Returns it, and the parts of the file that reach the disk.
+/// `differs` says whether a sector has other bytes than on the disk.
 pub(crate) fn tear(
     which: TornWrite,
     writes: &VecDeque<Range<u64>>,
     sizes: Sizes,
+    differs: impl FnMut(&Range<u64>) -> bool,
     draw: Draw<'_>,
 ) -> Option<(Range<u64>, Vec<Range<u64>>)> {
     let write = match which {
@@ -52,7 +54,7 @@ pub(crate) fn tear(
     let write = Some(write.start..write.end.min(sizes.now)).filter(|write| !write.is_empty())?;
     let parts = match which {
         TornWrite::Pages => first_pages(&write, sizes.durable, draw).into_iter().collect(),
-        _ => surviving(&write, sizes.durable.min(sizes.now), draw),
+        _ => surviving(&write, sizes.durable.min(sizes.now), differs, draw),
     };
     Some((write, parts))
 }
@@ -66,13 +68,23 @@ fn first_pages(write: &Range<u64>, size: u64, draw: Draw<'_>) -> Option<Range<u6
 
 /// Returns what reaches the disk of a write to a file with `size` bytes there: some of its sectors,
 /// in any order, but never all. Each is written whole, with what other writes have put into it.
-fn surviving(write: &Range<u64>, size: u64, draw: Draw<'_>) -> Vec<Range<u64>> {
+fn surviving(
+    write: &Range<u64>,
+    size: u64,
+    mut differs: impl FnMut(&Range<u64>) -> bool,
+    draw: Draw<'_>,
+) -> Vec<Range<u64>> {
     let end = write.end.max(size);
     let sectors = write.start / SECTOR..write.end.div_ceil(SECTOR);
     let mut sectors: Vec<_> =
         sectors.map(|sector| sector * SECTOR..((sector + 1) * SECTOR).min(end)).collect();
     if let [only] = sectors.as_slice() {
         return surviving_sector(only.clone(), write, size, draw).into_iter().collect();
+    }
+    // A memory map writes whole pages, and losing a sector that has not changed tears nothing.
+    let changed = Vec::from_iter(sectors.iter().filter(|it| differs(it)).cloned());
+    if changed.len() > 1 {
+        sectors = changed;
     }
     let lost = draw(sectors.len() as u64) as usize;
     sectors.remove(lost);
@@ -117,13 +129,20 @@ mod tests {
             numbers in proptest::collection::vec(any::<u64>(), 32),
         ) {
             let (write, mut numbers) = (start..start + length, numbers.into_iter().cycle());
-            let parts = surviving(&write, size, &mut |bound| numbers.next().unwrap() % bound);
+            let parts = surviving(&write, size, |_| true, &mut |bound| numbers.next().unwrap() % bound);
             let survives = |byte: u64| parts.iter().any(|part| part.contains(&byte));
             prop_assert!((0..size).all(|byte| survives(byte) == survives(byte - byte % SECTOR)));
             let is_atomic = write.end <= size && start / SECTOR == (write.end - 1) / SECTOR;
             prop_assert!(is_atomic || !write.clone().all(survives));
             prop_assert!(parts.iter().all(|part| part.end <= write.end.max(size)));
         }
+    }
+
+    #[test]
+    fn write_is_torn_between_the_sectors_that_it_has_changed() {
+        let differs = |sector: &Range<u64>| sector.start.is_multiple_of(PAGE);
+        let parts = surviving(&(0..8192), 8192, differs, &mut |bound| bound - 1);
+        assert_eq!((parts.len(), &parts[0]), (1, &(0..512)));
     }
 
     #[test]
@@ -137,12 +156,17 @@ mod tests {
     fn the_last_write_or_any_other_is_torn() {
         let writes = VecDeque::from([0..9, 9..12]);
         let sizes = Sizes { durable: 0, now: 12 };
-        let torn = |which, writes| tear(which, writes, sizes, &mut |_| 0).map(|(write, _)| write);
+        let torn = |which, writes| {
+            tear(which, writes, sizes, |_| true, &mut |_| 0).map(|(write, _)| write)
+        };
         assert_eq!(torn(TornWrite::Last, &writes), Some(9..12));
         assert_eq!(torn(TornWrite::Random, &writes), Some(0..9));
         assert_eq!(torn(TornWrite::Last, &VecDeque::new()), None);
         let (split, sizes) =
             (VecDeque::from([0..4000, 4000..4096, 4096..4100]), Sizes { durable: 0, now: 4100 });
-        assert_eq!(tear(TornWrite::Pages, &split, sizes, &mut |_| 0).unwrap().1[0], 0..4096);
+        assert_eq!(
+            tear(TornWrite::Pages, &split, sizes, |_| true, &mut |_| 0).unwrap().1[0],
+            0..4096
+        );
     }
 }

@@ -6,5 +6,7 @@
 mod namespace;
 mod packet_socket;
 
-pub use namespace::{Namespace, leave_mounts, leave_network, mount_proc_at_start};
+pub use namespace::{
+    Namespace, leave_mounts, leave_network, mount_proc_at_start, set_uptime_back_at_start,
+};
 pub use packet_socket::PacketSocket;

@@ -92,6 +92,21 @@ pub fn mount_proc_at_start(command: &mut Command) {
     unsafe { command.pre_exec(mount_proc) };
 }
 
+/// Makes a child enter a time namespace whose monotonic clocks are so many seconds behind. It
+/// starts with those of the host if the kernel has no time namespaces.
+pub fn set_uptime_back_at_start(command: &mut Command, seconds: u64) {
+    let offsets = format!("monotonic -{seconds} 0\nboottime -{seconds} 0\n");
+    let enter = move || {
+        unshare(UnshareFlags::NEWTIME)?;
+        let flags = OFlags::WRONLY | OFlags::CLOEXEC;
+        let file = open(c"/proc/self/timens_offsets", flags, Mode::empty())?;
+        io::Result::Ok(rustix::io::write(file, offsets.as_bytes())?)
+    };
+    // SAFETY: Between fork and exec only async-signal-safe calls are allowed. These are system
+    // calls with strings that exist already: they neither allocate nor lock.
+    unsafe { command.pre_exec(move || enter().map(drop).or(Ok(()))) };
+}
+
 fn unshare(flags: UnshareFlags) -> io::Result<()> {
     assert!(!flags.contains(UnshareFlags::FILES));
     // SAFETY: The call can break memory safety only if it separates the table of file descriptors,

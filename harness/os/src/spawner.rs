@@ -17,20 +17,21 @@ use tokio::sync::oneshot;
 
 use crate::ledger::Ledger;
 use crate::processes::namespace::FirstProcess;
-use crate::processes::{Family, Memory, Visitor};
+use crate::processes::{Boot, Family, Machine, Memory, Places, Visitor};
 
 /// Where a process starts. By default it sees what the harness sees.
 #[derive(Clone, Debug, Default)]
 pub struct Placement {
     pub network: Option<Arc<Namespace>>,
     /// The memory of a node, and where its files appear.
-    pub memory: Option<(Arc<Memory>, PathBuf)>,
+    pub memory: Option<(Arc<Memory>, Places)>,
 }
 
 /// A request to the thread, with the channel for its reply.
 enum Request {
     Spawn(Box<Command>, Placement, oneshot::Sender<io::Result<Child>>),
-    CreateMemory(oneshot::Sender<Option<Memory>>),
+    CreateMachine(Boot, oneshot::Sender<Option<Machine>>),
+    CreateMemory(Arc<Machine>, oneshot::Sender<Option<Memory>>),
     /// Call a function, which answers by itself. It gets the network namespace of the harness.
     Call(Box<dyn FnOnce(&Namespace) + Send>),
     /// End whatever the started processes left behind. The reply is the pid of the first process.
@@ -83,9 +84,14 @@ impl Spawner {
         &self.ledger
     }
 
-    /// Creates the memory of a node. None where the kernel allows no namespaces.
-    pub fn create_memory(&self) -> Option<Arc<Memory>> {
-        self.request(Request::CreateMemory).map(Arc::new)
+    /// Creates the machine of a node. None where the kernel allows no namespaces.
+    pub fn create_machine(&self, boot: Boot) -> Option<Arc<Machine>> {
+        self.request(|reply| Request::CreateMachine(boot, reply)).map(Arc::new)
+    }
+
+    /// Creates the memory of a node on a machine.
+    pub fn create_memory(&self, machine: Arc<Machine>) -> Option<Arc<Memory>> {
+        self.request(|reply| Request::CreateMemory(machine, reply)).map(Arc::new)
     }
 
     /// Creates the family for a start of the node that has this memory.
@@ -168,14 +174,18 @@ fn serve(
     for request in queue {
         match request {
             Request::Spawn(mut command, Placement { network, memory }, reply) => {
+                memory.iter().for_each(|(memory, _)| memory.machine().prepare(&mut command));
                 let mut spawn = || within(network.as_deref(), home, || command.spawn());
                 let _ = reply.send(match visitor.zip(memory) {
                     Some((visitor, (memory, place))) => visitor.within(&memory, &place, spawn),
                     None => spawn(),
                 });
             }
-            Request::CreateMemory(reply) => {
-                let _ = reply.send(visitor.and_then(|visitor| visitor.create_memory().ok()));
+            Request::CreateMachine(boot, reply) => {
+                let _ = reply.send(visitor.and_then(|visitor| Machine::create(visitor, boot).ok()));
+            }
+            Request::CreateMemory(machine, reply) => {
+                let _ = reply.send(visitor.and_then(|visitor| visitor.create_memory(machine).ok()));
             }
             Request::Call(call) => call(home),
             Request::Close(reply) => {

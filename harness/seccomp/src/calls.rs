@@ -25,6 +25,8 @@ pub enum Group {
     Remove,
     /// Prepares to do any of these without further system calls, or out of sight.
     Asynchronous,
+    /// May have the flag `RWF_NOWAIT`.
+    NoWait,
 }
 
 /// Where a call names its file.
@@ -116,6 +118,9 @@ pub(crate) const CALLS: &[Call] = &[
     Call::new(libc::SYS_unlinkat, Group::Remove, File::PathAt(0, 1)),
     Call::new(libc::SYS_io_uring_setup, Group::Asynchronous, File::None),
     Call::new(libc::SYS_io_setup, Group::Asynchronous, File::None),
+    Call::new(libc::SYS_io_submit, Group::NoWait, File::None),
+    Call::new(libc::SYS_preadv2, Group::NoWait, File::Descriptor(0)),
+    Call::new(libc::SYS_pwritev2, Group::NoWait, File::Descriptor(0)),
 ];
 
 /// The number of `creat`, which takes no flags.

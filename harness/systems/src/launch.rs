@@ -12,9 +12,7 @@ use std::time::Duration;
 use faultline_os::container::Container;
 use faultline_os::disk::FileCalls;
 use faultline_os::keeper::{self, Invocation};
-use faultline_os::processes::{
-    Memory, OURSELVES, SHARED_MEMORY, User, guarded_as, guarded_session,
-};
+use faultline_os::processes::{Memory, OURSELVES, Places, User, guarded_as, guarded_session};
 use faultline_os::spawner::Placement;
 use netns::Namespace;
 use rustix::process::Signal;
@@ -90,8 +88,9 @@ impl Program {
         network: Option<Arc<Namespace>>,
         memory: Option<&Arc<Memory>>,
     ) -> Placement {
-        let place =
-            self.container.as_ref().map_or_else(|| SHARED_MEMORY.into(), |it| it.shared_memory());
+        let place = Places::new(|path| {
+            self.container.as_ref().map_or_else(|| path.into(), |it| it.on_host(path))
+        });
         Placement { network, memory: memory.map(|memory| (memory.clone(), place)) }
     }
 

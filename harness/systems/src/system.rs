@@ -107,6 +107,11 @@ pub trait System: Debug + Send + Sync {
         None
     }
 
+    /// Whether each node has a `/tmp` of its own.
+    fn has_tmp_per_node(&self) -> bool {
+        false
+    }
+
     /// Fails if a power loss would miss a volume of an image.
     fn check_power_loss(&self) -> anyhow::Result<()> {
         Ok(())

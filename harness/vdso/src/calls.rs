@@ -71,6 +71,8 @@ const CALLS: &[Call] = &[
     call("clock_gettime", SYS_clock_gettime, 1, Kind::Read(argument::<0>, Some(1))),
     call("gettimeofday", SYS_gettimeofday, 0, Kind::Read(wall, Some(1_000))),
     call("time", SYS_time, 0, Kind::Read(wall, None)),
+    call("adjtimex", libc::SYS_adjtimex, 0, Kind::Read(wall, Some(1_000))),
+    call("clock_adjtime", libc::SYS_clock_adjtime, 1, Kind::Read(argument::<0>, Some(1_000))),
     call("ptrace", libc::SYS_ptrace, 1, Kind::Unsupported),
     call("io_uring_enter with an absolute timeout", SYS_io_uring_enter, 4, Kind::Unsupported)
         .flag(3, IORING_ENTER_ABS_TIMER),
@@ -83,6 +85,11 @@ impl Call {
             call.number == number
                 && call.only.is_none_or(|(at, mask, value)| arguments[at] as u32 & mask == value)
         })
+    }
+
+    /// Whether its time is a field of a `struct timex`.
+    pub(crate) fn has_timex(&self) -> bool {
+        [libc::SYS_adjtimex, libc::SYS_clock_adjtime].contains(&self.number)
     }
 
     const fn flag(self, argument: usize, flag: u32) -> Self {

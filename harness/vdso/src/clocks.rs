@@ -2,6 +2,7 @@
 
 use std::io;
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use rustix::process::Pid;
@@ -22,6 +23,8 @@ const WAKE_AGAIN: Duration = Duration::from_millis(1);
 pub struct ProcessClocks {
     jobs: Sender<Job>,
     tracer: Pid,
+    /// A copy of the shift of the wall clock.
+    wall: Arc<Mutex<Shift>>,
 }
 
 impl ProcessClocks {
@@ -33,7 +36,11 @@ impl ProcessClocks {
             let _ = started.send(ptrace::accept_wakes());
             Tracer::new(Box::new(unsupported)).run(&queue);
         })?;
-        Ok(Self { jobs, tracer: is_started.recv().map_err(io::Error::other)? })
+        Ok(Self {
+            jobs,
+            wall: Arc::default(),
+            tracer: is_started.recv().map_err(io::Error::other)?,
+        })
     }
 
     /// Creates clocks for one process.
@@ -80,7 +87,7 @@ impl ProcessClocks {
         clock: Clock,
         change: impl FnOnce(Shift) -> Shift + Send + 'static,
     ) -> io::Result<()> {
-        self.ask(move |tracer| tracer.set_shift(clock, change(tracer.shift(clock)), false))
+        self.apply(clock, change, false)
     }
 
     /// Changes a clock to end a fault. Unlike on Linux, setting it back prolongs no pending wait.
@@ -89,7 +96,30 @@ impl ProcessClocks {
         clock: Clock,
         change: impl FnOnce(Shift) -> Shift + Send + 'static,
     ) -> io::Result<()> {
-        self.ask(move |tracer| tracer.set_shift(clock, change(tracer.shift(clock)), true))
+        self.apply(clock, change, true)
+    }
+
+    /// Returns a function that tells how many nanoseconds the wall clock is ahead. It does not wait
+    /// for the tracer, which may itself be waiting for the caller's disk.
+    pub fn wall_offset(&self) -> impl Fn() -> i64 + Send + use<> {
+        let wall = self.wall.clone();
+        move || wall.lock().unwrap_or_else(PoisonError::into_inner).at(Clock::Wall.now())
+    }
+
+    fn apply(
+        &self,
+        clock: Clock,
+        change: impl FnOnce(Shift) -> Shift + Send + 'static,
+        heals: bool,
+    ) -> io::Result<()> {
+        let wall = self.wall.clone();
+        self.ask(move |tracer| {
+            let shift = change(tracer.shift(clock));
+            if clock == Clock::Wall {
+                *wall.lock().unwrap_or_else(PoisonError::into_inner) = shift;
+            }
+            tracer.set_shift(clock, shift, heals);
+        })
     }
 
     /// Lets a process itself ask for the time, between two readings of the real clock. Stops it

@@ -111,6 +111,12 @@ pub(crate) fn base(number: i32) -> i64 {
     }
 }
 
+fn monotonic_offset(process: &str) -> Option<i64> {
+    let offsets = std::fs::read_to_string(format!("/proc/{process}/timens_offsets")).ok()?;
+    let mut numbers = offsets.split_whitespace().skip(1).map(str::parse::<i64>);
+    Some(numbers.next()?.ok()? * SECOND + numbers.next()?.ok()?)
+}
+
 fn now(clock: ClockId) -> i64 {
     total(clock_gettime(clock))
 }
@@ -134,13 +140,27 @@ pub(crate) fn timespec(nanoseconds: i64) -> [i64; 2] {
 pub(crate) struct ControlPage {
     pub(crate) memory: File,
     pub(crate) address: u64,
+    /// How far the monotonic clocks of its time namespace are ahead of ours, as after a reboot.
+    monotonic_offset: i64,
 }
 
 impl ControlPage {
+    pub(crate) fn new(thread: u32, memory: File, address: u64) -> Self {
+        let [theirs, ours] =
+            [&thread.to_string(), "self"].map(|it| monotonic_offset(it).unwrap_or(0));
+        Self { memory, address, monotonic_offset: theirs - ours }
+    }
+
+    /// Returns how far a clock of the process is ahead of ours without a fault. The tracer computes
+    /// with our times.
+    pub(crate) fn ahead(&self, number: i32) -> i64 {
+        if Clock::of(number) == Some(Clock::Monotonic) { self.monotonic_offset } else { 0 }
+    }
+
     /// Fills a new page: all clocks show the real time.
     pub(crate) fn initialise(&self, identity: u64) -> io::Result<()> {
         self.write(IDENTITY, identity as i64)?;
-        let bases: Vec<_> = (0..=CLOCK_MAX).map(base).collect();
+        let bases: Vec<_> = (0..=CLOCK_MAX).map(|it| base(it) + self.ahead(it)).collect();
         self.write_words(self.address + BASES, &bases)
     }
 

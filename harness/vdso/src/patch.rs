@@ -47,7 +47,7 @@ impl Patch {
         let vdso = Vdso::read(thread, &memory)?;
         let clock_gettime = vdso.function("__vdso_clock_gettime")?;
         if let Some(address) = replaced(&memory, clock_gettime)? {
-            let page = ControlPage { memory, address: address + PAGE };
+            let page = ControlPage::new(thread, memory, address + PAGE);
             let system_call = address + code::system_call();
             return Ok(Self { page, is_inherited: true, clock_gettime, system_call });
         }
@@ -66,7 +66,7 @@ impl Patch {
         let mapping = [0, PAGE + control::SIZE, read | write, shared, u64::MAX, 0];
         let address = call(libc::SYS_mmap, mapping)?;
         memory.write_all_at(code::bytes(), address)?;
-        let page = ControlPage { memory, address: address + PAGE };
+        let page = ControlPage::new(thread, memory, address + PAGE);
         page.initialise(PAGES.fetch_add(1, Ordering::Relaxed))?;
         call(libc::SYS_mprotect, [address, PAGE, read | libc::PROT_EXEC as u64, 0, 0, 0])?;
         for (entry, distance) in entries {
@@ -102,14 +102,15 @@ impl Patch {
 
     /// Lets the process ask for the time, between two readings of the real clock.
     pub(crate) fn measure(&self, tracee: &Tracee, clock: Clock) -> io::Result<Measured> {
-        let ControlPage { memory, address } = &self.page;
+        let ControlPage { memory, address, .. } = &self.page;
         let (stack, back) = (address + PAGE, address - PAGE + code::return_point());
         let result = address + control::RESULT;
         let before = clock.now();
         tracee.call(memory, self.clock_gettime, [clock.number(), result], stack, back)?;
         let error_ns = (clock.now() - before) / 2;
         let [seconds, nanoseconds] = self.page.read_words(result)?;
-        let shown = seconds * control::SECOND + nanoseconds;
+        let shown =
+            seconds * control::SECOND + nanoseconds - self.page.ahead(clock.number() as i32);
         Ok(Measured { offset_ns: shown - before - error_ns, error_ns })
     }
 }

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
-# The disk is full, so PostgreSQL panics while it writes the log record of a sequence. Other
+# Its log cannot be written, so PostgreSQL panics at the record of a sequence. Other
 # sessions have already committed values that this record covers, and these are returned again.
 # Expected verdict: usually fail (unique-ids).
 system: { file: system.yaml, nodes: 1 }
@@ -7,4 +7,4 @@ clients: { count: 6, rate: 150/s, routing: pinned, timeout: 1s }
 workload: { kind: unique-ids, keys: 1 }
 duration: 20s
 faults:
-  - { every: 6s, for: 2s, all_of: [disk: { node: n1, on: write, error: ENOSPC }] }
+  - { every: 6s, for: 2s, all_of: [disk: { node: n1, files: "db/pg_wal/*", on: write, error: ENOSPC }] }

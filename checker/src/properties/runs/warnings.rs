@@ -1,5 +1,7 @@
 //! What makes a pass worth less without making it wrong. A warning changes no verdict.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::commands::{self, Outline};
@@ -9,9 +11,10 @@ use super::faults_effective::faults;
 use super::gaps;
 use super::incidents::Leaders;
 use crate::history::{History, Outcome, View};
+use crate::nemesis::FaultLine;
 use crate::properties::answers::is_served;
 use crate::properties::quantiles::duration;
-use crate::text::{name, seconds};
+use crate::text::{escaped, name, seconds};
 
 /// How long a healthy majority may accept no write, in nanoseconds, unless the workload allows
 /// more. It is the reference node's default for `progress`.
@@ -67,6 +70,7 @@ impl std::fmt::Display for Warning {
 pub(crate) fn warnings(history: &History, limit: Option<u64>) -> Vec<Warning> {
     let (periods, demands) = (periods(history), Demands::of(history));
     let mut warnings = Vec::from_iter(no_failover(history, &periods));
+    warnings.extend(weak_faults(history));
     // A test command may run for minutes, and does not say what it writes.
     let has_commands = Outline::of(history).is_some();
     if has_commands {
@@ -78,6 +82,13 @@ pub(crate) fn warnings(history: &History, limit: Option<u64>) -> Vec<Warning> {
         warnings.extend(low_rate(history, &demands));
     }
     warnings
+}
+
+/// Returns what faults have said of themselves, each text once.
+fn weak_faults(history: &History) -> impl Iterator<Item = Warning> {
+    let texts = history.nemesis().iter().flat_map(|line| FaultLine::of(line).warnings());
+    let advice = "the fault tested less than it could (docs/faults.md)";
+    BTreeSet::from_iter(texts).into_iter().map(|it| Warning::new("weak-fault", escaped(it), advice))
 }
 
 fn no_failover(history: &History, periods: &[Period]) -> Option<Warning> {

@@ -148,6 +148,7 @@ impl Writer<'_> {
     fn write_open_questions(&self, text: &mut Text) {
         let port = self.cluster.roles.iter().find_map(|role| self.nodes(&role.nodes).port());
         text.line("");
+        text.line("tmp: per-node   # a power loss empties /tmp");
         text.todo(
             "say how to find the leader, so that faults can target it, or write `leader: none`",
             r"leader: { log: 'became leader at term (\d+)' }",

@@ -1,5 +1,6 @@
 //! A disk as a FUSE file system. `requests.rs` translates the requests of the kernel.
 
+mod faulty;
 mod metadata;
 mod requests;
 
@@ -7,20 +8,19 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use fuser::{Errno, FileAttr, FileHandle, FileType, INodeNo, Notifier, RenameFlags, ReplyEmpty};
+use fuser::{Errno, FileAttr, FileHandle, FileType, INodeNo, RenameFlags};
 use rustix::fs::{FallocateFlags, SeekFrom};
 
-use crate::disk::{Disk, FailingSync, Kind};
+use crate::disk::{Disk, Kind};
 use crate::journal::Inode;
 
 /// The file system of a disk.
+#[derive(Clone)]
 pub(crate) struct LossyFilesystem {
     disk: Arc<Mutex<Disk>>,
-    /// Tells the kernel that its cache is stale.
-    pub(crate) notifier: Arc<OnceLock<Notifier>>,
-    handles: Mutex<Handles>,
+    handles: Arc<Mutex<Handles>>,
 }
 
 /// The open files and folders.
@@ -48,7 +48,7 @@ pub(crate) fn lock<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl LossyFilesystem {
     pub(crate) fn new(disk: Arc<Mutex<Disk>>) -> Self {
-        Self { disk, notifier: Arc::default(), handles: Mutex::default() }
+        Self { disk, handles: Arc::default() }
     }
 
     /// Does something with the disk, if it has power.
@@ -75,6 +75,7 @@ impl LossyFilesystem {
 
     /// Creates a file, folder or link.
     fn make(&self, at: (INodeNo, &OsStr), kind: Kind, target: &Path) -> Result<FileAttr, Errno> {
+        self.may_create(at.0.0, at.1)?;
         self.look_up(|disk| disk.create((at.0.0, at.1), kind, target.to_path_buf()))
     }
 
@@ -93,42 +94,6 @@ impl LossyFilesystem {
 
     fn close_handle(&self, handle: FileHandle) {
         lock(&self.handles).open.remove(&handle.0);
-    }
-
-    /// Makes the content of a file durable. The real disk is synced too, so that this takes as long
-    /// as without this file system. If the power fails meanwhile, nothing has become durable.
-    fn sync(&self, inode: Inode, handle: FileHandle, data_only: bool) -> Result<(), Errno> {
-        let file = self.with(|disk| disk.objects.file(inode))?;
-        file.sync_data()?;
-        self.with(|disk| {
-            disk.synced(inode, data_only);
-            Ok(())
-        })?;
-        let open = &mut lock(&self.handles).open;
-        open.get_mut(&handle.0).and_then(|handle| handle.unreported.take()).map_or(Ok(()), Err)
-    }
-
-    /// Fails a sync, and discards the writes that it should have made durable. As on Linux, each
-    /// open file description of the file reports the error once.
-    fn fail_sync(&self, inode: INodeNo, by: FileHandle, failing: FailingSync, reply: ReplyEmpty) {
-        let FailingSync { error, path } = failing;
-        let has_lost = self.with(|disk| disk.lose_content(inode.0)).unwrap_or(true);
-        for (number, handle) in &mut lock(&self.handles).open {
-            if *number == by.0 {
-                handle.unreported = None;
-            } else if has_lost && handle.inode == inode.0 {
-                handle.unreported = Some(error);
-            }
-        }
-        // The kernel must drop the pages and fetch the size, for which it sends more requests. It
-        // holds back writes to the file until the reply.
-        let notifier = self.notifier.get().cloned().expect("it is set before the first request");
-        std::thread::spawn(move || {
-            // Both fail only if the program or the mount is gone.
-            let _ = notifier.inval_inode(inode, 0, 0);
-            let _ = path.metadata();
-            reply.error(error);
-        });
     }
 
     fn rename_with(

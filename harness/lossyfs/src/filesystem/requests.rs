@@ -11,10 +11,12 @@ use fuser::{
     ReplyAttr, ReplyCreate, ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl,
     ReplyLseek, ReplyOpen, ReplyStatfs, ReplyWrite, ReplyXattr, Request, TimeOrNow, WriteFlags,
 };
-use rustix::fs::{OFlags, XattrFlags};
+use rustix::fs::{FallocateFlags, OFlags, XattrFlags};
 
+use super::faulty::Write;
 use super::{LossyFilesystem, lock};
-use crate::disk::Kind;
+use crate::disk::{Disk, Kind};
+use crate::faults::AccessKind;
 
 /// How long the kernel may remember names and attributes. Nobody else changes them while the disk
 /// is mounted.
@@ -64,10 +66,12 @@ impl LossyFilesystem {
 
 impl Filesystem for LossyFilesystem {
     fn init(&mut self, _: &Request, config: &mut KernelConfig) -> io::Result<()> {
-        // Both are optional. Without the first, the kernel reads an extended attribute before
+        // All are optional. Without the first, the kernel reads an extended attribute before
         // every write.
         let _ = config.add_capabilities(InitFlags::FUSE_HANDLE_KILLPRIV_V2);
         let _ = config.add_capabilities(InitFlags::FUSE_HAS_IOCTL_DIR);
+        // Otherwise `io_submit` would wait for a slow disk.
+        let _ = config.add_capabilities(InitFlags::FUSE_ASYNC_DIO);
         let refused = |_| io::Error::other("the kernel rejected the maximum write size");
         config.set_max_write(WRITE_MAX).map(drop).map_err(refused)
     }
@@ -106,9 +110,10 @@ impl Filesystem for LossyFilesystem {
         drops_privileges: bool,
         reply: ReplyAttr,
     ) {
+        let now = lock(&self.disk).now();
         let time = |time| match time {
             TimeOrNow::SpecificTime(time) => time,
-            TimeOrNow::Now => SystemTime::now(),
+            TimeOrNow::Now => now,
         };
         let changed = self.with(|disk| {
             if let Some(size) = size {
@@ -125,7 +130,7 @@ impl Filesystem for LossyFilesystem {
             attributes.gid = gid.unwrap_or(attributes.gid);
             attributes.atime = atime.map_or(attributes.atime, time);
             attributes.mtime = mtime.map_or(attributes.mtime, time);
-            attributes.ctime = SystemTime::now();
+            attributes.ctime = now;
             disk.attributes(inode.0)
         });
         match changed {
@@ -217,7 +222,8 @@ impl Filesystem for LossyFilesystem {
         reply: ReplyCreate,
     ) {
         let kind = kind(FileType::RegularFile, mode, owner);
-        self.created(self.look_up(|disk| disk.create_nameless(parent.0, kind)), reply);
+        let create = |()| self.look_up(|disk| disk.create_nameless(parent.0, kind));
+        self.created(self.may_create(parent.0, OsStr::new("#")).and_then(create), reply);
     }
 
     fn link(&self, _: &Request, inode: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
@@ -269,24 +275,29 @@ impl Filesystem for LossyFilesystem {
 
     fn read(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         _: FileHandle,
         offset: u64,
         size: u32,
-        _: OpenFlags,
+        flags: OpenFlags,
         _: Option<LockOwner>,
         reply: ReplyData,
     ) {
-        match self.with(|disk| disk.read(inode.0, offset, size)) {
-            Ok(bytes) => reply.data(&bytes),
-            Err(error) => reply.error(error),
-        }
+        let is_direct = OFlags::from_bits_retain(flags.0 as u32).contains(OFlags::DIRECT);
+        let read = if is_direct { Disk::read } else { Disk::read_cached };
+        let decision = self.decide((inode.0, request.pid()), |_| AccessKind::Read);
+        self.after(decision, move |this, injected| {
+            match injected.and_then(|()| this.with(|disk| read(disk, inode.0, offset, size))) {
+                Ok(bytes) => reply.data(&bytes),
+                Err(error) => reply.error(error),
+            }
+        });
     }
 
     fn write(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         handle: FileHandle,
         offset: u64,
@@ -296,23 +307,13 @@ impl Filesystem for LossyFilesystem {
         _: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
-        let written = self.with(|disk| {
-            if how.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID) {
-                disk.drop_privileges(inode.0)?;
-            }
-            disk.write(inode.0, offset, data)
-        });
-        // Not every kernel asks for the sync itself.
         let flags = OFlags::from_bits_retain(flags.0 as u32);
-        let data_only = !flags.contains(OFlags::SYNC);
-        let written = match flags.contains(OFlags::DSYNC) {
-            true => written.and_then(|()| self.sync(inode.0, handle, data_only)),
-            false => written,
-        };
-        match written {
-            Ok(()) => reply.written(data.len() as u32),
-            Err(error) => reply.error(error),
-        }
+        self.write_file(
+            Write { inode: inode.0, handle, offset, how, flags },
+            request.pid(),
+            data,
+            reply,
+        );
     }
 
     /// Only the last close matters, which is `release`. The kernel asks once and never again.
@@ -322,30 +323,36 @@ impl Filesystem for LossyFilesystem {
 
     fn fsync(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         handle: FileHandle,
         data_only: bool,
         reply: ReplyEmpty,
     ) {
-        let failing = lock(&self.disk).failing.remove(&inode.0);
-        match failing {
-            Some(failing) => self.fail_sync(inode, handle, failing, reply),
-            None => done(self.sync(inode.0, handle, data_only), reply),
-        }
+        self.sync_file((inode.0, handle), (request.pid(), data_only), |result| done(result, reply));
     }
 
-    fn fsyncdir(&self, _: &Request, inode: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        let synced = self.with(|disk| {
-            disk.synced_folder(inode.0);
-            Ok(())
+    fn fsyncdir(
+        &self,
+        request: &Request,
+        inode: INodeNo,
+        _: FileHandle,
+        _: bool,
+        reply: ReplyEmpty,
+    ) {
+        let decision = self.decide((inode.0, request.pid()), |_| AccessKind::Sync);
+        self.after(decision, move |this, injected| {
+            let sync = |disk: &mut Disk| {
+                disk.synced_folder(inode.0);
+                Ok(())
+            };
+            done(injected.and_then(|()| this.with(sync)), reply);
         });
-        done(synced, reply);
     }
 
     fn fallocate(
         &self,
-        _: &Request,
+        request: &Request,
         inode: INodeNo,
         _: FileHandle,
         offset: u64,
@@ -353,7 +360,12 @@ impl Filesystem for LossyFilesystem {
         mode: i32,
         reply: ReplyEmpty,
     ) {
-        done(self.allocate(inode.0, offset, length, mode), reply);
+        let frees =
+            FallocateFlags::from_bits_retain(mode as u32).contains(FallocateFlags::PUNCH_HOLE);
+        let needed = if frees { 0..0 } else { offset..offset + length };
+        self.after(self.decide_write((inode.0, request.pid()), needed), move |this, injected| {
+            done(injected.and_then(|()| this.allocate(inode.0, offset, length, mode)), reply);
+        });
     }
 
     fn lseek(
@@ -452,13 +464,15 @@ impl Filesystem for LossyFilesystem {
 
     fn statfs(&self, _: &Request, _: INodeNo, reply: ReplyStatfs) {
         let real = self.with(|disk| Ok(rustix::fs::statvfs(disk.objects.folder())?));
+        let is_full = self.is_full();
+        let free = |count| if is_full { 0 } else { count };
         match real {
             Ok(real) => reply.statfs(
                 real.f_blocks,
-                real.f_bfree,
-                real.f_bavail,
+                free(real.f_bfree),
+                free(real.f_bavail),
                 real.f_files,
-                real.f_ffree,
+                free(real.f_ffree),
                 real.f_bsize as u32,
                 real.f_namemax as u32,
                 real.f_frsize as u32,

@@ -22,7 +22,7 @@ pub use self::accounts::Account;
 pub use self::enter::{ENTER_FAILED, enter};
 pub use self::paths::{copy_from_image, resolve};
 pub use self::root::{Root, runs_image};
-use crate::processes::{SHARED_MEMORY, User};
+use crate::processes::User;
 
 /// The environment variable that passes a [`Container`] to `faultline enter`.
 const VARIABLE: &str = "FAULTLINE_CONTAINER";
@@ -54,9 +54,9 @@ pub struct Bind {
 }
 
 impl Container {
-    /// Returns its `/dev/shm` as a path outside it.
-    pub fn shared_memory(&self) -> PathBuf {
-        paths::on_host(&self.root, SHARED_MEMORY).unwrap_or_else(|_| self.root.join("dev/shm"))
+    /// Returns one of its paths as seen from outside.
+    pub fn on_host(&self, path: &str) -> PathBuf {
+        paths::on_host(&self.root, path).unwrap_or_else(|_| self.root.join(&path[1..]))
     }
 
     /// Returns the environment variable for `faultline enter`. The environment of the program is

@@ -1,10 +1,11 @@
-//! The disks of nodes that may lose their power, or the writes of a failed fsync.
+//! The disks of nodes that may lose their power, or meet a `disk` or `clock` fault.
 //!
 //! Only these nodes run on the file system that can lose what was not synced. It is mounted in the
 //! namespace of the thread that starts the nodes, so it vanishes with them. It stays mounted while
 //! a node is killed and restarted: what is in the page cache is as little durable as before.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -108,7 +109,7 @@ impl LossyDisks {
         self.fragile.contains(node)
     }
 
-    /// Returns the means to sync the disk of a node or make a sync fail, if it has one.
+    /// Returns the means to sync the disk of a node or inject faults, if it has one.
     pub fn sync(&self, node: &str) -> Option<DiskControl> {
         Some(self.mounted.get(node)?.disk.control())
     }
@@ -128,6 +129,19 @@ impl LossyDisks {
     /// Whether only processes of the run see the files of a node.
     pub fn is_mounted(&self, node: &str) -> bool {
         self.mounted.contains_key(node)
+    }
+
+    /// Drops what failed syncs have left only in the cache of a node, unless a power loss can.
+    pub fn evict_unwritten(&self, node: &str) {
+        if let Some(mounted) = self.mounted.get(node).filter(|_| !self.may_fail(node)) {
+            mounted.disk.evict_unwritten();
+        }
+    }
+
+    /// Returns the root of the disk of a node.
+    pub fn open(&self, spawner: &Spawner, node: &str) -> Option<File> {
+        let folder = self.mounted.get(node)?.folder.clone();
+        spawner.call(move || File::open(folder)).ok()
     }
 
     /// Cuts the power of nodes. Their requests wait until the result is dropped.

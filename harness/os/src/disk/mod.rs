@@ -1,8 +1,8 @@
 //! Disks that fail. Each kind of fault has its own way:
 //!
 //! * `damage`: [`damage`] changes the files of a node that is down.
-//! * `disk`: [`calls`] makes file operations of a running node fail, wait, or write too little. The
-//!   kernel holds the system calls for that (`harness/seccomp/`).
+//! * `disk`: [`calls`] makes file operations of a running node fail, wait, or write too little. It
+//!   uses the file system of `power_loss`, and holds system calls (`harness/seccomp/`).
 //! * `power_loss`: [`lossy`] runs nodes on a file system that can lose what they had not synced
 //!   (`harness/lossyfs/`). [`marks`] finds in the writes to it what clients wrote.
 //!

@@ -3,8 +3,10 @@
 mod family;
 mod free_command;
 pub mod kernel;
+mod machine;
 mod memory;
 pub mod namespace;
+mod own_directory;
 mod private_directory;
 mod program;
 mod user;
@@ -12,8 +14,9 @@ mod user;
 pub use self::family::Family;
 pub(crate) use self::family::signal_each;
 pub use self::free_command::{FreeCommand, Ran};
+pub use self::machine::{Boot, Machine};
 pub(crate) use self::memory::Visitor;
-pub use self::memory::{Memory, SHARED_MEMORY};
+pub use self::memory::{Memory, Places};
 pub use self::private_directory::{make_private, own_tmp};
 pub use self::program::{
     OURSELVES, Programs, executable, fingerprint, guarded, guarded_as, guarded_session,

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use faultline_base::recorder::Recorder;
 use faultline_os::processes::kernel;
 use faultline_spec::workload::{ClockChange, Strobe, WhichClocks};
+use lossyfs::DiskControl;
 use tokio::sync::oneshot;
 use vdso::{Clock, Measured, ProcessClocks, Shift};
 
@@ -67,6 +68,11 @@ impl NodeClocks {
         let node = node.to_string();
         let clocks = ProcessClocks::new(move |what| recorder.record_unsupported(&node, what))?;
         Ok(Self { clocks: Arc::new(clocks), fault: None })
+    }
+
+    /// Gives the files on a disk the times of these clocks.
+    pub(super) fn skew_files(&self, disk: Option<DiskControl>) {
+        disk.iter().for_each(|disk| disk.follow_clock(self.clocks.wall_offset()));
     }
 
     pub(super) fn has_fault(&self) -> bool {

@@ -43,6 +43,7 @@ impl Cluster {
             Some(ChangedClocks::OfProcesses(clocks)) => clocks,
             _ => NodeClocks::new(name, recorder)?,
         };
+        clocks.skew_files(self.disks.sync(name));
         let began = clocks.change(pid, change).await;
         self.clocks.insert(name.into(), ChangedClocks::OfProcesses(clocks));
         began

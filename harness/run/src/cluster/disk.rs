@@ -11,7 +11,8 @@ use faultline_base::recorder::{Line, Recorder};
 use faultline_os::disk::damage::{self, Damaged};
 use faultline_os::disk::{FileCalls, OBSERVED};
 use faultline_spec::workload::{
-    Disk, Fault, FaultRule, FileChange, FileDamage, FileOperation, Target, Trigger, Workload,
+    Disk, Fault, FaultRule, FileChange, FileDamage, FileOperation, Target, Trigger, WhichClocks,
+    Workload,
 };
 use lossyfs::Unsupported;
 use serde_json::json;
@@ -44,14 +45,16 @@ impl Cluster {
                 Unsupported::new(move |what| recorder.record_unsupported(&node, what));
             self.disks.report_to(&name, unsupported.clone());
             self.node_mut(&name).unsupported = unsupported.clone();
-            if prefers_lossy_disk(workload, &name) {
+            let prefers_lossy_disk = prefers_lossy_disk(workload, &name);
+            if prefers_lossy_disk {
                 self.disks.add_if_possible(&name);
             }
             // A disk that may lose its power has to hear of some calls.
             let is_real = matches!(self.platform, Platform::Machine(_));
             let is_on_lossy_disk = is_real && self.disks.may_fail(&name);
-            if !operations.is_empty() || is_on_lossy_disk {
+            if !operations.is_empty() || is_on_lossy_disk || is_real && prefers_lossy_disk {
                 let calls = FileCalls::new(&self.data(&name), operations)
+                    .sharing_with_disk(left_to_disk(workload), workload.watches_files())
                     .reporting_to(unsupported)
                     .following_opens(is_on_lossy_disk && may_miss_state);
                 if workload.system.observe_files {
@@ -153,7 +156,7 @@ impl Cluster {
     ) -> anyhow::Result<Copies> {
         ensure!(
             !self.disks.is_mounted(name),
-            "the files of {name} cannot be copied while it runs, because `power_loss` may target it"
+            "the files of {name} cannot be copied while it runs, because it has a FUSE disk"
         );
         let (path, _) = self.beside(name, "before")?;
         let (pid, _) = self.pause(name).await?;
@@ -217,12 +220,29 @@ impl Cluster {
     }
 }
 
-/// Whether a fault of a workload may lose the writes of a node, which a lossy disk does best. The
-/// files on such a disk cannot be copied for a `restore`.
+/// Whether a node gets the FUSE disk if the host allows it: to inject disk faults, or for the times
+/// of its files. The files on such a disk cannot be copied for a `restore`.
 fn prefers_lossy_disk(workload: &Workload, name: &str) -> bool {
     let faults = || workload.faults.iter().flat_map(FaultRule::faults);
-    faults().any(|it| matches!(it, Fault::Disk(disk) if disk.lose && may_be(&disk.node, name)))
+    let uses_disk = |fault: &Fault| match fault {
+        Fault::Disk(disk) => may_be(&disk.node, name),
+        // The reference node reads no time of a file.
+        Fault::Clock(clock) if workload.system.facts.is_some() => {
+            clock.which != WhichClocks::Monotonic && may_be(&clock.node, name)
+        }
+        _ => false,
+    };
+    (faults().any(uses_disk) || workload.prepares_for("disk"))
         && !faults().any(|it| matches!(it, Fault::Damage(damage) if damage.restore.is_some()))
+}
+
+/// Returns the operations that the FUSE disk can disturb alone. It does not see every kind of sync.
+fn left_to_disk(workload: &Workload) -> Vec<FileOperation> {
+    let holds_writes = |fault: &Fault| matches!(fault, Fault::Disk(disk) if disk.on == FileOperation::Write && !disk.needs_no_seccomp());
+    let needs_writes = workload.watches_files()
+        || workload.prepares_for("disk")
+        || workload.faults.iter().flat_map(FaultRule::faults).any(holds_writes);
+    if needs_writes { Vec::new() } else { vec![FileOperation::Write] }
 }
 
 fn may_be(target: &Target, node: &str) -> bool {

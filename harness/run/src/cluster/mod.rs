@@ -17,6 +17,7 @@ mod node_log;
 mod power;
 mod process;
 mod recovery;
+mod spawn;
 mod starter;
 mod starting;
 mod starve;
@@ -34,7 +35,7 @@ use faultline_net::Links;
 use faultline_os::disk::{FileCalls, LossyDisks};
 use faultline_os::processes::{Family, Memory};
 use faultline_os::spawner::Spawner;
-use faultline_systems::{NodeStart, System};
+use faultline_systems::System;
 use rustix::process::Signal;
 use tokio::sync::mpsc;
 
@@ -48,7 +49,6 @@ pub(crate) use self::log_watch::{LogWatch, LogWatches};
 pub(crate) use self::power::PowerLost;
 use self::process::Process;
 pub use self::process::{Exit, StartError};
-use self::starter::Starter;
 pub(crate) use self::starter::{describe, is_crash};
 pub(crate) use self::starting::StartingNodes;
 use self::starve::Starvation;
@@ -111,10 +111,10 @@ pub struct Ended {
 struct Node {
     state: State,
     incarnation: u64,
-    /// Changes whenever its next start is to have empty memory.
-    boot: u64,
-    /// Its memory, and the boot to which that belongs.
-    memory: Option<(u64, Arc<Memory>)>,
+    /// Whether its next start is a reboot.
+    has_lost_power: bool,
+    has_image: bool,
+    memory: Option<Arc<Memory>>,
     /// The processes of its last start.
     family: Family,
     /// Records what the harness cannot do for it.
@@ -212,6 +212,10 @@ impl Cluster {
         self.is_over = true;
     }
 
+    pub(crate) fn is_simulated(&self) -> bool {
+        matches!(self.platform, Platform::Simulation(_))
+    }
+
     /// Whether the run is over.
     pub(crate) fn is_over(&self) -> bool {
         self.is_over
@@ -294,7 +298,7 @@ impl Cluster {
                     self.up(name, process);
                     return Ok((pid, incarnation));
                 }
-                Err(error) if self.exited_for_operator(name, &error) => {
+                Err(error) if self.failed_as_expected(name, &error) => {
                     return Ok((pid, incarnation));
                 }
                 Err(error) if error.is_address_in_use() && attempt < RESTART_ATTEMPTS => {
@@ -403,59 +407,6 @@ impl Cluster {
         self.node_mut(name).state = State::Down;
         self.starting.remove(name);
         self.system.stopped(name);
-    }
-
-    async fn spawn(&mut self, name: &str, incarnation: u64) -> anyhow::Result<Process> {
-        self.await_last_processes(name).await?;
-        self.links.power_on(name); // Commands of `before_start` may need peers.
-        let memory = self.memory(name);
-        let Node { upgraded, joins, .. } = self.nodes[name];
-        let (bootstrap, memory) = (self.bootstrap.as_deref(), memory.as_ref());
-        let start = NodeStart { node: name, incarnation, upgraded, joins, bootstrap, memory };
-        let (log, exits) = (self.directory.log(name, incarnation), self.exits.clone());
-        let calls = self.intercepted.get(name).cloned();
-        if let Some(calls) = &calls {
-            calls.release();
-        }
-        let spawner = match &self.platform {
-            Platform::Machine(spawner) => spawner,
-            Platform::Simulation(simulation) => {
-                let process = simulation.start(start, calls).await?;
-                return Ok(Process::simulated(process, start, &log, exits));
-            }
-        };
-        let mut launch = self.system.launch(start).await?;
-        self.disks.mount(spawner, name, &self.system.data(self.directory.data(name)))?;
-        if let Some(calls) = &calls {
-            calls.set_lossy_disk(self.disks.sync(name));
-            calls.set_volumes(launch.main.container.as_ref().map_or(&[], |it| &it.volumes));
-        }
-        launch.sidecars.iter_mut().for_each(|(_, sidecar)| sidecar.calls.clone_from(&calls));
-        launch.main.calls.clone_from(&calls);
-        let namespace = self.links.namespace_of(name);
-        let (system, log_watches) = (&self.system, &self.log_watches);
-        let starter =
-            Starter { spawner, system, start, exits, namespace, log_watches, epoch: self.epoch };
-        let process = Process::start(&starter, launch, &log)?;
-        if let Some(ChangedClocks::OfProcesses(clocks)) = self.clocks.get(name) {
-            clocks.follow(process.pid());
-        }
-        let host = Host { family: process.family().clone(), calls };
-        self.hosts.lock().insert(name.into(), host);
-        let node = self.node_mut(name);
-        node.family = process.family().clone();
-        // As in Docker, the next start of an image has empty memory.
-        node.boot += u64::from(process.container().is_some());
-        Ok(process)
-    }
-
-    /// Returns the memory of a node, which is new after a power failure.
-    fn memory(&mut self, name: &str) -> Option<Arc<Memory>> {
-        let Platform::Machine(spawner) = &self.platform else { return None };
-        let node = self.nodes.get_mut(name)?;
-        let kept = node.memory.take().filter(|(boot, _)| *boot == node.boot);
-        node.memory = kept.or_else(|| Some((node.boot, spawner.create_memory()?)));
-        Some(node.memory.as_ref()?.1.clone())
     }
 
     fn up(&mut self, name: &str, process: Process) {

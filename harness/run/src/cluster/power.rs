@@ -1,13 +1,19 @@
 //! The power failure of a node.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::Context;
-use lossyfs::{Draw, Loss, TornWrite};
+use lossyfs::{DiskControl, Draw, Loss, TornWrite};
 use rustix::process::Signal;
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::{Cluster, Ended, KILL_LIMIT, Platform};
+
+/// How long a torn power loss waits for a sync. A longer wait would shift the schedule.
+const AIM_LIMIT: Duration = Duration::from_millis(250);
+const AIM_POLL: Duration = Duration::from_millis(1);
 
 /// A node that lost its power.
 #[derive(Clone, Debug)]
@@ -32,6 +38,9 @@ impl Cluster {
         draw: Draw<'_>,
     ) -> anyhow::Result<Vec<PowerLost>> {
         self.ensure_up(names)?;
+        if torn.is_some() {
+            self.await_unsynced_writes(names).await;
+        }
         for name in names {
             let process = self.nodes[name].state.process().context("it is up")?;
             if let Some(calls) = self.intercepted.get(name) {
@@ -59,7 +68,7 @@ impl Cluster {
                 continue;
             };
             self.set_down(name);
-            self.node_mut(name).boot += 1;
+            self.node_mut(name).has_lost_power = true;
             // A simulation has no connections, and another thread would make it nondeterministic.
             if let Platform::Machine(_) = self.platform {
                 let (links, name) = (self.links.clone(), name.clone());
@@ -77,5 +86,27 @@ impl Cluster {
             forgotten.context("cannot give a node a new network namespace")?;
         }
         Ok(lost)
+    }
+
+    /// Aims a torn power loss. Most servers sync right after they write, so at a random moment
+    /// there would be nothing to tear.
+    async fn await_unsynced_writes(&self, names: &[String]) {
+        let Platform::Machine(spawner) = &self.platform else { return };
+        let disks: Option<Vec<_>> = names.iter().map(|name| self.disks.sync(name)).collect();
+        let Some(disks) = disks else { return };
+        disks.iter().for_each(DiskControl::hold_syncs);
+        // A workload that waits for a file operation has chosen its moment.
+        let is_chosen = names.iter().any(|it| self.file_calls(it).is_ok_and(|it| it.is_holding()));
+        let deadline = Instant::now() + AIM_LIMIT;
+        while !is_chosen && !disks.iter().all(DiskControl::holds_sync) && Instant::now() < deadline
+        {
+            sleep(AIM_POLL).await;
+        }
+        // The kernel then passes the dirty pages of memory maps to the disk, without a sync.
+        let mut flushes = JoinSet::new();
+        for root in names.iter().filter_map(|name| self.disks.open(spawner, name)) {
+            flushes.spawn_blocking(move || rustix::fs::syncfs(root));
+        }
+        let _ = timeout(AIM_LIMIT, flushes.join_all()).await;
     }
 }

@@ -76,11 +76,12 @@ impl Cluster {
         self.system.runbook().is_some_and(|it| it.expects_exit(&exit.node, &exit.status, &lines()))
     }
 
-    /// Whether a start failed only because the node needs an operator. That is then reported like
-    /// the exit of a node that has waited longer.
-    pub(super) fn exited_for_operator(&mut self, name: &str, error: &StartError) -> bool {
+    /// Whether a start failed because the node needs an operator, or its disk is still bad. That is
+    /// then reported like the exit of a node that has run longer.
+    pub(super) fn failed_as_expected(&mut self, name: &str, error: &StartError) -> bool {
         let exit = self.failed_start(name, error);
-        let is_expected = self.is_expected(&exit);
+        let met_bad_disk = self.intercepted.get(name).is_some_and(|it| it.has_disturbed_start());
+        let is_expected = self.is_expected(&exit) || met_bad_disk && !exit.status.is_empty();
         if is_expected {
             self.set_down(name);
             let _ = self.exits.send(exit);

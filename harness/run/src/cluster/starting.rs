@@ -11,6 +11,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::process::Process;
 use super::{Cluster, Platform, StartError};
 
+const BAD_DISK_WAIT: Duration = Duration::from_millis(500);
 const BREAKPOINT_POLL: Duration = Duration::from_millis(2);
 
 /// The nodes that still start. Those that the cluster does not wait for have a task that does.
@@ -76,7 +77,7 @@ impl Cluster {
         self.nodes[node].state.process().is_none_or(|process| process.is_ready())
     }
 
-    /// Waits until a process is ready, or has stopped at a breakpoint for a fault. Kills it if it
+    /// Waits until a process is ready, or a breakpoint or a disk fault holds it up. Kills it if it
     /// fails to start.
     pub(super) async fn ready(
         &self,
@@ -88,7 +89,10 @@ impl Cluster {
             let Some(calls) = self.intercepted.get(node).filter(|_| is_real) else {
                 return std::future::pending().await;
             };
-            while !calls.is_holding() {
+            // It may not get ready before its disk heals, and this wait holds up that heal.
+            let began = Instant::now();
+            let is_stuck = || began.elapsed() > BAD_DISK_WAIT && calls.has_disturbed_start();
+            while !calls.is_holding() && !is_stuck() {
                 tokio::time::sleep(BREAKPOINT_POLL).await;
             }
         };
@@ -115,6 +119,10 @@ impl Cluster {
 
     /// Treats nodes that still start like all others: from now on they have to serve.
     pub(crate) fn expect_all_ready(&mut self) {
-        self.starting.lock().clear();
+        // For the reference node, the task also connects its links.
+        let connects = self.system.restart_limit().is_none();
+        self.starting
+            .lock()
+            .retain(|_, start| connects && start.as_ref().is_some_and(|it| !it.task.is_finished()));
     }
 }

@@ -312,6 +312,10 @@ impl System for SystemFromFile {
         self.nodes.data_owners(node)
     }
 
+    fn has_tmp_per_node(&self) -> bool {
+        self.file.tmp == file::Tmp::PerNode
+    }
+
     fn check_power_loss(&self) -> anyhow::Result<()> {
         self.nodes.check_power_loss()
     }

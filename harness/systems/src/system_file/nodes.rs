@@ -104,7 +104,7 @@ impl Nodes {
         if faults.any(|fault| matches!(fault, Fault::PowerLoss(_))) {
             nodes.check_power_loss()?;
         }
-        if file.tmp == Tmp::Own && !file.is_existing_cluster() {
+        if file.tmp != Tmp::Shared && !file.is_existing_cluster() {
             setup.spawner.call(own_tmp).context("cannot mount /tmp: set `tmp: shared`")?;
         }
         Ok(nodes)

@@ -1,5 +1,7 @@
 //! Converts the times in the arguments and results of system calls.
 
+use std::mem::offset_of;
+
 use rustix::process::Pid;
 
 use super::skew::{Deadline, Skews};
@@ -108,14 +110,14 @@ impl Tracer {
             }
         }?;
         let given = page.read_words(arguments[call.time] + 8 * words.len() as u64).ok()?;
-        let deadline =
-            times.deadline(&self.skews, number, nanoseconds(given).filter(|it| *it > 0)?)?;
+        let given = nanoseconds(given).filter(|it| *it > 0)?.checked_sub(page.ahead(number))?;
+        let deadline = times.deadline(&self.skews, number, given)?;
         let real = self.skews.real(deadline);
         if let Kind::SetTimer { is_file } = call.kind {
             let id = TimerId { process: *process, is_file, number: arguments[0] as i32 };
             timer = Some((id, Timer { deadline, real, flags: arguments[1] as u32 }));
         }
-        words.extend(timespec(real));
+        words.extend(timespec(real.saturating_add(page.ahead(number)).max(1)));
         let copy = page.slot(*slot).or_else(|| {
             unsupported();
             None
@@ -150,14 +152,21 @@ impl Tracer {
         let Pending { call, arguments, clock, .. } = pending;
         let Kind::Read(number, unit) = call.kind else { return None };
         let process = self.processes.get(&self.threads.get(&id.as_raw_pid())?.process)?;
-        let (page, result) = (&process.patch.as_ref()?.page, arguments[call.time]);
-        let shown = |real| timespec(self.skews.shown(*clock, number(arguments), real));
+        let (page, mut result) = (&process.patch.as_ref()?.page, arguments[call.time]);
+        let (number, ahead) = (number(arguments), page.ahead(number(arguments)));
+        let shown =
+            |real| timespec((self.skews.shown(*clock, number, real - ahead) + ahead).max(0));
         // Writing fails for a null pointer, with which the caller wants no result there.
-        let Some(unit) = unit else {
+        let Some(mut unit) = unit else {
             let [seconds, _] = shown(clock.now());
             registers.rax = seconds as u64;
             return page.write_words(result, &[seconds]).ok();
         };
+        if call.has_timex() {
+            let [status] = page.read_words(result + offset_of!(libc::timex, status) as u64).ok()?;
+            unit = if status as i32 & libc::STA_NANO == 0 { unit } else { 1 };
+            result += offset_of!(libc::timex, time) as u64;
+        }
         let [seconds, fraction] = page.read_words(result).ok()?;
         let [seconds, fraction] = shown(seconds.checked_mul(SECOND)? + fraction * unit);
         page.write_words(result, &[seconds, fraction / unit]).ok()

@@ -2,6 +2,7 @@
 //! cannot be made durable, or when they find it damaged.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use serde_json::Value;
 
@@ -17,6 +18,8 @@ pub(super) struct Disturbance<'a> {
     pub(super) began: u64,
     pub(super) healed: u64,
     is_delay: bool,
+    /// The processes of the node that met it, because it outlasts a restart.
+    incarnations: RangeInclusive<u64>,
 }
 
 /// A fault that changed the files of a node, or took them away.
@@ -29,7 +32,7 @@ pub(super) struct Damage<'a> {
 /// The disk faults of a run.
 #[derive(Default)]
 pub(super) struct Disks<'a> {
-    disturbances: BTreeMap<Process<'a>, Vec<Disturbance<'a>>>,
+    disturbances: BTreeMap<&'a str, Vec<Disturbance<'a>>>,
     /// By the last process before it. None if the node then became a new member.
     damage: BTreeMap<Process<'a>, Option<Damage<'a>>>,
 }
@@ -49,9 +52,13 @@ impl<'a> Disks<'a> {
                 let (process, is_wiped) =
                     ((node, processes.incarnation(line)), line.aside().is_some());
                 if DisturbsCalls.starts_with(&event.f) && !without_effect.contains(&(fault, node)) {
-                    let disturbance =
-                        Disturbance { fault, began, healed, is_delay: delays.contains(fault) };
-                    disks.disturbances.entry(process).or_default().push(disturbance);
+                    let end = ends
+                        .get(&Some(fault))
+                        .and_then(|end| nodes(end).find(|it| it.node() == Some(node)));
+                    let last = end.and_then(|it| it.last_incarnation()).unwrap_or(process.1);
+                    let (is_delay, incarnations) = (delays.contains(fault), process.1..=last);
+                    let disturbance = Disturbance { fault, began, healed, is_delay, incarnations };
+                    disks.disturbances.entry(node).or_default().push(disturbance);
                 } else if ReplacesNodes.starts_with(&event.f) || ReplacesNodes.stops_with(&event.f)
                 {
                     disks.damage.insert(process, None);
@@ -69,7 +76,9 @@ impl<'a> Disks<'a> {
         symptom: &Symptom<'a>,
         is_delay: bool,
     ) -> Option<&'a Disturbance<'a>> {
-        let all = self.disturbances.get(&symptom.process())?.iter();
+        let (node, incarnation) = symptom.process();
+        let all =
+            self.disturbances.get(node)?.iter().filter(|it| it.incarnations.contains(&incarnation));
         all.filter(|it| it.is_delay == is_delay && it.began <= symptom.time)
             .max_by_key(|it| it.healed)
     }

@@ -1,9 +1,7 @@
 //! A failed fsync that loses the writes that it should have made durable (`lose: true`).
 //!
-//! After a failed fsync, Linux forgets the content that it could not write: the program reads what
-//! was on the disk before, at the latest after the next start. A second fsync then succeeds and
-//! saves nothing. The lossy disk knows what is durable, so it does this. `undo.rs` stands in for
-//! it.
+//! The FUSE disk does this as Linux does. Here are the syncs that it does not see, and the stand-in
+//! for a node without that disk (`undo.rs`).
 
 use faultline_spec::workload::DiskError;
 use seccomp::{Answer, Call, Group, Notification};
@@ -21,21 +19,16 @@ impl FileCalls {
     ) -> Answer {
         let failure = Answer::Fail(errno(error).raw_os_error());
         let path = process::reach(held, call).filter(|_| syncs_one_file(call));
-        let (is_lost, answer) = match (path, self.lossy_disk()) {
-            (None, _) => (false, failure),
-            (Some(path), _) if !path.is_file() => return failure,
-            (Some(path), Some(disk)) => match disk.fail_next_sync(path, errno(error)) {
-                Ok(()) => (true, Answer::Continue),
-                Err(_) => (false, failure),
-            },
-            (Some(path), None) => {
-                let mapped = process::mapped(held.thread);
-                let is_mapped = process::path(held, call).is_none_or(|it| mapped.contains(&it));
-                (!is_mapped && self.undo().take_back(held, &path).unwrap_or(false), failure)
-            }
-        };
+        if path.as_ref().is_some_and(|path| !path.is_file()) {
+            return failure;
+        }
+        let is_lost = path.is_some_and(|path| {
+            let mapped = process::mapped(held.thread);
+            let is_mapped = process::path(held, call).is_none_or(|it| mapped.contains(&it));
+            !is_mapped && self.undo().take_back(held, &path).unwrap_or(false)
+        });
         self.rules().note_loss(fault, is_lost);
-        answer
+        failure
     }
 
     /// Follows a call that is about to be executed, if a failed sync may have to undo it. `instead`

@@ -1,7 +1,8 @@
 //! Makes file operations of nodes fail, wait, or write less than they should.
 //!
-//! The kernel holds the system calls that the faults of a workload concern, and a thread of the
-//! harness answers each one (`harness/seccomp/`). It works for any program and any user:
+//! The FUSE disk fails writes and syncs, and disturbs all that comes without a system call
+//! (`on_disk.rs`). For the rest, and on a host without FUSE, the kernel holds the system calls that
+//! the faults concern, and a thread of the harness answers each one (`harness/seccomp/`):
 //!
 //! ```text
 //! harness ── starts ──> faultline intercept ── becomes ──> the program
@@ -14,6 +15,8 @@
 
 mod handover;
 mod lose;
+mod no_wait;
+mod on_disk;
 mod outside;
 mod process;
 mod returning;
@@ -34,7 +37,7 @@ use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use faultline_spec::workload::{Disk, DiskError, Disturbance, FileEvent, FileOperation};
 use lossyfs::{DiskControl, Unsupported};
@@ -42,6 +45,7 @@ use rustix::io::Errno;
 use seccomp::Group;
 
 pub use self::handover::{hand_over, take_over};
+use self::on_disk::OnDisk;
 use self::outside::Outside;
 pub use self::outside::SparedFiles;
 pub use self::rules::Counts;
@@ -50,6 +54,7 @@ use self::undo::Undo;
 use self::watch::Watch;
 pub use self::watch::{Breakpoint, OBSERVED, OperationCounts};
 use crate::container::Bind;
+use crate::processes::Family;
 use crate::processes::kernel::descendants;
 
 /// The intercepted file operations of a node, over all its incarnations.
@@ -60,6 +65,13 @@ pub struct FileCalls {
     /// The parts of it that the node sees elsewhere, because it runs in a container.
     volumes: Mutex<Vec<Bind>>,
     operations: Vec<FileOperation>,
+    /// Those of them that need no interception while the node has a FUSE disk.
+    left_to_disk: Vec<FileOperation>,
+    /// Whether operations are counted, or faults wait for them.
+    is_watched: bool,
+    family: Mutex<Family>,
+    /// For each test command that runs in the node, whether it has met an error.
+    commands: Mutex<Vec<Weak<AtomicBool>>>,
     rules: Mutex<Rules>,
     watch: Mutex<Watch>,
     /// The disk with the data directory, if it may lose its power.
@@ -78,6 +90,10 @@ impl FileCalls {
             data: without_links(data),
             volumes: Mutex::default(),
             operations,
+            left_to_disk: Vec::new(),
+            is_watched: false,
+            family: Mutex::default(),
+            commands: Mutex::default(),
             rules: Mutex::default(),
             watch: Mutex::default(),
             lossy_disk: Mutex::default(),
@@ -93,6 +109,11 @@ impl FileCalls {
         Self { unsupported, ..self }
     }
 
+    /// Says which operations the FUSE disk can disturb alone, and whether any are watched.
+    pub fn sharing_with_disk(self, left_to_disk: Vec<FileOperation>, is_watched: bool) -> Self {
+        Self { left_to_disk, is_watched, ..self }
+    }
+
     /// Says whether to look for state outside the data directory ([`Self::spared_files`]).
     pub fn following_opens(self, follows_opens: bool) -> Self {
         Self { follows_opens, ..self }
@@ -103,7 +124,8 @@ impl FileCalls {
         let flags = [has_input.then_some("--input"), self.follows_opens.then_some("--opens")];
         let mut all = vec!["intercept".to_string()];
         all.extend(flags.into_iter().flatten().map(String::from));
-        for operation in &self.operations {
+        let is_left = |operation| self.has_fuse_disk() && self.left_to_disk.contains(operation);
+        for operation in self.operations.iter().filter(|it| !is_left(it)) {
             all.extend(["--operation".into(), operation.name().into()]);
         }
         all.extend(["--".into(), program.display().to_string()]);
@@ -112,7 +134,8 @@ impl FileCalls {
     }
 
     /// Notes which disk that may lose its power has the data directory, if one has.
-    pub fn set_lossy_disk(&self, disk: Option<DiskControl>) {
+    pub fn set_lossy_disk(self: &Arc<Self>, disk: Option<DiskControl>) {
+        disk.iter().for_each(|disk| disk.inject(Arc::new(OnDisk(Arc::downgrade(self)))));
         *lock(&self.lossy_disk) = disk;
     }
 
@@ -148,6 +171,8 @@ impl FileCalls {
     /// The same for a test command. `had_error` is set when a fault makes one of its calls fail.
     pub fn supervise_command(self: &Arc<Self>, had_error: Arc<AtomicBool>) -> io::Result<Stdio> {
         let (ours, theirs) = UnixStream::pair()?;
+        lock(&self.commands).retain(|it| it.strong_count() > 0);
+        lock(&self.commands).push(Arc::downgrade(&had_error));
         supervisor::start(ours, None, self.clone(), Some(had_error))?;
         Ok(Stdio::from(OwnedFd::from(theirs)))
     }
@@ -187,22 +212,42 @@ impl FileCalls {
 
     /// Ends a fault. Returns what it did, or None if it was not in force.
     pub fn end(&self, id: &str) -> Option<Counts> {
-        let counts = self.rules().end(id);
-        self.cancel_failures();
-        counts
+        self.rules().end(id)
     }
 
-    /// Lets all operations pass, because the process is about to start again. A node that could not
-    /// read its own disk would not come back, and hold up all other faults meanwhile.
+    /// Lets all operations pass, while the harness prepares a start of the node.
     pub fn release(&self) {
         self.rules().release();
-        self.cancel_failures();
     }
 
-    fn cancel_failures(&self) {
-        if let Some(disk) = self.lossy_disk().filter(|_| !self.rules().may_lose()) {
-            disk.cancel_failures();
-        }
+    /// Puts the faults in force again, for the process that is about to start.
+    pub fn resume(&self) {
+        *lock(&self.family) = Family::default();
+        self.rules().resume();
+    }
+
+    /// Notes the processes of the node, which must be able to end while their disk stalls.
+    pub fn set_family(&self, family: Family) {
+        *lock(&self.family) = family;
+    }
+
+    /// Whether any fault is in force.
+    pub fn has_fault(&self) -> bool {
+        self.rules().any(|_| true)
+    }
+
+    /// Whether a fault in force has disturbed the node since its latest start.
+    pub fn has_disturbed_start(&self) -> bool {
+        self.rules().has_disturbed_start()
+    }
+
+    pub fn has_fuse_disk(&self) -> bool {
+        lock(&self.lossy_disk).is_some()
+    }
+
+    /// Whether any call of the node has to be intercepted.
+    pub fn is_needed(&self) -> bool {
+        !self.operations.is_empty() || self.has_fuse_disk()
     }
 
     /// Decides about an operation on a file of the data directory. Returns the disturbance with the
@@ -229,6 +274,9 @@ impl FileCalls {
     /// Returns the files of a fault that a process or its descendants can write to out of sight,
     /// through shared mappings.
     pub fn mapped(&self, id: &str, pid: u32) -> Vec<String> {
+        if self.has_fuse_disk() {
+            return Vec::new();
+        }
         let mapped = std::iter::once(pid).chain(descendants(pid)).flat_map(process::mapped);
         let files: BTreeSet<_> = mapped.filter_map(|path| self.within(&path)).collect();
         let rules = self.rules();
@@ -287,6 +335,13 @@ fn group(operation: FileOperation) -> Group {
 pub fn groups(operations: &[FileOperation]) -> Vec<Group> {
     let asynchronous = (!operations.is_empty()).then_some(Group::Asynchronous);
     let held = operations.iter().copied().map(group).chain(asynchronous);
-    held.chain([Group::SyncAll, Group::Allocate, Group::RenameFrom, Group::Link, Group::Remove])
-        .collect()
+    held.chain([
+        Group::SyncAll,
+        Group::Allocate,
+        Group::RenameFrom,
+        Group::Link,
+        Group::Remove,
+        Group::NoWait,
+    ])
+    .collect()
 }

@@ -64,7 +64,7 @@ pub(super) fn open_flags(held: &Notification, call: Call) -> Option<OFlags> {
     Some(OFlags::from_bits_retain(flags as u32))
 }
 
-fn descriptor(held: &Notification, descriptor: i32) -> Option<PathBuf> {
+pub(super) fn descriptor(held: &Notification, descriptor: i32) -> Option<PathBuf> {
     std::fs::read_link(format!("/proc/{}/fd/{descriptor}", held.thread)).ok()
 }
 
@@ -175,6 +175,14 @@ pub(super) fn is_to_stop(thread: u32) -> bool {
     const STOP: u64 = 1 << (19 - 1);
     let pending = |field| status(thread, field).and_then(|set| u64::from_str_radix(&set, 16).ok());
     ["SigPnd:", "ShdPnd:"].into_iter().filter_map(pending).any(|set| set & STOP != 0)
+}
+
+/// Whether a thread may be in the call with this number. The kernel names the call only of a thread
+/// that sleeps.
+pub(super) fn may_be_in_call(thread: u32, number: i64) -> bool {
+    let state = std::fs::read_to_string(format!("/proc/{thread}/syscall")).unwrap_or_default();
+    let current = state.split(' ').next().and_then(|it| it.parse::<i64>().ok());
+    current.is_none_or(|current| current == number)
 }
 
 /// Whether a thread has stopped. None if it has gone.

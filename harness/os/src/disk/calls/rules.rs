@@ -17,6 +17,8 @@ pub(super) struct Rules {
     active: Vec<Rule>,
     /// How often the program asked for operations that no filter sees, which it was refused.
     pub(super) refused: u64,
+    /// The number of the last call of each thread that was decided about while it was intercepted.
+    pub(super) last_calls: BTreeMap<u32, i64>,
 }
 
 #[derive(Debug)]
@@ -26,8 +28,8 @@ struct Rule {
     files: FilePattern,
     random: Random,
     counts: Counts,
-    /// Whether the process that it struck is gone.
-    is_over: bool,
+    /// Whether it lets all operations pass for now.
+    is_suspended: bool,
 }
 
 /// What a fault did to the operations of a node.
@@ -37,12 +39,15 @@ pub struct Counts {
     pub matched: u64,
     /// How many of them it disturbed.
     pub disturbed: u64,
+    /// How many of those came after the latest start of the node.
+    #[serde(skip)]
+    pub disturbed_since_start: u64,
     /// The same for each file, for the first [`FILES_TOLD_MAX`].
     pub files: BTreeMap<String, u64>,
     /// How often the program asked for asynchronous operations since it first started. It was told
     /// that the kernel has none.
     #[serde(skip_serializing_if = "is_zero")]
-    pub(crate) asynchronous_refused: u64,
+    pub asynchronous_refused: u64,
     /// How many failed syncs lost the unsynced writes, and how many should have but could not.
     #[serde(skip)]
     pub lost: u64,
@@ -59,21 +64,47 @@ impl Rules {
         let files = FilePattern::new(&fault.files).expect("a workload with another is refused");
         let random = stream(seed, "disk");
         let (id, fault, counts) = (id.to_string(), fault.clone(), Counts::default());
-        self.active.push(Rule { id, fault, files, random, counts, is_over: false });
+        self.active.push(Rule { id, fault, files, random, counts, is_suspended: false });
     }
 
-    /// Ends the effect of all faults. Their counts stay until each ends.
+    /// Suspends all faults. Their counts stay until each ends.
     pub(super) fn release(&mut self) {
-        self.active.iter_mut().for_each(|rule| rule.is_over = true);
+        self.active.iter_mut().for_each(|rule| rule.is_suspended = true);
+    }
+
+    /// Puts them in force again, for a new process of the node.
+    pub(super) fn resume(&mut self) {
+        for rule in &mut self.active {
+            (rule.is_suspended, rule.counts.disturbed_since_start) = (false, 0);
+        }
+    }
+
+    /// Whether any fault in force is such a one.
+    pub(super) fn any(&self, is_meant: impl Fn(&Disk) -> bool) -> bool {
+        self.in_force().any(|rule| is_meant(&rule.fault))
+    }
+
+    /// Whether a fault in force has disturbed the node since its latest start.
+    pub(super) fn has_disturbed_start(&self) -> bool {
+        self.in_force().any(|rule| rule.counts.disturbed_since_start > 0)
+    }
+
+    /// Counts a write that a full disk lets pass.
+    pub(super) fn note_overwrite(&mut self) {
+        let full = self.active.iter_mut().filter(|rule| rule.fault.is_full_disk());
+        full.for_each(|rule| rule.counts.matched += 1);
     }
 
     fn in_force(&self) -> impl Iterator<Item = &Rule> {
-        self.active.iter().filter(|rule| !rule.is_over)
+        self.active.iter().filter(|rule| !rule.is_suspended)
     }
 
     pub(super) fn end(&mut self, id: &str) -> Option<Counts> {
         let place = self.active.iter().position(|rule| rule.id == id)?;
         let counts = self.active.remove(place).counts;
+        if self.active.is_empty() {
+            self.last_calls.clear();
+        }
         Some(Counts { asynchronous_refused: self.refused, ..counts })
     }
 
@@ -124,7 +155,19 @@ impl Rules {
         operation: FileOperation,
         file: &str,
     ) -> Option<(Disturbance, String)> {
-        self.decide_by(file, |rule| rule.fault.on == operation && rule.matches(file))
+        self.decide_among(operation, file, |_| true)
+    }
+
+    /// The same for the faults that one mechanism injects.
+    pub(super) fn decide_among(
+        &mut self,
+        operation: FileOperation,
+        file: &str,
+        applies: impl Fn(&Disk) -> bool,
+    ) -> Option<(Disturbance, String)> {
+        self.decide_by(file, |rule| {
+            rule.fault.on == operation && applies(&rule.fault) && rule.matches(file)
+        })
     }
 
     /// Decides about a sync of all files, which every fault of `fsync` concerns. Some calls cannot
@@ -141,7 +184,7 @@ impl Rules {
         concerns: impl Fn(&Rule) -> bool,
     ) -> Option<(Disturbance, String)> {
         let mut decided = None;
-        let rules = self.active.iter_mut().filter(|rule| !rule.is_over);
+        let rules = self.active.iter_mut().filter(|rule| !rule.is_suspended);
         for rule in rules.filter(|rule| concerns(rule)) {
             rule.counts.matched += 1;
             if decided.is_none() && rule.random.chance(rule.fault.share) {
@@ -162,6 +205,7 @@ impl Rule {
 impl Counts {
     fn note(&mut self, file: &str) {
         self.disturbed += 1;
+        self.disturbed_since_start += 1;
         if self.files.len() < FILES_TOLD_MAX || self.files.contains_key(file) {
             *self.files.entry(file.to_string()).or_default() += 1;
         }

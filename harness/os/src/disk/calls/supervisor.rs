@@ -126,7 +126,9 @@ impl Supervisor {
     }
 
     fn handle(&mut self, held: Notification) -> io::Result<()> {
-        if let Some(refusal) = self.calls.refuse(&held) {
+        self.calls.rules().last_calls.remove(&held.thread);
+        if let Some(refusal) = self.calls.refuse(&held).or_else(|| self.calls.handle_no_wait(&held))
+        {
             return self.answer(&held, refusal);
         }
         let mut calls = Call::all(held.number);
@@ -163,7 +165,10 @@ impl Supervisor {
             return self.calls.rules().decide_sync_of_all(held.number != seccomp::SYNC);
         }
         let file = self.calls.within(&process::path(held, call)?)?;
-        self.calls.rules().decide(operation, &file)
+        let reaches_disk = self.calls.has_fuse_disk() && held.number != seccomp::SYNC_FILE_RANGE;
+        let mut rules = self.calls.rules();
+        rules.last_calls.insert(held.thread, held.number);
+        rules.decide_among(operation, &file, |fault| !(reaches_disk && fault.needs_no_seccomp()))
     }
 
     /// Writes the first half of a write. What cannot be shortened is written as a whole.
@@ -226,6 +231,8 @@ fn operation(group: Group) -> Option<FileOperation> {
         Group::Read => Some(FileOperation::Read),
         Group::Open => Some(FileOperation::Open),
         Group::Rename => Some(FileOperation::Rename),
-        Group::RenameFrom | Group::Link | Group::Remove | Group::Asynchronous => None,
+        Group::RenameFrom | Group::Link | Group::Remove | Group::Asynchronous | Group::NoWait => {
+            None
+        }
     }
 }

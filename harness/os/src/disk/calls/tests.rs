@@ -196,7 +196,7 @@ fn failed_fsync_may_lose_what_was_written() {
     let place = Place::new();
     let lost = r#"{"node":"n1","on":"fsync","error":"EIO","lose":true}"#;
     place.say(&place.program(), lost);
-    assert_eq!(std::fs::read(place.data("new")).unwrap(), b"");
+    assert_eq!(std::fs::read(place.data("new")).unwrap(), [0; 20]);
 }
 
 #[test]

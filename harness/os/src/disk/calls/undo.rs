@@ -71,7 +71,8 @@ impl Undo {
         Ok(())
     }
 
-    /// Makes a file what it was at its last sync. Returns false if that is not possible.
+    /// Gives a file the bytes of its last sync, and keeps its size. Returns false if that is not
+    /// possible.
     pub(super) fn take_back(&mut self, held: &Notification, path: &Path) -> io::Result<bool> {
         let found = path.metadata()?;
         // It may have unsynced writes from before the fault.
@@ -83,6 +84,7 @@ impl Undo {
         let file = File::options().write(true).open(path)?;
         log.replaced.iter().rev().try_for_each(|(offset, old)| file.write_all_at(old, *offset))?;
         file.set_len(log.length_before)?;
+        file.set_len(log.length)?;
         self.keep(path).map(|()| true)
     }
 

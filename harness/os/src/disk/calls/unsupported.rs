@@ -13,7 +13,8 @@ impl FileCalls {
     pub(super) fn refuse(&self, held: &Notification) -> Option<Answer> {
         let call = Call::all(held.number).next()?;
         let what = match call.group {
-            Group::Asynchronous => {
+            // The disk would see its requests, but only seccomp can hold and count operations.
+            Group::Asynchronous if !self.has_fuse_disk() || self.is_watched => {
                 self.rules().refused += 1;
                 self.unsupported.report(match held.number {
                     seccomp::IO_URING_SETUP => "io_uring_setup while it intercepts file operations",

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use checker::nemesis::NodeLine;
 use faultline_base::console::counted;
 use faultline_os::disk::{Counts, FileCalls};
-use faultline_spec::workload::{Disk, DiskError};
+use faultline_spec::workload::{Disk, DiskError, FileOperation};
 
 use super::report::Report;
 use crate::cluster::{COULD_NOT_GO_ON, Exit};
@@ -23,8 +23,7 @@ const NOTHING_LOST: &str = ", but no write could be discarded (without FUSE, `lo
 struct DisturbedNodes {
     /// The id of the fault.
     id: String,
-    /// Whether the disk is broken, not only full.
-    is_broken: bool,
+    fault: Disk,
     nodes: Vec<Node>,
 }
 
@@ -52,8 +51,7 @@ impl Inject for Disk {
         let (on, what) = (self.on.name(), self.disturbance().describe());
         let action = format!("{on} of {} on {} {what}", self.files, roles.describe_all(&names));
         let lines = nodes.iter().map(Node::line).collect();
-        let is_broken = self.error == Some(DiskError::Io);
-        let disturbed = DisturbedNodes { id: id.to_string(), is_broken, nodes };
+        let disturbed = DisturbedNodes { id: id.to_string(), fault: self.clone(), nodes };
         Ok(Injection::on_nodes(action, lines, disturbed))
     }
 }
@@ -61,6 +59,16 @@ impl Inject for Disk {
 impl Node {
     fn line(&self) -> NodeLine {
         NodeLine::new(&self.name).pid(self.pid)
+    }
+
+    fn mechanism(&self, fault: &Disk) -> &'static str {
+        let is_only_call =
+            fault.short || matches!(fault.on, FileOperation::Open | FileOperation::Rename);
+        match self.calls.has_fuse_disk() && !is_only_call {
+            true if fault.needs_no_seccomp() => "FUSE",
+            true => "FUSE and seccomp",
+            false => "seccomp",
+        }
     }
 }
 
@@ -74,9 +82,12 @@ impl DisturbedNodes {
     /// process has taken its place.
     fn may_end_yet(&self) -> bool {
         let may_end = |node: &Node| {
-            node.calls.is_in_force(&self.id) && node.calls.counts(&self.id).disturbed > 0
+            node.calls.is_in_force(&self.id)
+                && node.calls.counts(&self.id).disturbed_since_start > 0
         };
-        self.is_broken && self.nodes.iter().any(|node| node.gave_up.is_none() && may_end(node))
+        // A disk that is only full need not end a node.
+        self.fault.error == Some(DiskError::Io)
+            && self.nodes.iter().any(|node| node.gave_up.is_none() && may_end(node))
     }
 }
 
@@ -89,11 +100,13 @@ impl Injected for DisturbedNodes {
     fn explains(&mut self, exit: &Exit, follows_contract: bool) -> bool {
         let id = &self.id;
         let struck = |node: &&mut Node| {
-            (&node.name, node.pid) == (&exit.node, exit.pid) && node.calls.counts(id).disturbed > 0
+            // A simulated restart ends the fault.
+            let is_affected = node.pid == exit.pid || node.calls.is_in_force(id);
+            node.name == exit.node && is_affected && node.calls.counts(id).disturbed_since_start > 0
         };
         match self.nodes.iter_mut().find(struck) {
             Some(node) if exit.status == COULD_NOT_GO_ON || !follows_contract => {
-                node.gave_up = Some(exit.clone());
+                (node.pid, node.gave_up) = (exit.pid, Some(exit.clone()));
                 true
             }
             _ => false,
@@ -105,9 +118,14 @@ impl Injected for DisturbedNodes {
     }
 
     /// Lets all operations pass again, and restarts nodes that could not continue.
-    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+    async fn heal(mut self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;
         let mut report = Report::new();
+        for node in &mut self.nodes {
+            if node.gave_up.is_none() && node.calls.is_in_force(&self.id) {
+                node.pid = cluster.pid(&node.name).unwrap_or(node.pid);
+            }
+        }
         let end = |node: &Node| {
             let mapped = node.calls.mapped(&self.id, node.pid);
             (node.calls.end(&self.id).unwrap_or_default(), mapped)
@@ -115,7 +133,12 @@ impl Injected for DisturbedNodes {
         let ended: Vec<_> = self.nodes.iter().map(end).collect();
         // Where a node gave up, the others may have had nothing to write.
         let gave_up = self.nodes.iter().any(|node| node.gave_up.is_some());
-        let is_hit = |counts: &Counts| counts.disturbed > 0 && !has_lost_nothing(counts);
+        // A node that only overwrites has shown that it works on a full disk.
+        let overwrote = |counts: &Counts| self.fault.is_full_disk() && counts.matched > 0;
+        let is_hit = |counts: &Counts| {
+            counts.disturbed > 0 && !has_lost_nothing(counts) || overwrote(counts)
+        };
+        let mut warnings = Vec::new();
         report.effective = gave_up || ended.iter().all(|(counts, _)| is_hit(counts));
         for (node, (counts, mapped)) in self.nodes.iter().zip(ended) {
             let mut line = node.line();
@@ -125,11 +148,24 @@ impl Injected for DisturbedNodes {
             }
             let matched = counted(counts.matched, "matching operation");
             let mut done = format!("{} on {}, {} disturbed", matched, node.name, counts.disturbed);
+            if !cluster.is_simulated() {
+                let mechanism = node.mechanism(&self.fault);
+                line = line
+                    .detail("injected_by", mechanism)
+                    .last_incarnation(cluster.incarnation(&node.name));
+                done += &format!(" by {mechanism}");
+            }
+            if counts.asynchronous_refused > 0 {
+                done += ", with asynchronous I/O turned off";
+            }
+            if counts.disturbed == 0 && overwrote(&counts) {
+                warnings.push(format!("{} needed no new space on its full disk, so nothing failed (with `files`, overwrites fail too)", node.name));
+            }
             if has_lost_nothing(&counts) {
                 done += NOTHING_LOST;
             }
             let Some(exit) = &node.gave_up else {
-                if counts.disturbed > 0 {
+                if counts.disturbed_since_start > 0 {
                     cluster.note_errors(node.pid);
                 }
                 report.words.push(done);
@@ -138,7 +174,7 @@ impl Injected for DisturbedNodes {
             };
             report.bring_back_after(cluster, exit, &done, line).await;
         }
-        report.effect()
+        report.effect().with_warnings(warnings)
     }
 }
 
@@ -146,17 +182,16 @@ impl Injected for DisturbedNodes {
 mod tests {
     use std::path::Path;
 
-    use faultline_spec::workload::FileOperation;
-
     use super::*;
 
     #[test]
-    fn disk_error_explains_the_end_of_the_process_that_saw_it_and_of_no_later_one() {
+    fn disk_error_explains_the_end_of_a_process_only_if_that_process_saw_it() {
         let fault = r#"{"node":"n1","on":"fsync","error":"EIO"}"#;
         let calls = Arc::new(FileCalls::new(Path::new("data/n1"), vec![FileOperation::Fsync]));
-        calls.begin("f1", &serde_json::from_str(fault).unwrap(), 7);
+        let fault = serde_json::from_str(fault).unwrap();
+        calls.begin("f1", &fault, 7);
         let node = Node { name: "n1".into(), pid: 7, calls: calls.clone(), gave_up: None };
-        let mut disturbed = DisturbedNodes { id: "f1".into(), is_broken: true, nodes: vec![node] };
+        let mut disturbed = DisturbedNodes { id: "f1".into(), fault, nodes: vec![node] };
         let mut explains = |pid| {
             let (node, status) = ("n1".to_string(), "signal: 6 (SIGABRT)".to_string());
             let exit = Exit { node, incarnation: 1, pid, status, last_lines: vec![] };
@@ -164,8 +199,10 @@ mod tests {
         };
         assert!(!explains(7), "nothing was disturbed");
         assert!(calls.disturb(FileOperation::Fsync, "1.wal").is_some());
-        assert!(!explains(8));
-        assert!(explains(7));
+        calls.resume();
+        assert!(!explains(8), "the next process has not met the error");
+        assert!(calls.disturb(FileOperation::Fsync, "1.wal").is_some());
+        assert!(explains(8));
         assert!(!disturbed.may_end_yet());
     }
 }

@@ -21,6 +21,8 @@ use crate::faults::system::TestedSystem;
 /// Nodes that lost their power.
 struct PowerlessNodes {
     nodes: Vec<PowerLost>,
+    /// Whether it was to tear a write, and there was none.
+    has_missed: bool,
 }
 
 #[async_trait]
@@ -46,9 +48,11 @@ impl Inject for PowerLoss {
                 recorder.record(Line { node: Some(node.clone()), ..line });
             }
         }
+        let were_clean = nodes.iter().filter_map(|it| it.loss.as_ref()).all(|loss| loss.bytes == 0);
+        let has_missed = torn.is_some() && were_clean && !cluster.is_simulated();
         let action = format!("cut the power of {}", roles.describe_all(&names));
         let lines = nodes.iter().map(line).collect();
-        Ok(Injection::on_nodes(action, lines, PowerlessNodes { nodes }))
+        Ok(Injection::on_nodes(action, lines, PowerlessNodes { nodes, has_missed }))
     }
 }
 
@@ -65,7 +69,9 @@ impl Injected for PowerlessNodes {
             None => Some(lost.loss.as_ref()?.writes),
         });
         report.effective = writes.sum::<u64>() > 0;
-        let warnings = self.nodes.iter().filter_map(warning).collect();
+        let missed =
+            self.has_missed.then(|| "the power loss found no unsynced write to tear".into());
+        let warnings = self.nodes.iter().filter_map(warning).chain(missed).collect();
         for lost in self.nodes {
             let PowerLost { node, ended, loss, .. } = &lost;
             report.effective &= is_wanted(EndedBy::Kill, &ended.status);

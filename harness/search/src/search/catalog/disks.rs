@@ -54,7 +54,11 @@ fn failing(writer: &Writer<'_>, victim: &str) -> Vec<Scenario> {
             "some writes",
             json!({ "node": VICTIM, "on": "write", "error": "ENOSPC", "share": "10%" }),
         ),
-        ("all writes", json!({ "node": VICTIM, "on": "write", "error": "ENOSPC" })),
+        // With `files`, overwrites of a preallocated log fail too.
+        (
+            "all writes",
+            json!({ "node": VICTIM, "files": "**/*", "on": "write", "error": "ENOSPC" }),
+        ),
         ("fsync", json!({ "node": VICTIM, "on": "fsync", "error": "EIO", "lose": true })),
     ];
     let mut all = Vec::new();

@@ -103,6 +103,20 @@ impl Disk {
         [self.error.map(Disturbance::Fail), delay, stall, short].into_iter().flatten()
     }
 
+    /// Whether the disk is full, so that only what needs space fails. An error for some files or
+    /// some writes also hits overwrites, as on a copy-on-write file system.
+    pub fn is_full_disk(&self) -> bool {
+        (self.on, self.error) == (FileOperation::Write, Some(DiskError::NoSpace))
+            && Self::is_all_files(&self.files)
+            && is_certain(&self.share)
+    }
+
+    /// Whether the FUSE disk injects it for all requests, if the node has one. That disk does not
+    /// see cached reads, and a thread that waits in it blocks its file and cannot be paused.
+    pub fn needs_no_seccomp(&self) -> bool {
+        self.error.is_some() && matches!(self.on, FileOperation::Write | FileOperation::Fsync)
+    }
+
     /// Returns what happens to the operations.
     pub fn disturbance(&self) -> Disturbance {
         self.disturbances().next().expect("a workload with anything else is refused")

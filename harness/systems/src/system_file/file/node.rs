@@ -222,6 +222,8 @@ pub(crate) enum Tmp {
     /// One of the run, which also shows the entries that the host's has when the run starts.
     #[default]
     Own,
+    /// The same, and each node has one of its own, which a power loss empties.
+    PerNode,
     /// That of the host.
     Shared,
 }

@@ -1,0 +1,202 @@
+//! The requests that a fault can fail or delay: reads, writes, syncs and the creation of files.
+
+use std::ffi::OsStr;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use fuser::{Errno, FileHandle, ReplyWrite, WriteFlags};
+use rustix::fs::OFlags;
+
+use super::{LossyFilesystem, lock};
+use crate::disk::{Aim, Disk};
+use crate::faults::{Access, AccessKind, Decision, Faults};
+use crate::journal::Inode;
+
+/// How often a held sync looks whether the power is off.
+const PAUSE: Duration = Duration::from_millis(1);
+
+/// A write without its data.
+#[derive(Clone, Copy)]
+pub(super) struct Write {
+    pub(super) inode: Inode,
+    pub(super) handle: FileHandle,
+    pub(super) offset: u64,
+    pub(super) how: WriteFlags,
+    pub(super) flags: OFlags,
+}
+
+impl LossyFilesystem {
+    pub(super) fn is_full(&self) -> bool {
+        self.active_faults().is_some_and(|faults| faults.is_full())
+    }
+
+    /// Asks the faults about a request. `kind` is only called if there are any.
+    pub(super) fn decide(
+        &self,
+        (inode, thread): (Inode, u32),
+        kind: impl FnOnce(&mut Disk) -> AccessKind,
+    ) -> Decision {
+        let Some(faults) = self.active_faults() else { return Decision::Proceed };
+        let mut disk = lock(&self.disk);
+        let access = Access {
+            kind: kind(&mut disk),
+            file: disk.path(inode).to_string_lossy().into(),
+            thread,
+        };
+        drop(disk);
+        faults.decide(&access)
+    }
+
+    pub(super) fn decide_write(
+        &self,
+        (inode, thread): (Inode, u32),
+        range: Range<u64>,
+    ) -> Decision {
+        self.decide((inode, thread), |disk| match disk.objects.has_blocks(inode, &range) {
+            Ok(true) => AccessKind::Overwrite,
+            _ => AccessKind::Allocate,
+        })
+    }
+
+    pub(super) fn may_create(&self, folder: Inode, name: &OsStr) -> Result<(), Errno> {
+        let Some(faults) = self.active_faults() else { return Ok(()) };
+        let file = lock(&self.disk).path(folder).join(name).to_string_lossy().into();
+        match faults.decide(&Access { kind: AccessKind::Create, file, thread: 0 }) {
+            Decision::Fail(error) => Err(errno(error)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Calls `answer` with the injected error, if any. A request that waits gets a thread.
+    pub(super) fn after(
+        &self,
+        decision: Decision,
+        answer: impl FnOnce(&Self, Result<(), Errno>) + Send + 'static,
+    ) {
+        match decision {
+            Decision::Proceed => answer(self, Ok(())),
+            Decision::Fail(error) | Decision::Lose(error) => answer(self, Err(errno(error))),
+            Decision::Wait(wait) => {
+                let filesystem = self.clone();
+                std::thread::spawn(move || {
+                    wait();
+                    answer(&filesystem, Ok(()));
+                });
+            }
+        }
+    }
+
+    pub(super) fn write_file(&self, write: Write, thread: u32, data: &[u8], reply: ReplyWrite) {
+        match self
+            .decide_write((write.inode, thread), write.offset..write.offset + data.len() as u64)
+        {
+            Decision::Proceed => self.store(write, data, Ok(()), reply),
+            decision => {
+                let data = data.to_vec();
+                self.after(decision, move |this, injected| {
+                    this.store(write, &data, injected, reply)
+                });
+            }
+        }
+    }
+
+    fn store(&self, write: Write, data: &[u8], injected: Result<(), Errno>, reply: ReplyWrite) {
+        let (Write { inode, handle, offset, how, flags }, length) = (write, data.len() as u32);
+        // The pages of a memory map keep their content when writing them fails.
+        let allowed = if how.contains(WriteFlags::FUSE_WRITE_CACHE) { Ok(()) } else { injected };
+        let stored = allowed.and_then(|()| {
+            self.with(|disk| {
+                if how.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID) {
+                    disk.drop_privileges(inode)?;
+                }
+                disk.write(inode, offset, data)
+            })
+        });
+        let answer = move |result| match result {
+            Ok(()) => reply.written(length),
+            Err(error) => reply.error(error),
+        };
+        match stored.and(injected) {
+            // Not every kernel asks for the sync itself.
+            Ok(()) if flags.contains(OFlags::DSYNC) => {
+                self.sync_unless_held((inode, handle), !flags.contains(OFlags::SYNC), answer);
+            }
+            result => answer(result),
+        }
+    }
+
+    pub(super) fn sync_file(
+        &self,
+        (inode, handle): (Inode, FileHandle),
+        (thread, data_only): (u32, bool),
+        answer: impl FnOnce(Result<(), Errno>) + Send + 'static,
+    ) {
+        let decision = self.decide((inode, thread), |_| AccessKind::Sync);
+        if let Decision::Lose(error) = decision {
+            self.lose_writes(inode, handle, errno(error));
+        }
+        self.after(decision, move |this, injected| match injected {
+            Ok(()) => this.sync_unless_held((inode, handle), data_only, answer),
+            failed => answer(failed),
+        });
+    }
+
+    /// A sync that a power loss has waited for does not complete.
+    fn sync_unless_held(
+        &self,
+        (inode, handle): (Inode, FileHandle),
+        data_only: bool,
+        answer: impl FnOnce(Result<(), Errno>) + Send + 'static,
+    ) {
+        let mut disk = lock(&self.disk);
+        let is_held = disk.aim != Aim::Off
+            && disk.journal.changed().any(|(changed, old)| changed == inode && old.written > 0);
+        if !is_held {
+            drop(disk);
+            return answer(self.sync(inode, handle, data_only));
+        }
+        disk.aim = Aim::Holding;
+        let shared = self.disk.clone();
+        std::thread::spawn(move || {
+            while !lock(&shared).is_off {
+                std::thread::sleep(PAUSE);
+            }
+            answer(Err(Errno::EIO));
+        });
+    }
+
+    /// Makes the content of a file durable. The real disk is synced too, so that this takes as long
+    /// as without this file system. If the power fails meanwhile, nothing has become durable.
+    fn sync(&self, inode: Inode, handle: FileHandle, data_only: bool) -> Result<(), Errno> {
+        let file = self.with(|disk| disk.objects.file(inode))?;
+        file.sync_data()?;
+        self.with(|disk| {
+            disk.synced(inode, data_only);
+            Ok(())
+        })?;
+        let open = &mut lock(&self.handles).open;
+        open.get_mut(&handle.0).and_then(|handle| handle.unreported.take()).map_or(Ok(()), Err)
+    }
+
+    /// As on Linux, each open file description of the file reports the error once.
+    fn lose_writes(&self, inode: Inode, by: FileHandle, error: Errno) {
+        let has_lost = self.with(|disk| disk.fail_writeback(inode)).unwrap_or(true);
+        for (number, handle) in &mut lock(&self.handles).open {
+            if *number == by.0 {
+                handle.unreported = None;
+            } else if has_lost && handle.inode == inode {
+                handle.unreported = Some(error);
+            }
+        }
+    }
+
+    fn active_faults(&self) -> Option<Arc<dyn Faults>> {
+        let faults = lock(&self.disk).faults.clone();
+        faults.filter(|faults| faults.is_active())
+    }
+}
+
+fn errno(error: rustix::io::Errno) -> Errno {
+    Errno::from_i32(error.raw_os_error())
+}

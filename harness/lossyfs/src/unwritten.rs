@@ -1,0 +1,66 @@
+//! What a failed sync leaves in the page cache.
+//!
+//! Append A and sync it, append B and fail to sync it, append C and sync it. Linux marks the pages
+//! of B as clean, so programs still read A, B, C, also after a restart. But the device has A,
+//! zeros, C. Only another write to a page of B makes Linux write that page again.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+
+use crate::contents::{PAGE, pages};
+use crate::disk::Disk;
+use crate::journal::Inode;
+use crate::objects::ObjectStore;
+
+/// The pages that only the cache has, by file and page number.
+pub(crate) type Unwritten = BTreeMap<(Inode, u64), Vec<u8>>;
+
+impl<S: ObjectStore> Disk<S> {
+    /// Leaves the unsynced writes of a file only in the cache. Returns whether there were any.
+    pub(crate) fn fail_writeback(&mut self, inode: Inode) -> io::Result<bool> {
+        let size = self.get(inode)?.attributes.size;
+        let old = self.journal.changed().find(|(changed, _)| *changed == inode);
+        let mut cached = Unwritten::new();
+        for page in old.map(|(_, old)| old.written_pages(size)).unwrap_or_default() {
+            cached.insert((inode, page), self.read_cached(inode, page * PAGE, PAGE as u32)?);
+        }
+        let has_lost = self.lose_content(inode)?;
+        self.objects.set_len(inode, size)?;
+        self.get(inode)?.attributes.size = size;
+        self.unwritten.append(&mut cached);
+        Ok(has_lost)
+    }
+
+    /// Reads as a program without `O_DIRECT` does.
+    pub(crate) fn read_cached(
+        &mut self,
+        inode: Inode,
+        offset: u64,
+        length: u32,
+    ) -> io::Result<Vec<u8>> {
+        let mut bytes = self.read(inode, offset, length)?;
+        let range = offset..offset + bytes.len() as u64;
+        for ((_, page), cached) in self.unwritten.range(keys(inode, &range)) {
+            let to = bytes.iter_mut().skip((page * PAGE).saturating_sub(offset) as usize);
+            let from = cached.iter().skip(offset.saturating_sub(page * PAGE) as usize);
+            to.zip(from).for_each(|(to, from)| *to = *from);
+        }
+        Ok(bytes)
+    }
+
+    /// Prepares a change of a range. A page that it changes only in part becomes dirty as a whole.
+    pub(crate) fn dirty_again(&mut self, inode: Inode, range: &Range<u64>) -> io::Result<()> {
+        let touched = Vec::from_iter(self.unwritten.extract_if(keys(inode, range), |_, _| true));
+        for ((_, page), cached) in touched {
+            if page * PAGE < range.start || range.end < page * PAGE + cached.len() as u64 {
+                self.write(inode, page * PAGE, &cached)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+fn keys(inode: Inode, bytes: &Range<u64>) -> Range<(Inode, u64)> {
+    (inode, pages(bytes).start)..(inode, pages(bytes).end)
+}

@@ -1,0 +1,89 @@
+//! Applies the faults of a node to the requests that its FUSE disk gets.
+
+use std::sync::Weak;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use faultline_spec::workload::{Disk, Disturbance, FileOperation};
+use lossyfs::{Access, AccessKind, Decision, Faults};
+use rustix::process::Signal;
+
+use super::{FileCalls, errno, lock, process};
+
+/// How often a delayed request looks whether it may go on.
+const PAUSE: Duration = Duration::from_millis(2);
+
+#[derive(Debug)]
+pub(super) struct OnDisk(pub(super) Weak<FileCalls>);
+
+impl Faults for OnDisk {
+    fn is_active(&self) -> bool {
+        self.0.upgrade().is_some_and(|calls| calls.has_fault())
+    }
+
+    fn is_full(&self) -> bool {
+        self.0.upgrade().is_some_and(|calls| calls.rules().any(Disk::is_full_disk))
+    }
+
+    fn decide(&self, access: &Access) -> Decision {
+        let Some(calls) = self.0.upgrade() else { return Decision::Proceed };
+        let (due, fault) = match calls.disturb_request(access) {
+            None | Some((Disturbance::Shorten, _)) => return Decision::Proceed,
+            Some((Disturbance::Fail(error), fault)) => {
+                // Like a failed writeback, it may show in any process that uses the file.
+                for had_error in lock(&calls.commands).iter().filter_map(Weak::upgrade) {
+                    had_error.store(true, Ordering::SeqCst);
+                }
+                if !calls.rules().is_losing(&fault) {
+                    return Decision::Fail(errno(error));
+                }
+                calls.rules().note_loss(&fault, true);
+                return Decision::Lose(errno(error));
+            }
+            Some((Disturbance::Delay(delay), fault)) => (Some(Instant::now() + delay), fault),
+            Some((Disturbance::Stall, fault)) => (None, fault),
+        };
+        let thread = access.thread;
+        Decision::Wait(Box::new(move || {
+            let is_early = || due.is_none_or(|due| Instant::now() < due);
+            while is_early() && calls.is_in_force(&fault) && !calls.must_return(thread) {
+                std::thread::sleep(PAUSE);
+            }
+        }))
+    }
+}
+
+impl FileCalls {
+    fn disturb_request(
+        &self,
+        Access { kind, file, thread }: &Access,
+    ) -> Option<(Disturbance, String)> {
+        let operation = match kind {
+            AccessKind::Read => FileOperation::Read,
+            AccessKind::Sync => FileOperation::Fsync,
+            AccessKind::Overwrite | AccessKind::Allocate | AccessKind::Create => {
+                FileOperation::Write
+            }
+        };
+        // A request that comes from an intercepted call has met the other faults there.
+        let last_call = self.rules().last_calls.get(thread).copied();
+        let was_intercepted = last_call.is_some_and(|call| process::may_be_in_call(*thread, call));
+        let mut rules = self.rules();
+        if *kind == AccessKind::Overwrite {
+            rules.note_overwrite();
+        }
+        rules.decide_among(operation, file, |fault| match kind {
+            AccessKind::Create => fault.is_full_disk(),
+            AccessKind::Overwrite if fault.is_full_disk() => false,
+            _ => fault.needs_no_seccomp() || !was_intercepted && !fault.short,
+        })
+    }
+
+    /// A process can neither end nor stop while a request of its own waits in FUSE.
+    fn must_return(&self, thread: u32) -> bool {
+        let family = lock(&self.family).clone();
+        let is_halted =
+            family.ending().map_or_else(|| !family.is_running(), |it| it == Signal::KILL);
+        is_halted || process::is_to_stop(thread)
+    }
+}

@@ -1,0 +1,83 @@
+//! Starts the processes of a node, on its machine and its disk.
+
+use std::sync::Arc;
+
+use faultline_os::processes::{Boot, Memory};
+use faultline_systems::NodeStart;
+
+use super::Node;
+use super::clocks::ChangedClocks;
+use super::process::Process;
+use super::starter::Starter;
+use super::{Cluster, Host, Platform};
+
+impl Cluster {
+    pub(super) async fn spawn(&mut self, name: &str, incarnation: u64) -> anyhow::Result<Process> {
+        self.await_last_processes(name).await?;
+        self.links.power_on(name); // Commands of `before_start` may need peers.
+        let memory = self.memory(name);
+        let Node { upgraded, joins, .. } = self.nodes[name];
+        let (bootstrap, memory) = (self.bootstrap.as_deref(), memory.as_ref());
+        let start = NodeStart { node: name, incarnation, upgraded, joins, bootstrap, memory };
+        let (log, exits) = (self.directory.log(name, incarnation), self.exits.clone());
+        let calls = self.intercepted.get(name).cloned();
+        if let Some(calls) = &calls {
+            calls.release();
+        }
+        let spawner = match &self.platform {
+            Platform::Machine(spawner) => spawner,
+            Platform::Simulation(simulation) => {
+                let process = simulation.start(start, calls).await?;
+                return Ok(Process::simulated(process, start, &log, exits));
+            }
+        };
+        let mut launch = self.system.launch(start).await?;
+        self.disks.mount(spawner, name, &self.system.data(self.directory.data(name)))?;
+        if let Some(calls) = &calls {
+            calls.set_lossy_disk(self.disks.sync(name));
+            calls.set_volumes(launch.main.container.as_ref().map_or(&[], |it| &it.volumes));
+            calls.resume();
+        }
+        let calls = calls.filter(|calls| calls.is_needed());
+        launch.sidecars.iter_mut().for_each(|(_, sidecar)| sidecar.calls.clone_from(&calls));
+        launch.main.calls.clone_from(&calls);
+        let namespace = self.links.namespace_of(name);
+        let (system, log_watches) = (&self.system, &self.log_watches);
+        let starter =
+            Starter { spawner, system, start, exits, namespace, log_watches, epoch: self.epoch };
+        let process = Process::start(&starter, launch, &log)?;
+        if let Some(ChangedClocks::OfProcesses(clocks)) = self.clocks.get(name) {
+            clocks.skew_files(self.disks.sync(name));
+            clocks.follow(process.pid());
+        }
+        calls.iter().for_each(|calls| calls.set_family(process.family().clone()));
+        let host = Host { family: process.family().clone(), calls };
+        self.hosts.lock().insert(name.into(), host);
+        let node = self.node_mut(name);
+        node.family = process.family().clone();
+        node.has_image = process.container().is_some();
+        Ok(process)
+    }
+
+    /// Returns the memory of a node, which is new after a power failure.
+    fn memory(&mut self, name: &str) -> Option<Arc<Memory>> {
+        let Platform::Machine(spawner) = &self.platform else { return None };
+        let node = self.nodes.get_mut(name)?;
+        let boot = Boot {
+            // Many servers fail if their host name does not resolve.
+            hostname: self.links.hosts().map(|_| name.into()),
+            has_own_tmp: self.system.has_tmp_per_node(),
+            // The traces of the reference node have times of the host's monotonic clock.
+            is_reboot: node.has_lost_power && !self.system.follows_node_contract(),
+        };
+        let last = node.memory.take().filter(|_| !node.has_lost_power);
+        node.has_lost_power = false;
+        node.memory = match last {
+            // As in Docker, each start of an image has empty memory, on the same machine.
+            Some(last) if node.has_image => spawner.create_memory(last.machine()),
+            Some(last) => Some(last),
+            None => spawner.create_machine(boot).and_then(|machine| spawner.create_memory(machine)),
+        };
+        node.memory.clone()
+    }
+}

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::Ipv4Addr;
 use std::os::fd::OwnedFd;
 
 use rustix::net::{AddressFamily, RecvFlags, SocketFlags, SocketType, eth, recv, socket_with};
@@ -20,6 +21,8 @@ const ACK: u8 = 0x10;
 pub struct Exchange {
     /// The port of the client.
     pub client: u16,
+    /// The address of the server, unless it uses IPv6.
+    pub server: Option<Ipv4Addr>,
     pub request: Vec<u8>,
     pub response: Vec<u8>,
 }
@@ -103,7 +106,12 @@ impl Tap {
         }
         let data = tcp.get(4 * usize::from(header[12] >> 4)..).filter(|it| !it.is_empty())?;
         if self.servers.contains(&to) {
-            let exchange = Exchange { client: from, ..Exchange::default() };
+            let server = packet[16..]
+                .first_chunk()
+                .filter(|_| packet[0] >> 4 == 4)
+                .copied()
+                .map(Ipv4Addr::from_octets);
+            let exchange = Exchange { client: from, server, ..Exchange::default() };
             let new = Pending { exchange, start: sequence, has_grown: true };
             let it = self.pending.entry((from, to, acknowledged)).or_insert(new);
             let (request, offset) = (&mut it.exchange.request, sequence.wrapping_sub(it.start));

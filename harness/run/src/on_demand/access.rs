@@ -74,9 +74,10 @@ impl Access {
 
 fn write_scripts(bin: &Path, faultline: &str) -> io::Result<()> {
     fs::create_dir(bin)?;
-    for (name, arguments) in
-        [("faultline", r#""$@""#), ("stop-faults", r#"heal --quiet-for "$1s" >/dev/null"#)]
-    {
+    for (name, arguments) in [
+        ("faultline", r#""$@""#),
+        ("stop-faults", r#"heal --quiet-for "${1:?needs the seconds}s" >/dev/null"#),
+    ] {
         fs::write(bin.join(name), format!("#!/bin/sh\nexec {faultline} {arguments}\n"))?;
         fs::set_permissions(bin.join(name), Permissions::from_mode(0o700))?;
     }

@@ -90,7 +90,9 @@ impl Handler {
         }
         let remedy = match self.workload.workload.suite() {
             None => "request it in `faultline with` instead".into(),
-            Some(_) if self.workload.is_test() => format!("start it with `--prepare-for {kind}`"),
+            Some(_) if self.workload.is_test() => format!(
+                "it needs `--prepare-for {kind}`, and a machine that allows it (`faultline doctor`)"
+            ),
             Some(_) => format!("add `prepare_for: [{kind}]` to `workload`"),
         };
         Err(format!("this run is not prepared for `{kind}`: {remedy}"))

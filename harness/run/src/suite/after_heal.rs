@@ -85,7 +85,8 @@ impl SuiteRunner {
     pub(super) fn record_responses(&self) {
         (0..2).for_each(|_| self.sample_responses());
         let responses = lock(&self.responses);
-        let value = json!({ "readable": responses.are_readable() });
+        let value =
+            json!({ "readable": responses.are_readable(), "rejected": responses.rejecting_node() });
         self.recorder.record(Line::nemesis(RESPONSES, value));
         responses.veto().into_iter().for_each(|why| self.doubt(&why));
     }

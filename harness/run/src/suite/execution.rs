@@ -101,7 +101,8 @@ impl Job {
             (execution.end, execution.in_incident) = (End::Excused, None);
             execution.status += ", it requested a fault after `duration`";
         }
-        if runner.outline.is_success(&execution) || execution.end == End::Ok {
+        let is_ok = execution.end == End::Ok && !runner.journal().lacks_ok_output(&execution);
+        if is_ok || runner.outline.is_success(&execution) {
             lock(&runner.incident).note_success(&execution, runner.now());
         }
         self.complete(execution, &processes.output.line_times(), done);

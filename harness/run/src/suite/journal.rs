@@ -1,6 +1,6 @@
 //! Records executions: in the history, and with more of their output in `logs/commands.log`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use checker::history::{Cause, EventType, Process};
@@ -28,6 +28,8 @@ pub(super) struct Journal {
     /// Whether background processes were killed.
     pub(super) had_leftovers: bool,
     pub(super) requesters: Requesters,
+    /// The commands that have matched `ok_output`, so that it is meant for them.
+    matching: BTreeSet<String>,
     recorder: Arc<Recorder>,
     log: LogWriter,
     logged: usize,
@@ -44,6 +46,7 @@ impl Journal {
             executions,
             had_leftovers: false,
             requesters: Requesters::default(),
+            matching: BTreeSet::new(),
             recorder,
             log,
             logged: 0,
@@ -77,7 +80,12 @@ impl Journal {
         if execution.end != End::Ok {
             execution.error = error_line(&execution.output).chars().take(ERROR_MAX).collect();
         }
+        self.matching.extend(execution.has_ok_output.then(|| execution.command.clone()));
         let (outcome, kept) = match execution.end {
+            End::Ok if self.lacks_ok_output(&execution) => {
+                execution.status += ", but no match for `ok_output`";
+                (EventType::Info, OF_SUCCESS_MAX)
+            }
             End::Ok => (EventType::Ok, OF_SUCCESS_MAX),
             // A load generator may never exit.
             End::TimedOut if execution.has_ok_output => (EventType::Ok, OF_SUCCESS_MAX),
@@ -94,6 +102,10 @@ impl Journal {
         self.recorder.record(Line::nemesis(Execution::F, json!(execution)));
         execution.output = String::new();
         self.executions.push(execution);
+    }
+
+    pub(super) fn lacks_ok_output(&self, execution: &Execution) -> bool {
+        !execution.has_ok_output && self.matching.contains(&execution.command)
     }
 
     /// Records an event of an operation, and returns its time. It names no node, because only the

@@ -1,5 +1,7 @@
 //! Reads the kinds of request and the status codes of HTTP/1, Redis, PostgreSQL and MySQL.
 
+use std::collections::BTreeMap;
+
 /// The codes for "it exists already" of HTTP, Redis, PostgreSQL and MySQL. They are no errors,
 /// because many drivers try to create their tables at each start.
 const EXISTS: [&str; 11] = [
@@ -18,6 +20,9 @@ const EXISTS: [&str; 11] = [
 /// The kind of a request that has only the number of a statement and its data.
 const PREPARED: &str = "EXECUTE";
 
+/// The first words of the statements that a connection has prepared, by their names or numbers.
+pub(super) type Statements = BTreeMap<Vec<u8>, String>;
+
 /// How a server responded to a kind of request, such as `PUT`, `INCR` or `UPDATE`.
 #[derive(Debug)]
 pub(super) struct Status {
@@ -32,9 +37,25 @@ impl Status {
 }
 
 /// Reads the beginnings of a request and its response. None if the protocol is another one.
-pub(super) fn statuses(request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
+pub(super) fn statuses(
+    request: &[u8],
+    response: &[u8],
+    prepared: &mut Statements,
+) -> Option<Vec<Status>> {
     // MySQL comes first, because the length of its packet can look like a letter of PostgreSQL.
-    [http, redis, mysql, postgres].into_iter().find_map(|read| read(request, response))
+    http(request, response)
+        .or_else(|| redis(request, response))
+        .or_else(|| mysql(request, response, prepared))
+        .or_else(|| postgres(request, response, prepared))
+}
+
+/// A prepared statement also counts under its own first word, if its preparation was sampled.
+fn kinds_of_prepared(name: &[u8], prepared: &Statements) -> Vec<String> {
+    prepared.get(name).cloned().into_iter().chain([PREPARED.into()]).collect()
+}
+
+fn with_error(kinds: Vec<String>, error: Option<&String>) -> Vec<Status> {
+    kinds.into_iter().map(|kind| Status::new(kind, error.cloned())).collect()
 }
 
 /// `PUT /keys/k7?a=b` counts as `PUT` and as `PUT /keys/*`: the path may name either the operation
@@ -49,8 +70,8 @@ fn http(request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
     let path =
         Vec::from_iter(segments.map(|it| if it.contains(char::is_numeric) { "*" } else { it }));
     let error = matches!(code[0], b'4' | b'5').then(|| String::from_utf8_lossy(code).into());
-    let kinds = [method.into(), format!("{method} {}", path.join("/"))];
-    Some(kinds.map(|kind| Status::new(kind, error.clone())).into())
+    let kinds = vec![method.into(), format!("{method} {}", path.join("/"))];
+    Some(with_error(kinds, error.as_ref()))
 }
 
 /// Pairs the commands of a pipeline with their replies, as far as both were sampled.
@@ -89,46 +110,61 @@ fn after_value(mut bytes: &[u8]) -> Option<&[u8]> {
 }
 
 /// A message has a letter, its length in four bytes, and its content.
-fn postgres(request: &[u8], mut response: &[u8]) -> Option<Vec<Status>> {
+fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Option<Vec<Status>> {
     let is_nul = |byte: &u8| *byte == 0;
-    let kind = match request {
-        [b'Q', 0, _, _, _, query @ ..] => first_word(query),
-        [b'P', 0, _, _, _, named @ ..] => first_word(named.split(is_nul).nth(1)?),
-        [b'B', 0, ..] => PREPARED.into(),
-        [0, 0, _, _, 0, 3, ..] => "login".into(),
-        _ => return None,
-    };
     if !matches!(response, [b'1'..=b'z', 0, 0, ..]) {
         return None;
     }
-    while let [letter, rest @ ..] = response
-        && *letter != b'E'
-    {
-        let length = rest.first_chunk().map(|it| u32::from_be_bytes(*it) as usize);
-        response = length.and_then(|length| rest.get(length..)).unwrap_or_default();
-    }
-    let mut fields = response.get(5..).unwrap_or_default().split(is_nul);
+    let mut fields = postgres_message(response, b'E').unwrap_or_default().split(is_nul);
     let code = fields.find_map(|field| field.strip_prefix(b"C"));
-    Some(vec![Status::new(kind, code.map(|it| String::from_utf8_lossy(it).into()))])
+    let code = code.map(|it| String::from_utf8_lossy(it).into_owned());
+    let kinds = match request {
+        [b'Q', 0, _, _, _, query @ ..] => vec![first_word(query)],
+        [b'P', 0, _, _, _, named @ ..] => {
+            let mut parts = named.split(is_nul);
+            let (name, word) = (parts.next()?, first_word(parts.next()?));
+            prepared.insert(name.into(), word.clone());
+            // A read-only server still prepares an `INSERT`.
+            let has_result = code.is_some() || postgres_message(response, b'2').is_some();
+            Vec::from_iter(has_result.then_some(word))
+        }
+        [b'B', 0, _, _, _, names @ ..] => kinds_of_prepared(names.split(is_nul).nth(1)?, prepared),
+        [0, 0, _, _, 0, 3, ..] => vec!["login".into()],
+        _ => return None,
+    };
+    Some(with_error(kinds, code.as_ref()))
+}
+
+/// Returns the bytes from the content of the first message with this letter on.
+fn postgres_message(mut messages: &[u8], letter: u8) -> Option<&[u8]> {
+    while *messages.first()? != letter {
+        let length = u32::from_be_bytes(*messages[1..].first_chunk()?);
+        messages = messages.get(1 + length as usize..)?;
+    }
+    messages.get(5..)
 }
 
 /// A packet has its length in three bytes, its number, and its content.
-fn mysql(mut request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
+fn mysql(mut request: &[u8], response: &[u8], prepared: &mut Statements) -> Option<Vec<Status>> {
     // `COM_STMT_CLOSE` has no response.
     while let [5, 0, 0, 0, 0x19, _, _, _, _, rest @ ..] = request {
         request = rest;
     }
-    let kind = match (request, response.get(2..4)?) {
-        ([_, _, _, 0, 0x03, query @ ..], [0, 1]) => first_word(query),
-        ([_, _, _, 0, 0x17, _, _, _, 0, ..], [0, 1]) => PREPARED.into(),
-        ([_, _, 0, 1, ..], [0, 2]) => "login".into(),
-        _ => return None,
-    };
     let code = match *response {
         [_, _, _, _, 0xff, low, high, ..] => Some(u16::from_le_bytes([low, high]).to_string()),
         _ => None,
     };
-    Some(vec![Status::new(kind, code)])
+    let kinds = match (request, response.get(2..4)?) {
+        ([_, _, _, 0, 0x16, query @ ..], [0, 1]) if code.is_none() => {
+            prepared.insert(response.get(5..9)?.into(), first_word(query));
+            Vec::new()
+        }
+        ([_, _, _, 0, 0x03 | 0x16, query @ ..], [0, 1]) => vec![first_word(query)],
+        ([_, _, _, 0, 0x17, _, _, _, 0, ..], [0, 1]) => kinds_of_prepared(&request[5..9], prepared),
+        ([_, _, 0, 1, ..], [0, 2]) => vec!["login".into()],
+        _ => return None,
+    };
+    Some(with_error(kinds, code.as_ref()))
 }
 
 fn first_word(text: &[u8]) -> String {
@@ -151,10 +187,16 @@ mod tests {
             (b"Q\0\0\0\x0dupdate a\0", b"E\0\0\0\x13SERROR\0C25006\0\0", "UPDATE:25006"),
             (b"Q\0\0\0\x0dCREATE a\0", b"E\0\0\0\x13SERROR\0C42P07\0\0", "CREATE:"),
             (b"P\0\0\0\x0fs\0INSERT\0", b"1\0\0\0\x04E\0\0\0\x0cC53100\0\0", "INSERT:53100"),
-            (b"B\0\0\0\x0c", b"2\0\0\0\x04C\0\0\0\x0bCOMMIT\0", "EXECUTE:"),
+            (b"P\0\0\0\x0ft\0COMMIT\0", b"1\0\0\0\x04", ""),
+            (b"B\0\0\0\x0c\0t\0", b"2\0\0\0\x04C\0\0\0\x0bCOMMIT\0", "COMMIT: EXECUTE:"),
+            (b"\x07\0\0\0\x16INSERT", b"\x0c\0\0\x01\0\x02\0\0\0", ""),
+            (b"\x0a\0\0\0\x17\x02\0\0\0", b"E\0\0\x01\xff\x0a\x05", "INSERT:1290 EXECUTE:1290"),
             (b"Q\0\0\0\x03\0\x01UPDATE", b"E\0\0\x01\xff\x0a\x05#HY000", "UPDATE:1290"),
             (b"\x0a\0\0\0\x17\x01\0\0\0", b"\x07\0\0\x01\0\0\0\x02\0\0\0", "EXECUTE:"),
         ];
+        let mut prepared = Statements::new();
+        let mut statuses =
+            |request: &[u8], response: &[u8]| statuses(request, response, &mut prepared);
         for (request, response, expected) in cases {
             let all = statuses(request, response).unwrap().into_iter();
             let all = all.map(|it| format!("{}:{}", it.kind, it.error.unwrap_or_default()));

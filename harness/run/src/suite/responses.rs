@@ -2,12 +2,13 @@
 //! the first fault gets only error codes after the heal.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 
 use faultline_base::sanitize::secrets::masked_bytes;
 use faultline_net::{Exchange, Tap};
 use faultline_systems::system_file::suite::InstalledSuite;
 
-use super::protocols::{Status, statuses};
+use super::protocols::{Statements, Status, statuses};
 
 /// The most kinds of request. Only paths with random keys are that many, and those also count
 /// under their method.
@@ -23,6 +24,7 @@ pub(super) struct Responses {
     is_healed: bool,
     /// Whether any response on a connection could be read, by the port of its client.
     connections: BTreeMap<u16, bool>,
+    prepared: BTreeMap<u16, Statements>,
 }
 
 #[derive(Default)]
@@ -30,6 +32,8 @@ struct Kind {
     early_successes: usize,
     has_late_success: bool,
     late_error: Option<String>,
+    /// Whether a node that served it before has succeeded since the heal. None without a response.
+    nodes: BTreeMap<Ipv4Addr, Option<bool>>,
 }
 
 impl Responses {
@@ -37,6 +41,7 @@ impl Responses {
     /// Traffic that cannot be seen is like traffic that cannot be read.
     pub(super) fn listen(&mut self, suite: &InstalledSuite, is_healed: bool) {
         self.tap.close();
+        self.prepared.clear();
         self.is_healed = is_healed;
         let nodes = BTreeSet::from_iter(suite.commands.iter().flat_map(|it| &it.nodes));
         if nodes.is_empty() {
@@ -70,6 +75,16 @@ impl Responses {
         ))
     }
 
+    /// Names a node that alone rejects a kind of request since the heal. That is no veto, because
+    /// the node may have become a replica.
+    pub(super) fn rejecting_node(&self) -> Option<String> {
+        self.kinds.iter().find_map(|(name, kind)| {
+            let (node, _) =
+                kind.nodes.iter().find(|(_, has_success)| **has_success == Some(false))?;
+            Some(format!("since the heal, `{name}` requests to {node} got only errors"))
+        })
+    }
+
     /// Whether further responses may raise or lift the veto.
     pub(super) fn are_incomplete(&self) -> bool {
         let mut open = self.kinds.values().filter(|kind| !kind.has_late_success);
@@ -82,15 +97,23 @@ impl Responses {
     }
 
     fn add(&mut self, exchange: &Exchange) {
-        let statuses = statuses(&masked_bytes(&exchange.request), &exchange.response);
+        let prepared = self.prepared.entry(exchange.client).or_default();
+        let statuses = statuses(&masked_bytes(&exchange.request), &exchange.response, prepared);
         *self.connections.entry(exchange.client).or_default() |= statuses.is_some();
         for Status { kind, error } in statuses.into_iter().flatten() {
             if !self.is_healed {
                 if error.is_none() && self.kinds.len() < KINDS_MAX {
-                    self.kinds.entry(kind).or_default().early_successes += 1;
+                    let kind = self.kinds.entry(kind).or_default();
+                    kind.early_successes += 1;
+                    kind.nodes.extend(exchange.server.map(|node| (node, None)));
                 }
             } else if let Some(kind) = self.kinds.get_mut(&kind) {
                 kind.has_late_success |= error.is_none();
+                if let Some(has_success) =
+                    exchange.server.and_then(|node| kind.nodes.get_mut(&node))
+                {
+                    *has_success = (*has_success).max(Some(error.is_none()));
+                }
                 kind.late_error = error;
             }
         }
@@ -109,10 +132,26 @@ mod tests {
             for (path, code) in exchanges {
                 let request = format!("POST {path} HTTP/1.1\r\n").into();
                 let response = format!("HTTP/1.1 {code}").into();
-                responses.add(&Exchange { client: 1, request, response });
+                responses.add(&Exchange { client: 1, server: None, request, response });
             }
         }
         responses.veto()
+    }
+
+    #[test]
+    fn errors_of_one_node_are_named_but_are_no_veto() {
+        let mut responses = Responses::default();
+        for (is_healed, node, code) in
+            [(false, 1, 200), (false, 2, 200), (true, 1, 200), (true, 2, 503)]
+        {
+            assert_eq!(responses.rejecting_node(), None);
+            responses.is_healed = is_healed;
+            let (request, response) = ("GET / HTTP/1.1".into(), format!("HTTP/1.1 {code}").into());
+            let server = Some(Ipv4Addr::new(10, 0, 0, node));
+            responses.add(&Exchange { client: 1, server, request, response });
+        }
+        assert!(responses.rejecting_node().unwrap().contains("10.0.0.2"));
+        assert_eq!(responses.veto(), None);
     }
 
     #[test]

@@ -107,7 +107,9 @@ impl SystemFile {
             std::fs::write(to.join(name), text)?;
         }
         let mut omitted = Omissions::new();
-        for (count, name) in (0..).zip(self.companions(&workload.system, &workload.text, from)) {
+        // A `test` stays in its project, where pytest would trip over a copy below `runs/`.
+        let text = if workload.is_test() { "" } else { &workload.text };
+        for (count, name) in (0..).zip(self.companions(&workload.system, text, from)) {
             let (original, copy) = (from.join(&name), to.join(&name));
             let surplus = (count >= FILES_MAX + omitted.len()).then_some(Omission::Absent);
             if original.is_dir() {

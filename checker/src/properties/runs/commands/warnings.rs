@@ -15,6 +15,8 @@ pub(in super::super) fn warnings(history: &History) -> Vec<Warning> {
         suite.untested_output(),
         suite.only_exit_code(),
         suite.untested_nodes(),
+        suite.rejecting_node(),
+        suite.only_requesters(),
     ];
     all.into_iter().flatten().collect()
 }
@@ -43,6 +45,22 @@ impl Suite<'_> {
         (!tested.is_empty() && !names.is_empty()).then(|| {
             Warning::new("untested-node", format!("no driver ran against {names}"), advice)
         })
+    }
+
+    fn rejecting_node(&self) -> Option<Warning> {
+        let responses = self.history.nemesis().iter().find(|line| line.f == RESPONSES)?;
+        // A former leader rightly rejects writes.
+        let message = responses.value["rejected"].as_str().filter(|_| !self.serving.has_leader)?;
+        let advice = "if that node should serve them, let the driver fail on errors";
+        Some(Warning::new("rejecting-node", super::printable(message), advice))
+    }
+
+    fn only_requesters(&self) -> Option<Warning> {
+        let has_requester = self.executions.iter().any(|it| it.requested_fault);
+        let message = "every driver requests faults, so no control shows that they need the system";
+        let advice = "add a driver that only uses the system";
+        (has_requester && self.controls.is_empty() && self.no_control.is_empty())
+            .then(|| Warning::new("no-control", message.into(), advice))
     }
 
     fn untested_output(&self) -> Option<Warning> {

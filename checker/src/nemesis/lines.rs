@@ -139,7 +139,6 @@ lines! {
         pid: number,
         new_pid: number,
         incarnation: number,
-        last_incarnation: number,
         status: text,
         log: texts,
         error: text,

@@ -129,7 +129,8 @@ mod tests {
             numbers in proptest::collection::vec(any::<u64>(), 32),
         ) {
             let (write, mut numbers) = (start..start + length, numbers.into_iter().cycle());
-            let parts = surviving(&write, size, |_| true, &mut |bound| numbers.next().unwrap() % bound);
+            let mut draw = |bound| numbers.next().unwrap() % bound;
+            let parts = surviving(&write, size, |_| true, &mut draw);
             let survives = |byte: u64| parts.iter().any(|part| part.contains(&byte));
             prop_assert!((0..size).all(|byte| survives(byte) == survives(byte - byte % SECTOR)));
             let is_atomic = write.end <= size && start / SECTOR == (write.end - 1) / SECTOR;

@@ -32,6 +32,12 @@ impl<S: ObjectStore> Disk<S> {
         Ok(has_lost)
     }
 
+    /// Keeps pages of a memory map whose writeback has failed.
+    pub(crate) fn cache_only(&mut self, inode: Inode, offset: u64, data: &[u8]) {
+        let pages = (offset / PAGE..).zip(data.chunks(PAGE as usize));
+        self.unwritten.extend(pages.map(|(page, bytes)| ((inode, page), bytes.into())));
+    }
+
     /// Reads as a program without `O_DIRECT` does.
     pub(crate) fn read_cached(
         &mut self,

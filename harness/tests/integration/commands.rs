@@ -237,7 +237,8 @@ fn run_on_http(restart: &str, keys: &str, code: i32, expected: &[&str]) {
     let system = format!(
         "node: {{ program: sh, arguments: [-c, '{start}; exec python3 -m http.server'], \
          working_directory: '{{{{ node.data }}}}' }}\nready: {{ tcp: {{ port: 8000 }} }}\n\
-         leader: none\ncommands: {{ drivers: [[curl, -fsS, '{{{{ node.address }}}}:8000/page']], {keys} }}"
+         leader: none\n\
+         commands: {{ drivers: [[curl, -fsS, '{{{{ node.address }}}}:8000/page']], {keys} }}"
     );
     place.file("system.yaml", &system);
     let fault = "{ on: { served: { writes: 6 } }, for: 1s, all_of: [kill: { node: n1 }] }";

@@ -165,3 +165,53 @@ fn memory_of_a_node_is_its_own_and_lasts_until_the_power_fails() {
     assert_eq!(std::fs::read_to_string(kept.path().join("starts")).unwrap(), "1\n1\n2\n3\n");
     assert!(!Path::new("/dev/shm/boot").exists());
 }
+
+#[test]
+fn node_has_its_own_name_and_tmp_and_reboots_after_a_power_loss() {
+    if !can_lose_power() {
+        return;
+    }
+    let place = Place::new();
+    let script = "printf $1 >>/tmp/faultline-starts\n\
+         echo up $(uname -n) $(cat /tmp/faultline-starts) \
+         $(cat /proc/sys/kernel/random/boot_id /proc/uptime); exec sleep 99";
+    let faults = [fault("200ms", "kill: { node: n1 }"), fault("1s", "power_loss: { node: n1 }")];
+    machine(&place, script, "", 2, &faults.join(", "));
+    place.file("system.yaml", &(place.read("system.yaml") + "tmp: per-node\n"));
+    let report = run(&place);
+    let logs = ["n2.1", "n1.1", "n1.2", "n1.3"]
+        .map(|it| place.read(&format!("runs/latest/logs/{it}.log")));
+    let column = |number| logs.each_ref().map(|log| log.split(' ').nth(number).unwrap());
+    assert_eq!(column(1), ["n2", "n1", "n1", "n1"], "{report}");
+    assert_eq!(column(2), ["1", "1", "12", "3"]);
+    let [_, first, restarted, rebooted] = column(3);
+    assert!(first == restarted && first != rebooted, "{logs:?}");
+    if Path::new("/proc/self/timens_offsets").exists() {
+        let [_, first, restarted, rebooted] = column(4).map(|it| it.parse::<f64>().unwrap());
+        assert!(rebooted < first && first <= restarted, "{logs:?}");
+    }
+}
+
+#[test]
+fn disk_stays_full_through_a_restart_and_allows_overwrites() {
+    if !can_lose_power() {
+        return;
+    }
+    let place = Place::new();
+    let script = "exec 2>/dev/null\n\
+         echo up $(stat -fc %a .) $(mkdir $1 && echo created) $(echo $1 1<>old && echo wrote)\n\
+         exec sleep 99";
+    let faults = "{ at: 100ms, sequence: [\
+         { inject: [disk: { node: n1, on: write, error: ENOSPC }] }, \
+         { for: 10ms, all_of: [kill: { node: n1 }] }, { wait: 50s }] }";
+    machine(&place, script, "", 1, faults);
+    place.file("w.yaml", &place.read("w.yaml").replace("duration: 2s", "duration: 60s"));
+    let mut harness = place.start_until(&["run", "w.yaml", "--seed", "1"], r#""f":"restart""#);
+    let log = || std::fs::read_to_string(place.path().join("runs/latest/logs/n1.2.log"));
+    while !log().is_ok_and(|log| log.ends_with('\n')) && harness.try_wait().unwrap().is_none() {
+        std::thread::sleep(std::time::Duration::from_millis(20));
+    }
+    signal(&harness, Signal::TERM);
+    harness.wait().unwrap();
+    assert_eq!(log().unwrap(), "up 0 wrote\n");
+}

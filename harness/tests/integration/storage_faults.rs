@@ -112,8 +112,8 @@ fn refused_calls_are_recorded_by_name() {
     if installed("python3") && can_lose_power() {
         let history = run("features.py refused", "", POWER_LOSS, "ext4").history();
         let lines: Vec<_> = history.lines().filter(|it| it.contains("unsupported")).collect();
-        assert_eq!(lines.len(), 3, "{lines:?}");
-        for (line, call) in lines.iter().zip(["fallocate", "rename", "io_uring_setup"]) {
+        assert_eq!(lines.len(), 2, "{lines:?}");
+        for (line, call) in lines.iter().zip(["fallocate", "rename"]) {
             assert!(line.contains(call), "{line}");
         }
     }
@@ -125,5 +125,14 @@ fn every_way_to_read_can_fail_and_vectored_writes_can_be_short() {
         let faults = "disk: { node: n1, files: unreadable, on: read, error: EIO }, \
                       disk: { node: n1, files: short, on: write, short: true }, ";
         run("features.py read_and_short_write", faults, "{ wait: 1ms }", "ext4");
+    }
+}
+
+#[test]
+fn errors_reach_asynchronous_io_and_mappings() {
+    if installed("python3") && can_lose_power() {
+        let fault = |on| format!("disk: {{ node: n1, files: {on}, on: {on}, error: EIO }}, ");
+        let faults = ["read", "write", "fsync"].map(fault).concat();
+        run("features.py asynchronous", &faults, "{ wait: 1ms }", "ext4");
     }
 }

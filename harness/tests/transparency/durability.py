@@ -138,24 +138,24 @@ def change(must_fail):
     for name, (act, _) in TABLE.items():
         act(files[name])
         if must_fail:
+            size = os.fstat(files[name]).st_size
             os.rename(name, f"{name}.failing")
             assert fails(files[name]), name
             os.rename(f"{name}.failing", name)
-            seen = os.pread(files[name], 4 * PAGE, 0)
+            assert os.fstat(files[name]).st_size == size, name
             assert not fails(files[name]), f"the next sync succeeds: {name}"
-            with open(f"{name}.seen", "wb") as file:
-                file.write(seen)
+            open(f"{name}.failed", "wb").close()
     os.fsync(os.open(".", os.O_RDONLY))
 
 
 def check(directory):
     for name, (_, expected) in TABLE.items():
-        paths = [f"{directory}/{name}", f"{directory}/{name}.seen"]
-        for path in paths[:1] + [path for path in paths[1:] if os.path.exists(path)]:
-            with open(path, "rb") as file:
-                if file.read() != expected:
-                    print(name)
-                    break
+        with open(f"{directory}/{name}", "rb") as file:
+            content = file.read()
+        # After a failed sync, a lost append leaves zeros.
+        size = len(content) if os.path.exists(f"{directory}/{name}.failed") else 0
+        if content != expected.ljust(size, b"\0"):
+            print(name)
 
 
 if __name__ == "__main__":

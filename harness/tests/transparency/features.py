@@ -4,10 +4,12 @@ import ctypes
 import errno
 import mmap
 import os
+import struct
 import sys
 
 PAGE = 4096
 EXCHANGE, COLLAPSE_RANGE, PUNCH_HOLE_KEEP_SIZE = 2, 8, 3
+AIO_READ, AIO_WRITE, AIO_FSYNC = range(3)
 libc = ctypes.CDLL(None, use_errno=True)
 libc.fallocate.argtypes = [ctypes.c_int, ctypes.c_int, ctypes.c_int64, ctypes.c_int64]
 here = os.open(".", os.O_RDONLY)
@@ -55,6 +57,8 @@ temporaries = {}
 
 
 def before_power_loss():
+    create("queued", bytes(PAGE))
+    assert submit(os.open("queued", os.O_RDWR | os.O_DIRECT | os.O_DSYNC), AIO_WRITE) == PAGE
     for prefix in ["synced", "unsynced"]:
         for name in "ab":
             file = create(f"{prefix}-{name}", name.encode())
@@ -72,12 +76,13 @@ def before_power_loss():
 
 
 def after_power_loss():
+    assert content("queued") == b"n" * PAGE
     assert state("synced") == (b"b", [b"2", b"1"], b"temporary", 0), state("synced")
     assert state("unsynced") == (b"a", [b"1", b"1"], False, 1), state("unsynced")
 
 
 def failed_sync():
-    """Each descriptor reports the error once, and later writes work as always."""
+    """Each descriptor reports the error once, and the cache keeps the data."""
     file = create("log", b"one ", os.O_CREAT | os.O_APPEND)
     other, pages = os.open("log", os.O_RDWR), mmap.mmap(file, 0)
     for write, sync in [
@@ -93,7 +98,39 @@ def failed_sync():
         assert errors == [None, None, errno.EIO, None], errors
         os.write(file, b"more ")
         os.fsync(file)
-    assert (content("log"), pages[:]) == (b"one more more ", b"one ")
+    assert (content("log"), pages[:]) == (b"lostlost more more ", b"lost")
+
+
+def submit(file, command, flags=0):
+    """Executes one request of Linux AIO on a page, and returns its result."""
+    setup, send, wait = (206, 209, 208) if os.uname().machine == "x86_64" else (0, 2, 4)
+    context, page = ctypes.c_ulong(), mmap.mmap(-1, PAGE)
+    page[:] = b"n" * PAGE
+    assert libc.syscall(setup, 1, ctypes.byref(context)) == 0
+    address = ctypes.addressof(ctypes.c_char.from_buffer(page))
+    data = (0, 0) if command == AIO_FSYNC else (address, PAGE)
+    request = ctypes.c_char_p(struct.pack("QIIHhIQQ24x", 0, 0, flags, command, 0, file, *data))
+    event = (ctypes.c_int64 * 4)()
+    assert libc.syscall(send, context, 1, ctypes.byref(request)) == 1, ctypes.get_errno()
+    assert libc.syscall(wait, context, 1, 1, event, None) == 1
+    return event[2]
+
+
+def asynchronous():
+    """Errors reach Linux AIO and mappings."""
+    pages = mmap.mmap(create("good", bytes(PAGE)), 0)
+    file = os.open("good", os.O_RDWR | os.O_DIRECT)
+    assert submit(file, AIO_WRITE, os.RWF_NOWAIT) == PAGE
+    for name, command in [("read", AIO_READ), ("write", AIO_WRITE), ("fsync", AIO_FSYNC)]:
+        assert submit(file, command) >= 0, name
+        os.rename("good", name)
+        assert submit(file, command) == -errno.EIO, name
+        os.rename(name, "good")
+    os.rename("good", "fsync")
+    assert os.write(os.open("fsync", os.O_RDWR | os.O_DSYNC), b"no fsync") == 8
+    os.rename("fsync", "write")
+    pages[0] = 1
+    assert error_of(pages.flush) == errno.EIO
 
 
 def refused():
@@ -101,7 +138,7 @@ def refused():
     libc.fallocate(file, COLLAPSE_RANGE, 0, PAGE)
     os.rename("refused", "allowed")
     error_of(os.rename, "allowed", "../outside")
-    libc.syscall(425, 1, None)  # io_uring_setup
+    libc.syscall(425, 1, None)  # io_uring_setup, which is allowed
 
 
 def read_and_short_write():

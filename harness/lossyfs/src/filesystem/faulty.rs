@@ -15,12 +15,15 @@ use crate::journal::Inode;
 
 /// How often a held sync looks whether the power is off.
 const PAUSE: Duration = Duration::from_millis(1);
+/// `OFlags::DSYNC` has the bits of `O_SYNC`.
+const O_DSYNC: OFlags = OFlags::from_bits_retain(0o10000);
 
 /// A write without its data.
 #[derive(Clone, Copy)]
 pub(super) struct Write {
     pub(super) inode: Inode,
     pub(super) handle: FileHandle,
+    pub(super) thread: u32,
     pub(super) offset: u64,
     pub(super) how: WriteFlags,
     pub(super) flags: OFlags,
@@ -87,10 +90,11 @@ impl LossyFilesystem {
         }
     }
 
-    pub(super) fn write_file(&self, write: Write, thread: u32, data: &[u8], reply: ReplyWrite) {
-        match self
-            .decide_write((write.inode, thread), write.offset..write.offset + data.len() as u64)
-        {
+    pub(super) fn write_file(&self, write: Write, data: &[u8], reply: ReplyWrite) {
+        match self.decide_write(
+            (write.inode, write.thread),
+            write.offset..write.offset + data.len() as u64,
+        ) {
             Decision::Proceed => self.store(write, data, Ok(()), reply),
             decision => {
                 let data = data.to_vec();
@@ -102,13 +106,18 @@ impl LossyFilesystem {
     }
 
     fn store(&self, write: Write, data: &[u8], injected: Result<(), Errno>, reply: ReplyWrite) {
-        let (Write { inode, handle, offset, how, flags }, length) = (write, data.len() as u32);
+        let (Write { inode, handle, thread, offset, how, flags }, length) =
+            (write, data.len() as u32);
         // The pages of a memory map keep their content when writing them fails.
         let allowed = if how.contains(WriteFlags::FUSE_WRITE_CACHE) { Ok(()) } else { injected };
         let stored = allowed.and_then(|()| {
             self.with(|disk| {
                 if how.contains(WriteFlags::FUSE_WRITE_KILL_SUIDGID) {
                     disk.drop_privileges(inode)?;
+                }
+                if injected == Err(Errno::EIO) {
+                    disk.cache_only(inode, offset, data);
+                    return Ok(());
                 }
                 disk.write(inode, offset, data)
             })
@@ -118,8 +127,11 @@ impl LossyFilesystem {
             Err(error) => reply.error(error),
         };
         match stored.and(injected) {
-            // Not every kernel asks for the sync itself.
-            Ok(()) if flags.contains(OFlags::DSYNC) => {
+            // The kernel asks for no sync after an asynchronous write.
+            Ok(()) if flags.contains(O_DSYNC) => {
+                if let Some(open) = lock(&self.handles).open.get_mut(&handle.0) {
+                    open.syncing_writers.insert(thread);
+                }
                 self.sync_unless_held((inode, handle), !flags.contains(OFlags::SYNC), answer);
             }
             result => answer(result),
@@ -132,7 +144,14 @@ impl LossyFilesystem {
         (thread, data_only): (u32, bool),
         answer: impl FnOnce(Result<(), Errno>) + Send + 'static,
     ) {
-        let decision = self.decide((inode, thread), |_| AccessKind::Sync);
+        let ends_write = lock(&self.handles)
+            .open
+            .get_mut(&handle.0)
+            .is_some_and(|open| open.syncing_writers.remove(&thread));
+        let decision = match ends_write {
+            true => Decision::Proceed,
+            false => self.decide((inode, thread), |_| AccessKind::Sync),
+        };
         if let Decision::Lose(error) = decision {
             self.lose_writes(inode, handle, errno(error));
         }

@@ -4,7 +4,7 @@ mod faulty;
 mod metadata;
 mod requests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::io;
 use std::path::Path;
@@ -35,6 +35,8 @@ struct Handle {
     inode: Inode,
     /// The error of a sync through another handle, which the next sync through this one reports.
     unreported: Option<Errno>,
+    /// The threads whose next sync only ends their `O_SYNC` write, which faults treat as a write.
+    syncing_writers: BTreeSet<u32>,
     /// The names in a folder, as they were when the program began to read them.
     listing: Option<Listing>,
 }

@@ -309,8 +309,7 @@ impl Filesystem for LossyFilesystem {
     ) {
         let flags = OFlags::from_bits_retain(flags.0 as u32);
         self.write_file(
-            Write { inode: inode.0, handle, offset, how, flags },
-            request.pid(),
+            Write { inode: inode.0, handle, thread: request.pid(), offset, how, flags },
             data,
             reply,
         );

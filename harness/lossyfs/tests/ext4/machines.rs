@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::Arc;
 use std::sync::mpsc::channel;
 
 use lossyfs::{DirectoryEntries, LossyDisk};
 
+use crate::faults::Markers;
 use crate::installed::{installed, skip_without};
 
 /// The content of every file by its path. A folder is an empty file.
@@ -60,6 +62,27 @@ impl Ext4 {
         let errors = mounted(&running, &folder, execute).unwrap();
         Outcome { errors, kept: mounted(&crashed, &folder, || read_tree(&data)).unwrap() }
     }
+
+    /// The same with the image on a small tmpfs, where only its free blocks are holes.
+    pub(crate) fn run_with_faults(&self, operations: &[String]) -> Outcome {
+        let place = tempfile::tempdir().unwrap();
+        let [running, folder] = ["running", "mounted"].map(|name| place.path().join(name));
+        let (data, crashed) = (folder.join("data"), self.0.path().join("crashed"));
+        let execute = || {
+            assert!(succeeds(Command::new("fstrim").arg(&folder)));
+            execute(&data, Path::new("-"), operations, || copy(&running, &crashed))
+        };
+        let on_tmpfs = || {
+            netns::leave_mounts().unwrap();
+            let options = ["-t", "tmpfs", "-o", "size=20m,huge=never", "tmpfs"];
+            assert!(succeeds(Command::new("mount").args(options).arg(place.path())));
+            std::fs::create_dir(&folder).unwrap();
+            std::fs::write(&running, std::fs::read(self.0.path().join("image")).unwrap()).unwrap();
+            let errors = mounted(&running, &folder, execute).unwrap();
+            Outcome { errors, kept: mounted(&crashed, &folder, || read_tree(&data)).unwrap() }
+        };
+        std::thread::scope(|scope| scope.spawn(on_tmpfs).join().unwrap())
+    }
 }
 
 /// Runs operations on a lossy disk. Also returns what the program saw before and after each.
@@ -77,7 +100,9 @@ pub(crate) fn run_model(rule: DirectoryEntries, operations: &[String]) -> (Outco
             lossyfs::unmount(data).unwrap();
             (errors, disk)
         });
-        disks.send(LossyDisk::start(device.recv().unwrap(), data, rule).unwrap()).unwrap();
+        let started = LossyDisk::start(device.recv().unwrap(), data, rule).unwrap();
+        started.control().inject(Arc::new(Markers(place.path().into())));
+        disks.send(started).unwrap();
         program.join().unwrap()
     });
     disk.lose(None).unwrap();

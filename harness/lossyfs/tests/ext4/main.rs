@@ -4,6 +4,7 @@
 //! `FAULTLINE_CASES` sets the number of random sequences, and `--nocapture` shows the differences.
 
 mod difference;
+mod faults;
 #[path = "../../../tests/installed/mod.rs"]
 mod installed;
 mod machines;

@@ -4,7 +4,9 @@ Prints the errno of each operation, or 0, and keeps its files open until its inp
 writes bytes of value N. Unless STATES is `-`, STATES/N gets a copy of the folder after step N.
 """
 
+import contextlib
 import ctypes
+import errno
 import mmap
 import os
 import sys
@@ -14,6 +16,7 @@ CLOCK_REALTIME_COARSE = 5
 WAIT_BEFORE, WRITE, WAIT_AFTER = 1, 2, 4
 KEEP_SIZE, PUNCH_HOLE = 1, 2
 CURRENT_DIRECTORY, EXCHANGE = -100, 2
+IS_EXT4 = sys.argv[2] == "-"
 libc = ctypes.CDLL(None, use_errno=True)
 libc.sync_file_range.argtypes = [ctypes.c_int, ctypes.c_int64, ctypes.c_int64, ctypes.c_uint]
 libc.fallocate.argtypes = [ctypes.c_int, ctypes.c_int, ctypes.c_int64, ctypes.c_int64]
@@ -73,6 +76,38 @@ def sync_directory(path):
     os.close(directory)
 
 
+def use_up_space(path):
+    with contextlib.suppress(OSError), open(path, "ab", buffering=0) as file:
+        while file.write(bytes(4096)):
+            pass
+
+
+def fail_fsync(path):
+    """The image of ext4 is sparse, so writes to new blocks fail while its tmpfs is full."""
+    marker = "../../failing" if IS_EXT4 else "../failing"
+    use_up_space(marker) if IS_EXT4 else write_and_close(marker, 0, b"")
+    try:
+        os.fsync(descriptor(path))
+    except OSError as error:
+        raise OSError(errno.EIO, "kernels differ in the error of a loop device") from error
+    finally:
+        os.unlink(marker)
+
+
+def fill_disk():
+    """Uses up the inodes and blocks of ext4. The model looks for a marker."""
+    write_and_close("../full", 0, b"")
+    if IS_EXT4:
+        for number in range(os.statvfs(".").f_ffree):
+            write_and_close(f"../{number}", 0, b"")
+        use_up_space("../full")
+
+
+def require_space():
+    if os.statvfs(".").f_bavail == 0:
+        raise OSError(errno.ENOSPC, "statvfs shows no space")
+
+
 def operations(byte):
     """Returns the operations by name. Those that write, write this byte."""
     return {
@@ -89,6 +124,12 @@ def operations(byte):
         "reserve": lambda path, n: checked(libc.fallocate(descriptor(path), KEEP_SIZE, 0, n)),
         "punch": lambda path, at, n: checked(
             libc.fallocate(descriptor(path), KEEP_SIZE | PUNCH_HOLE, at, n)
+        ),
+        "fail_fsync": fail_fsync,
+        "fill": fill_disk,
+        "statvfs": require_space,
+        "copy": lambda path, to: write_and_close(
+            to, os.O_SYNC, os.pread(descriptor(path), 1 << 20, 0)
         ),
         "chmod": lambda path: os.chmod(path, 0o600),
         "close": close,
@@ -120,7 +161,7 @@ def observe(copy):
                 with open(f"{copy}/{folder}/{name}", "wb") as file:
                     file.write(os.pread(observers[found.st_ino], found.st_size, 0))
     for file in observers.values():
-        checked(libc.sync_file_range(file, 0, 0, WAIT_BEFORE))
+        libc.sync_file_range(file, 0, 0, WAIT_BEFORE)  # It also reports a failed writeback.
 
 
 def next_tick():

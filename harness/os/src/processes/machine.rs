@@ -23,7 +23,7 @@ const BOOT_SECONDS: u64 = 10;
 #[derive(Debug)]
 pub struct Boot {
     pub hostname: Option<String>,
-    pub has_own_tmp: bool,
+    pub has_tmp_per_node: bool,
     /// Whether it gets a new boot id, and its uptime starts again.
     pub is_reboot: bool,
 }
@@ -84,7 +84,7 @@ impl Machine {
         if self.boot.is_reboot {
             attach(&file("boot_id")?, &places.boot_id)?;
         }
-        if self.boot.has_own_tmp {
+        if self.boot.has_tmp_per_node {
             self.tmp.cover(&places.tmp, &file("tmp")?)?;
         }
         enter(&self.uts)

@@ -36,8 +36,8 @@ impl Covered {
     }
 }
 
-/// Gives a new file system the entries of a directory of the host. Returns those that are only mount
-/// points so far.
+/// Gives a new file system the entries of a directory of the host. Returns those that are only
+/// mount points so far.
 fn show_host(place: &Path, files: &OwnedFd) -> Vec<OsString> {
     let entries = fs::read_dir(place).into_iter().flatten().flatten();
     let needs_mount = |entry: &DirEntry| add_entry(files, entry).unwrap_or(false);

@@ -238,7 +238,10 @@ fn prefers_lossy_disk(workload: &Workload, name: &str) -> bool {
 
 /// Returns the operations that the FUSE disk can disturb alone. It does not see every kind of sync.
 fn left_to_disk(workload: &Workload) -> Vec<FileOperation> {
-    let holds_writes = |fault: &Fault| matches!(fault, Fault::Disk(disk) if disk.on == FileOperation::Write && !disk.needs_no_seccomp());
+    let holds_writes = |fault: &Fault| match fault {
+        Fault::Disk(disk) => disk.on == FileOperation::Write && !disk.needs_no_seccomp(),
+        _ => false,
+    };
     let needs_writes = workload.watches_files()
         || workload.prepares_for("disk")
         || workload.faults.iter().flat_map(FaultRule::faults).any(holds_writes);

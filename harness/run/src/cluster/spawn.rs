@@ -5,11 +5,10 @@ use std::sync::Arc;
 use faultline_os::processes::{Boot, Memory};
 use faultline_systems::NodeStart;
 
-use super::Node;
 use super::clocks::ChangedClocks;
 use super::process::Process;
 use super::starter::Starter;
-use super::{Cluster, Host, Platform};
+use super::{Cluster, Host, Node, Platform};
 
 impl Cluster {
     pub(super) async fn spawn(&mut self, name: &str, incarnation: u64) -> anyhow::Result<Process> {
@@ -22,7 +21,7 @@ impl Cluster {
         let (log, exits) = (self.directory.log(name, incarnation), self.exits.clone());
         let calls = self.intercepted.get(name).cloned();
         if let Some(calls) = &calls {
-            calls.release();
+            calls.suspend();
         }
         let spawner = match &self.platform {
             Platform::Machine(spawner) => spawner,
@@ -36,7 +35,7 @@ impl Cluster {
         if let Some(calls) = &calls {
             calls.set_lossy_disk(self.disks.sync(name));
             calls.set_volumes(launch.main.container.as_ref().map_or(&[], |it| &it.volumes));
-            calls.resume();
+            calls.resume(incarnation);
         }
         let calls = calls.filter(|calls| calls.is_needed());
         launch.sidecars.iter_mut().for_each(|(_, sidecar)| sidecar.calls.clone_from(&calls));
@@ -66,7 +65,7 @@ impl Cluster {
         let boot = Boot {
             // Many servers fail if their host name does not resolve.
             hostname: self.links.hosts().map(|_| name.into()),
-            has_own_tmp: self.system.has_tmp_per_node(),
+            has_tmp_per_node: self.system.has_tmp_per_node(),
             // The traces of the reference node have times of the host's monotonic clock.
             is_reboot: node.has_lost_power && !self.system.follows_node_contract(),
         };

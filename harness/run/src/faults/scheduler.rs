@@ -24,7 +24,8 @@ pub(super) enum Command {
     Begin { fault: Box<DueFault>, done: oneshot::Sender<Begun> },
     /// End it, if it is in force.
     End { id: String, ending: Ending },
-    /// Withhold scheduled faults until the token is cancelled. The sender is dropped when that holds.
+    /// Withhold scheduled faults until the token is cancelled. The sender is dropped when that
+    /// holds.
     Suspend(CancellationToken, oneshot::Sender<()>),
 }
 

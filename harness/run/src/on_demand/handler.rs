@@ -21,7 +21,8 @@ use crate::cluster::{Hosts, StartingNodes};
 use crate::faults::Requests;
 use crate::observer::Observer;
 
-/// Gets the number of an execution that has requested a fault, and whether it was too late for that.
+/// Gets the number of an execution that has requested a fault, and whether it was too late for
+/// that.
 pub(crate) type RequestHook = Box<dyn Fn(u64, bool) + Send + Sync>;
 
 /// What requests need of a run.

@@ -248,7 +248,8 @@ fn with_status<T>(what: &str, work: impl FnOnce() -> T) -> T {
     })
 }
 
-/// Starts the system, runs all phases, and completes the history. Returns the cluster if it is held.
+/// Starts the system, runs all phases, and completes the history. Returns the cluster if it is
+/// held.
 async fn record(
     workload: &Workload,
     seed: u64,

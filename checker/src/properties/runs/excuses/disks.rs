@@ -2,8 +2,8 @@
 //! cannot be made durable, or when they find it damaged.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::super::faults_effective::by_fault;
@@ -19,7 +19,7 @@ pub(super) struct Disturbance<'a> {
     pub(super) healed: u64,
     is_delay: bool,
     /// The processes of the node that met it, because it outlasts a restart.
-    incarnations: RangeInclusive<u64>,
+    incarnations: Vec<u64>,
 }
 
 /// A fault that changed the files of a node, or took them away.
@@ -55,8 +55,10 @@ impl<'a> Disks<'a> {
                     let end = ends
                         .get(&Some(fault))
                         .and_then(|end| nodes(end).find(|it| it.node() == Some(node)));
-                    let last = end.and_then(|it| it.last_incarnation()).unwrap_or(process.1);
-                    let (is_delay, incarnations) = (delays.contains(fault), process.1..=last);
+                    let met =
+                        end.and_then(|it| Vec::deserialize(&it.operations()["incarnations"]).ok());
+                    let (is_delay, incarnations) =
+                        (delays.contains(fault), met.unwrap_or_else(|| vec![process.1]));
                     let disturbance = Disturbance { fault, began, healed, is_delay, incarnations };
                     disks.disturbances.entry(node).or_default().push(disturbance);
                 } else if ReplacesNodes.starts_with(&event.f) || ReplacesNodes.stops_with(&event.f)

@@ -216,14 +216,14 @@ impl FileCalls {
     }
 
     /// Lets all operations pass, while the harness prepares a start of the node.
-    pub fn release(&self) {
-        self.rules().release();
+    pub fn suspend(&self) {
+        self.rules().suspend();
     }
 
     /// Puts the faults in force again, for the process that is about to start.
-    pub fn resume(&self) {
+    pub fn resume(&self, incarnation: u64) {
         *lock(&self.family) = Family::default();
-        self.rules().resume();
+        self.rules().resume(incarnation);
     }
 
     /// Notes the processes of the node, which must be able to end while their disk stalls.

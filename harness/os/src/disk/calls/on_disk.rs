@@ -1,5 +1,6 @@
 //! Applies the faults of a node to the requests that its FUSE disk gets.
 
+use std::path::Path;
 use std::sync::Weak;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -9,6 +10,7 @@ use lossyfs::{Access, AccessKind, Decision, Faults};
 use rustix::process::Signal;
 
 use super::{FileCalls, errno, lock, process};
+use crate::processes::kernel::descendants;
 
 /// How often a delayed request looks whether it may go on.
 const PAUSE: Duration = Duration::from_millis(2);
@@ -30,10 +32,7 @@ impl Faults for OnDisk {
         let (due, fault) = match calls.disturb_request(access) {
             None | Some((Disturbance::Shorten, _)) => return Decision::Proceed,
             Some((Disturbance::Fail(error), fault)) => {
-                // Like a failed writeback, it may show in any process that uses the file.
-                for had_error in lock(&calls.commands).iter().filter_map(Weak::upgrade) {
-                    had_error.store(true, Ordering::SeqCst);
-                }
+                calls.note_error(access.thread);
                 if !calls.rules().is_losing(&fault) {
                     return Decision::Fail(errno(error));
                 }
@@ -77,6 +76,21 @@ impl FileCalls {
             AccessKind::Overwrite if fault.is_full_disk() => false,
             _ => fault.needs_no_seccomp() || !was_intercepted && !fault.short,
         })
+    }
+
+    /// An error that the server did not meet may show in any test command that uses the file.
+    fn note_error(&self, thread: u32) {
+        let commands = Vec::from_iter(lock(&self.commands).iter().filter_map(Weak::upgrade));
+        if !commands.is_empty() && !self.is_of_server(thread) {
+            commands.iter().for_each(|had_error| had_error.store(true, Ordering::SeqCst));
+        }
+    }
+
+    fn is_of_server(&self, thread: u32) -> bool {
+        let family = lock(&self.family).clone();
+        let Some(server) = family.pids().first().copied() else { return false };
+        let mut pids = descendants(server).into_iter().chain([server]);
+        pids.any(|pid| Path::new(&format!("/proc/{pid}/task/{thread}")).exists())
     }
 
     /// A process can neither end nor stop while a request of its own waits in FUSE.

@@ -1,6 +1,6 @@
 //! Decides what becomes of a file operation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use faultline_base::random::{Random, stream};
 use faultline_spec::workload::{Disk, Disturbance, FileOperation, FilePattern};
@@ -15,6 +15,8 @@ const ALL_FILES: &str = "**";
 #[derive(Debug, Default)]
 pub(super) struct Rules {
     active: Vec<Rule>,
+    /// The number of the latest start of the node. None in a simulation.
+    incarnation: Option<u64>,
     /// How often the program asked for operations that no filter sees, which it was refused.
     pub(super) refused: u64,
     /// The number of the last call of each thread that was decided about while it was intercepted.
@@ -42,7 +44,10 @@ pub struct Counts {
     /// How many of those came after the latest start of the node.
     #[serde(skip)]
     pub disturbed_since_start: u64,
-    /// The same for each file, for the first [`FILES_TOLD_MAX`].
+    /// The starts of the node that it disturbed.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub incarnations: BTreeSet<u64>,
+    /// How many it disturbed in each file, for the first [`FILES_TOLD_MAX`].
     pub files: BTreeMap<String, u64>,
     /// How often the program asked for asynchronous operations since it first started. It was told
     /// that the kernel has none.
@@ -68,12 +73,13 @@ impl Rules {
     }
 
     /// Suspends all faults. Their counts stay until each ends.
-    pub(super) fn release(&mut self) {
+    pub(super) fn suspend(&mut self) {
         self.active.iter_mut().for_each(|rule| rule.is_suspended = true);
     }
 
     /// Puts them in force again, for a new process of the node.
-    pub(super) fn resume(&mut self) {
+    pub(super) fn resume(&mut self, incarnation: u64) {
+        self.incarnation = Some(incarnation);
         for rule in &mut self.active {
             (rule.is_suspended, rule.counts.disturbed_since_start) = (false, 0);
         }
@@ -189,6 +195,7 @@ impl Rules {
             rule.counts.matched += 1;
             if decided.is_none() && rule.random.chance(rule.fault.share) {
                 rule.counts.note(file);
+                rule.counts.incarnations.extend(self.incarnation);
                 decided = Some((rule.fault.disturbance(), rule.id.clone()));
             }
         }
@@ -240,7 +247,7 @@ mod tests {
         let mut rules = Rules::default();
         rules.begin("f1", &fault(r#"{"node":"n1","on":"fsync","stall":true}"#), 7);
         assert!(rules.decide(FileOperation::Fsync, "x").is_some() && rules.is_active("f1"));
-        rules.release();
+        rules.suspend();
         assert!(rules.decide(FileOperation::Fsync, "x").is_none() && !rules.is_active("f1"));
         assert_eq!(rules.end("f1").unwrap().disturbed, 1);
     }

@@ -150,16 +150,18 @@ impl Injected for DisturbedNodes {
             let mut done = format!("{} on {}, {} disturbed", matched, node.name, counts.disturbed);
             if !cluster.is_simulated() {
                 let mechanism = node.mechanism(&self.fault);
-                line = line
-                    .detail("injected_by", mechanism)
-                    .last_incarnation(cluster.incarnation(&node.name));
+                line = line.detail("injected_by", mechanism);
                 done += &format!(" by {mechanism}");
             }
             if counts.asynchronous_refused > 0 {
                 done += ", with asynchronous I/O turned off";
             }
             if counts.disturbed == 0 && overwrote(&counts) {
-                warnings.push(format!("{} needed no new space on its full disk, so nothing failed (with `files`, overwrites fail too)", node.name));
+                warnings.push(format!(
+                    "{} needed no new space on its full disk, so nothing failed \
+                     (with `files: '**/*'`, overwrites fail too)",
+                    node.name
+                ));
             }
             if has_lost_nothing(&counts) {
                 done += NOTHING_LOST;
@@ -199,7 +201,7 @@ mod tests {
         };
         assert!(!explains(7), "nothing was disturbed");
         assert!(calls.disturb(FileOperation::Fsync, "1.wal").is_some());
-        calls.resume();
+        calls.resume(2);
         assert!(!explains(8), "the next process has not met the error");
         assert!(calls.disturb(FileOperation::Fsync, "1.wal").is_some());
         assert!(explains(8));

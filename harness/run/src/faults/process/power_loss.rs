@@ -48,8 +48,9 @@ impl Inject for PowerLoss {
                 recorder.record(Line { node: Some(node.clone()), ..line });
             }
         }
-        let were_clean = nodes.iter().filter_map(|it| it.loss.as_ref()).all(|loss| loss.bytes == 0);
-        let has_missed = torn.is_some() && were_clean && !cluster.is_simulated();
+        let are_whole =
+            nodes.iter().filter_map(|it| it.loss.as_ref()).all(|loss| loss.torn.is_empty());
+        let has_missed = torn.is_some() && are_whole && !cluster.is_simulated();
         let action = format!("cut the power of {}", roles.describe_all(&names));
         let lines = nodes.iter().map(line).collect();
         Ok(Injection::on_nodes(action, lines, PowerlessNodes { nodes, has_missed }))

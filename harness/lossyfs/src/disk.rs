@@ -300,7 +300,7 @@ impl<S: ObjectStore> Disk<S> {
     pub(crate) fn write(&mut self, inode: Inode, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
         let range = offset..offset + bytes.len() as u64;
-        self.dirty_again(inode, &range)?;
+        self.update_cached(inode, &range, bytes);
         let objects = &mut self.objects;
         let old =
             self.journal.keep(inode, size, &range, |at, old| objects.read_at(inode, at, old))?;
@@ -319,7 +319,7 @@ impl<S: ObjectStore> Disk<S> {
     /// Cuts a file off, or extends it by zeros.
     pub(crate) fn resize(&mut self, inode: Inode, to: u64) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
-        self.dirty_again(inode, &(to..u64::MAX))?;
+        self.update_cached(inode, &(to..u64::MAX), &[]);
         let (objects, range) = (&mut self.objects, to..u64::MAX);
         let old =
             self.journal.keep(inode, size, &range, |at, old| objects.read_at(inode, at, old))?;
@@ -338,7 +338,7 @@ impl<S: ObjectStore> Disk<S> {
     /// Replaces a range of a file by a hole. The size stays.
     pub(crate) fn punch(&mut self, inode: Inode, range: Range<u64>) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
-        self.dirty_again(inode, &range)?;
+        self.update_cached(inode, &range, &[]);
         let (objects, range) = (&mut self.objects, range.start..range.end.min(size));
         if range.is_empty() {
             return Ok(());

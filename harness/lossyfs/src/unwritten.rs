@@ -2,7 +2,8 @@
 //!
 //! Append A and sync it, append B and fail to sync it, append C and sync it. Linux marks the pages
 //! of B as clean, so programs still read A, B, C, also after a restart. But the device has A,
-//! zeros, C. Only another write to a page of B makes Linux write that page again.
+//! zeros, C. If C shares a page with B, Linux saves that page, unless it has evicted it before.
+//! No program can rely on that, so here B stays lost until it is written again.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -55,15 +56,13 @@ impl<S: ObjectStore> Disk<S> {
         Ok(bytes)
     }
 
-    /// Prepares a change of a range. A page that it changes only in part becomes dirty as a whole.
-    pub(crate) fn dirty_again(&mut self, inode: Inode, range: &Range<u64>) -> io::Result<()> {
-        let touched = Vec::from_iter(self.unwritten.extract_if(keys(inode, range), |_, _| true));
-        for ((_, page), cached) in touched {
-            if page * PAGE < range.start || range.end < page * PAGE + cached.len() as u64 {
-                self.write(inode, page * PAGE, &cached)?;
+    /// Applies a change to these pages too: `bytes` at the start of a range, and zeros after them.
+    pub(crate) fn update_cached(&mut self, inode: Inode, range: &Range<u64>, bytes: &[u8]) {
+        for ((_, page), cached) in self.unwritten.range_mut(keys(inode, range)) {
+            for (at, byte) in (page * PAGE..).zip(cached).filter(|(at, _)| range.contains(at)) {
+                *byte = bytes.get((at - range.start) as usize).copied().unwrap_or(0);
             }
         }
-        Ok(())
     }
 }
 

@@ -233,7 +233,8 @@ fn command_in_an_image_without_a_c_library_controls_its_run() {
     let place = Place::new();
     build(&place, "app.tar", &[], "", json!({ "Cmd": ["sleep", "99"] }));
     let rest = "ready: { exec: ['true'] }\ncommands: { on: n1, ok_output: running, \
-        drivers: [[sh, -ec, '$ANTITHESIS_STOP_FAULTS 1; faultline exec n1 -- true; faultline status']] }";
+        drivers: [[sh, -ec, '$ANTITHESIS_STOP_FAULTS 1; faultline exec n1 -- true; \
+        faultline status']] }";
     system(&place, "image: 'docker-archive:app.tar'", rest);
     place.run(&WORKLOAD.replace("echo, keys: 1", "commands"), 0, &[]);
 }

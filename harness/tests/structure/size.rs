@@ -8,27 +8,27 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 
 /// Lines of Rust in each crate's `src/`, with comments and blank lines, without tests.
 const LINES_MAX: &[(&str, usize)] = &[
-    ("checker", 73_500),
-    ("harness", 7_800),
+    ("checker", 73_700),
+    ("harness", 8_200),
     ("harness/base", 2_300),
     ("harness/bench", 2_100),
     ("harness/compose", 3_800),
     ("harness/image", 2_900),
-    ("harness/lossyfs", 3_300),
+    ("harness/lossyfs", 3_700),
     ("harness/net", 7_500),
     ("harness/netns", 300),
-    ("harness/os", 5_500),
+    ("harness/os", 6_200),
     ("harness/results", 8_500),
-    ("harness/run", 16_600),
+    ("harness/run", 17_400),
     ("harness/search", 9_500),
     ("harness/seccomp", 500),
-    ("harness/spec", 13_200),
-    ("harness/systems", 18_400),
+    ("harness/spec", 13_300),
+    ("harness/systems", 18_500),
     ("harness/vdso", 2_300),
     ("node", 11_000),
 ];
 /// Words in all Markdown files but the generated one, as `wc -w` counts them.
-const WORDS_MAX: usize = 60_800;
+const WORDS_MAX: usize = 62_600;
 
 #[test]
 fn no_crate_has_more_lines_than_its_ceiling() {

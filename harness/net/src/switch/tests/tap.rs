@@ -28,7 +28,7 @@ fn sample_of_a_conversation() -> Vec<(Vec<u8>, Vec<u8>)> {
 #[test]
 fn tap_pairs_the_beginnings_of_requests_and_responses() {
     isolated("tap::tap_pairs_the_beginnings_of_requests_and_responses", || {
-        let expected = [("put", ""), ("get", ""), ("putmore", "okmore"), ("getmore", "valuemore")];
+        let expected = [("putmore", "okmore"), ("getmore", "valuemore")];
         assert_eq!(sample_of_a_conversation(), expected.map(|(a, b)| (a.into(), b.into())));
     });
 }

@@ -300,6 +300,7 @@ impl<S: ObjectStore> Disk<S> {
     pub(crate) fn write(&mut self, inode: Inode, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
         let range = offset..offset + bytes.len() as u64;
+        self.dirty_inherited(inode, &range)?;
         self.update_cached(inode, &range, bytes);
         let objects = &mut self.objects;
         let old =

@@ -106,6 +106,11 @@ pub struct PowerOff<'a>(#[expect(dead_code, reason = "it is held, not used")] Mu
 pub struct DiskControl(Arc<Mutex<Disk>>);
 
 impl DiskControl {
+    /// Notes that a new process uses the disk, which knows of no earlier failed sync.
+    pub fn note_restart(&self) {
+        lock(&self.0).unwritten.values_mut().for_each(|page| page.is_inherited = true);
+    }
+
     /// Makes all files and names durable, as `sync` and `syncfs` do. The kernel does not tell a
     /// file system of these calls, so whoever sees one has to call this.
     ///

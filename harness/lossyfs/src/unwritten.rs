@@ -3,7 +3,7 @@
 //! Append A and sync it, append B and fail to sync it, append C and sync it. Linux marks the pages
 //! of B as clean, so programs still read A, B, C, also after a restart. But the device has A,
 //! zeros, C. If C shares a page with B, Linux saves that page, unless it has evicted it before.
-//! No program can rely on that, so here B stays lost until it is written again.
+//! A process that got the error must not rely on that, so here only a restarted one saves the page.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -15,7 +15,20 @@ use crate::journal::Inode;
 use crate::objects::ObjectStore;
 
 /// The pages that only the cache has, by file and page number.
-pub(crate) type Unwritten = BTreeMap<(Inode, u64), Vec<u8>>;
+pub(crate) type Unwritten = BTreeMap<(Inode, u64), CachedPage>;
+
+#[derive(Debug)]
+pub(crate) struct CachedPage {
+    bytes: Vec<u8>,
+    /// Whether the node has restarted since, and so cannot know of the error.
+    pub(crate) is_inherited: bool,
+}
+
+impl CachedPage {
+    fn new(bytes: Vec<u8>) -> Self {
+        Self { bytes, is_inherited: false }
+    }
+}
 
 impl<S: ObjectStore> Disk<S> {
     /// Leaves the unsynced writes of a file only in the cache. Returns whether there were any.
@@ -24,7 +37,8 @@ impl<S: ObjectStore> Disk<S> {
         let old = self.journal.changed().find(|(changed, _)| *changed == inode);
         let mut cached = Unwritten::new();
         for page in old.map(|(_, old)| old.written_pages(size)).unwrap_or_default() {
-            cached.insert((inode, page), self.read_cached(inode, page * PAGE, PAGE as u32)?);
+            let bytes = self.read_cached(inode, page * PAGE, PAGE as u32)?;
+            cached.insert((inode, page), CachedPage::new(bytes));
         }
         let has_lost = self.lose_content(inode)?;
         self.objects.set_len(inode, size)?;
@@ -36,7 +50,8 @@ impl<S: ObjectStore> Disk<S> {
     /// Keeps pages of a memory map whose writeback has failed.
     pub(crate) fn cache_only(&mut self, inode: Inode, offset: u64, data: &[u8]) {
         let pages = (offset / PAGE..).zip(data.chunks(PAGE as usize));
-        self.unwritten.extend(pages.map(|(page, bytes)| ((inode, page), bytes.into())));
+        self.unwritten
+            .extend(pages.map(|(page, bytes)| ((inode, page), CachedPage::new(bytes.into()))));
     }
 
     /// Reads as a program without `O_DIRECT` does.
@@ -50,16 +65,30 @@ impl<S: ObjectStore> Disk<S> {
         let range = offset..offset + bytes.len() as u64;
         for ((_, page), cached) in self.unwritten.range(keys(inode, &range)) {
             let to = bytes.iter_mut().skip((page * PAGE).saturating_sub(offset) as usize);
-            let from = cached.iter().skip(offset.saturating_sub(page * PAGE) as usize);
+            let from = cached.bytes.iter().skip(offset.saturating_sub(page * PAGE) as usize);
             to.zip(from).for_each(|(to, from)| *to = *from);
         }
         Ok(bytes)
     }
 
+    /// Prepares a write: an inherited page that it touches becomes dirty as a whole.
+    pub(crate) fn dirty_inherited(&mut self, inode: Inode, range: &Range<u64>) -> io::Result<()> {
+        let touched = self.unwritten.extract_if(keys(inode, range), |_, page| page.is_inherited);
+        for ((_, page), CachedPage { mut bytes, .. }) in Vec::from_iter(touched) {
+            bytes.truncate(self.get(inode)?.attributes.size.saturating_sub(page * PAGE) as usize);
+            if !bytes.is_empty() {
+                self.write(inode, page * PAGE, &bytes)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Applies a change to these pages too: `bytes` at the start of a range, and zeros after them.
     pub(crate) fn update_cached(&mut self, inode: Inode, range: &Range<u64>, bytes: &[u8]) {
         for ((_, page), cached) in self.unwritten.range_mut(keys(inode, range)) {
-            for (at, byte) in (page * PAGE..).zip(cached).filter(|(at, _)| range.contains(at)) {
+            for (at, byte) in
+                (page * PAGE..).zip(&mut cached.bytes).filter(|(at, _)| range.contains(at))
+            {
                 *byte = bytes.get((at - range.start) as usize).copied().unwrap_or(0);
             }
         }

@@ -135,3 +135,18 @@ fn failing_run_is_held_and_keeps_its_verdict() {
     assert_eq!((run.wait().unwrap().code(), place.history()), (Some(1), history));
     place.assert_no_processes();
 }
+
+#[test]
+fn data_of_a_failed_fsync_stays_in_the_cache_until_the_power_fails() {
+    let script = r#"on() { faultline exec n1 -- sh -c "$1"; }
+        faultline fault 'disk: { node: n1, on: fsync, error: EIO, lose: true }'
+        fails 1 on 'printf a | tee early late; sync early late'; faultline heal
+        on 'printf b >>early; sync early'
+        faultline fault 'kill: { node: n1 }'; faultline heal
+        on 'printf b >>late; sync late; echo cached $(cat early late)'
+        faultline fault 'power_loss: { node: n1 }'; faultline heal
+        on 'echo stored $(cat early late | tr -c ab 0)'"#;
+    if can_lose_power() {
+        with(script, &[], 0, &["cached abab", "stored 0bab"]);
+    }
+}

@@ -69,11 +69,13 @@ impl std::fmt::Display for Warning {
 /// Returns the warnings of a run. `limit` is the longest outage that its workload allows.
 pub(crate) fn warnings(history: &History, limit: Option<u64>) -> Vec<Warning> {
     let (periods, demands) = (periods(history), Demands::of(history));
-    let mut warnings = Vec::from_iter(no_failover(history, &periods));
+    let outline = Outline::of(history);
+    // A test that has seen its failover may end before the next probe of the leader.
+    let is_test = outline.as_ref().is_some_and(|it| it.is_test);
+    let mut warnings = Vec::from_iter(no_failover(history, &periods).filter(|_| !is_test));
     warnings.extend(weak_faults(history));
     // A test command may run for minutes, and does not say what it writes.
-    let has_commands = Outline::of(history).is_some();
-    if has_commands {
+    if outline.is_some() {
         warnings.extend(commands::warnings(history));
     } else if history.views().any(|it| is_served(&it)) {
         // Without a success, the verdict names the cause, such as a wrong password.

@@ -300,7 +300,7 @@ impl<S: ObjectStore> Disk<S> {
     pub(crate) fn write(&mut self, inode: Inode, offset: u64, bytes: &[u8]) -> io::Result<()> {
         let size = self.get(inode)?.attributes.size;
         let range = offset..offset + bytes.len() as u64;
-        self.dirty_inherited(inode, &range)?;
+        self.dirty_cached(inode, &range)?;
         self.update_cached(inode, &range, bytes);
         let objects = &mut self.objects;
         let old =
@@ -365,6 +365,7 @@ impl<S: ObjectStore> Disk<S> {
     /// Makes the content of a file durable.
     pub(crate) fn synced(&mut self, inode: Inode, data_only: bool) {
         self.syncs += 1;
+        self.clean_cached(inode);
         self.journal.sync(inode, data_only);
         self.has_synced();
     }

@@ -107,8 +107,8 @@ pub struct DiskControl(Arc<Mutex<Disk>>);
 
 impl DiskControl {
     /// Notes that a new process uses the disk, which knows of no earlier failed sync.
-    pub fn note_restart(&self) {
-        lock(&self.0).unwritten.values_mut().for_each(|page| page.is_inherited = true);
+    pub fn note_restart(&self) -> io::Result<()> {
+        lock(&self.0).inherit_cached()
     }
 
     /// Makes all files and names durable, as `sync` and `syncfs` do. The kernel does not tell a
@@ -162,12 +162,14 @@ impl LossyDisk {
     }
 
     /// Drops what failed syncs have left only in the cache, as Linux may at any time.
-    pub fn evict_unwritten(&self) {
+    pub fn evict_unwritten(&self) -> io::Result<()> {
+        self.control().note_restart()?; // Dirty pages cannot be evicted.
         let pages = std::mem::take(&mut lock(&self.disk).unwritten);
         for inode in BTreeSet::from_iter(pages.keys().map(|(inode, _)| *inode)) {
             // It fails if the kernel has forgotten the file.
             let _ = self.notifier.as_ref().map(|it| it.inval_inode(INodeNo(inode), 0, 0));
         }
+        Ok(())
     }
 
     /// Returns the means to sync the disk, or to inject faults.

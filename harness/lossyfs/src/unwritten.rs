@@ -3,11 +3,11 @@
 //! Append A and sync it, append B and fail to sync it, append C and sync it. Linux marks the pages
 //! of B as clean, so programs still read A, B, C, also after a restart. But the device has A,
 //! zeros, C. If C shares a page with B, Linux saves that page, unless it has evicted it before.
-//! A process that got the error must not rely on that, so here only a restarted one saves the page.
+//! A process that got the error must not rely on that, so here its own syncs save only C.
 
 use std::collections::BTreeMap;
 use std::io;
-use std::ops::Range;
+use std::ops::{Range, RangeBounds};
 
 use crate::contents::{PAGE, pages};
 use crate::disk::Disk;
@@ -21,12 +21,14 @@ pub(crate) type Unwritten = BTreeMap<(Inode, u64), CachedPage>;
 pub(crate) struct CachedPage {
     bytes: Vec<u8>,
     /// Whether the node has restarted since, and so cannot know of the error.
-    pub(crate) is_inherited: bool,
+    is_inherited: bool,
+    /// Whether it has a write that no sync has followed.
+    is_dirty: bool,
 }
 
 impl CachedPage {
     fn new(bytes: Vec<u8>) -> Self {
-        Self { bytes, is_inherited: false }
+        Self { bytes, is_inherited: false, is_dirty: false }
     }
 }
 
@@ -71,10 +73,27 @@ impl<S: ObjectStore> Disk<S> {
         Ok(bytes)
     }
 
-    /// Prepares a write: an inherited page that it touches becomes dirty as a whole.
-    pub(crate) fn dirty_inherited(&mut self, inode: Inode, range: &Range<u64>) -> io::Result<()> {
-        let touched = self.unwritten.extract_if(keys(inode, range), |_, page| page.is_inherited);
-        for ((_, page), CachedPage { mut bytes, .. }) in Vec::from_iter(touched) {
+    /// Prepares a write to a range.
+    pub(crate) fn dirty_cached(&mut self, inode: Inode, range: &Range<u64>) -> io::Result<()> {
+        self.unwritten.range_mut(keys(inode, range)).for_each(|(_, page)| page.is_dirty = true);
+        self.save_inherited(keys(inode, range))
+    }
+
+    pub(crate) fn clean_cached(&mut self, inode: Inode) {
+        let pages = self.unwritten.range_mut((inode, 0)..=(inode, u64::MAX));
+        pages.for_each(|(_, page)| page.is_dirty = false);
+    }
+
+    /// Notes that the processes which got the errors have ended.
+    pub(crate) fn inherit_cached(&mut self) -> io::Result<()> {
+        self.unwritten.values_mut().for_each(|page| page.is_inherited = true);
+        self.save_inherited(..)
+    }
+
+    /// Turns inherited pages that are dirty into ordinary unsynced writes, as they are on Linux.
+    fn save_inherited(&mut self, keys: impl RangeBounds<(Inode, u64)>) -> io::Result<()> {
+        let saved = self.unwritten.extract_if(keys, |_, page| page.is_inherited && page.is_dirty);
+        for ((inode, page), CachedPage { mut bytes, .. }) in Vec::from_iter(saved) {
             bytes.truncate(self.get(inode)?.attributes.size.saturating_sub(page * PAGE) as usize);
             if !bytes.is_empty() {
                 self.write(inode, page * PAGE, &bytes)?;

@@ -140,13 +140,14 @@ fn failing_run_is_held_and_keeps_its_verdict() {
 fn data_of_a_failed_fsync_stays_in_the_cache_until_the_power_fails() {
     let script = r#"on() { faultline exec n1 -- sh -c "$1"; }
         faultline fault 'disk: { node: n1, on: fsync, error: EIO, lose: true }'
-        fails 1 on 'printf a | tee early late; sync early late'; faultline heal
-        on 'printf b >>early; sync early'
+        fails 1 on 'printf a | tee early dying late; sync early dying late'
+        faultline heal
+        on 'printf b >>early; sync early; printf b >>dying'
         faultline fault 'kill: { node: n1 }'; faultline heal
-        on 'printf b >>late; sync late; echo cached $(cat early late)'
+        on 'printf b >>late; sync dying late; echo cached $(cat early dying late)'
         faultline fault 'power_loss: { node: n1 }'; faultline heal
-        on 'echo stored $(cat early late | tr -c ab 0)'"#;
+        on 'echo stored $(cat early dying late | tr -c ab 0)'"#;
     if can_lose_power() {
-        with(script, &[], 0, &["cached abab", "stored 0bab"]);
+        with(script, &[], 0, &["cached ababab", "stored 0babab"]);
     }
 }

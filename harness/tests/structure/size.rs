@@ -14,7 +14,7 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/bench", 2_100),
     ("harness/compose", 3_800),
     ("harness/image", 2_900),
-    ("harness/lossyfs", 3_700),
+    ("harness/lossyfs", 3_800),
     ("harness/net", 7_500),
     ("harness/netns", 300),
     ("harness/os", 6_200),

@@ -132,10 +132,9 @@ impl LossyDisks {
     }
 
     /// Drops what failed syncs have left only in the cache of a node, unless a power loss can.
-    pub fn evict_unwritten(&self, node: &str) {
-        if let Some(mounted) = self.mounted.get(node).filter(|_| !self.may_fail(node)) {
-            mounted.disk.evict_unwritten();
-        }
+    pub fn evict_unwritten(&self, node: &str) -> std::io::Result<()> {
+        let mounted = self.mounted.get(node).filter(|_| !self.may_fail(node));
+        mounted.map_or(Ok(()), |mounted| mounted.disk.evict_unwritten())
     }
 
     /// Returns the root of the disk of a node.

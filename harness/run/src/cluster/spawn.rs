@@ -32,6 +32,7 @@ impl Cluster {
         };
         let mut launch = self.system.launch(start).await?;
         self.disks.mount(spawner, name, &self.system.data(self.directory.data(name)))?;
+        self.disks.sync(name).map_or(Ok(()), |disk| disk.note_restart())?;
         if let Some(calls) = &calls {
             calls.set_lossy_disk(self.disks.sync(name));
             calls.set_volumes(launch.main.container.as_ref().map_or(&[], |it| &it.volumes));

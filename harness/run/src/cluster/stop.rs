@@ -26,7 +26,7 @@ impl Cluster {
             return Ok(Ended { pid, status: "alive".into() });
         };
         self.set_down(name);
-        self.disks.evict_unwritten(name);
+        self.disks.evict_unwritten(name)?;
         Ok(Ended { pid, status })
     }
 
@@ -42,7 +42,7 @@ impl Cluster {
             None => process.kill().await,
         };
         self.set_down(name);
-        self.disks.evict_unwritten(name);
+        self.disks.evict_unwritten(name)?;
         Ok(Ended { pid, status })
     }
 

@@ -223,7 +223,7 @@ impl FileCalls {
     /// Puts the faults in force again, for the process that is about to start.
     pub fn resume(&self, incarnation: u64) {
         *lock(&self.family) = Family::default();
-        self.lossy_disk().iter().for_each(DiskControl::note_restart);
+
         self.rules().resume(incarnation);
     }
 

@@ -49,7 +49,7 @@ pub fn faults(history: &History) -> Vec<FaultReport> {
 /// Like [`faults`], but each lasts until the harness ended it. Time limits count from there.
 pub(super) fn until_healed(history: &History) -> Vec<FaultReport> {
     let [done, ended] = [Stage::Done, Stage::End].map(|stage| by_fault(history, stage));
-    // Whoever requested such a fault got an error, and does not count on it.
+    // The caller that requested such a fault got an error, and does not count on it.
     let is_rejected = |plan: &Event| {
         ended
             .get(&plan.fault.as_deref())

@@ -87,6 +87,9 @@ impl OccurrenceTask {
         self.rule = rule_of(&occurrence);
         let (events, began) = (&self.events, Instant::now());
         let recovery = async {
+            if occurrence.after_start {
+                return WaitOutcome::Happened;
+            }
             events.started(&Target::All, 0).await;
             if is_strict {
                 events.ready(&Target::All, 0).await;

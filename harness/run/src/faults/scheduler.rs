@@ -133,7 +133,7 @@ impl Scheduler {
         let mut timed = Vec::new();
         for (number, occurrence) in schedule.occurrences.into_iter().enumerate() {
             let task = OccurrenceTask::new(number, events, commands, &report);
-            if occurrence.after_recovery {
+            if occurrence.after_recovery || occurrence.after_start {
                 chained.extend(occurrence.faults().cloned());
                 chain.push((task, occurrence));
             } else {

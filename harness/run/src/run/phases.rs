@@ -28,6 +28,8 @@ use crate::faults::RecoveryWait;
 
 /// How long to wait for a restarted node before the operator looks at the cluster again.
 const JOINED_LIMIT: Duration = Duration::from_secs(2);
+/// The time that a rule with `after: start` has to find its targets before the clients begin.
+const HEAD_START: Duration = Duration::from_millis(500);
 /// How long a healed link may stay silent.
 const LINKS_LIMIT: Duration = Duration::from_secs(5);
 /// How long to wait for recovery after an interruption. The limit is short because the user is
@@ -105,7 +107,12 @@ impl TestBed {
             let clients = self.clients.open(workload, seed).await;
             phase(&self.recorder, "drive");
             let (pool, workload, stop) = (self.clients.clone(), workload.clone(), stop.clone());
-            tokio::spawn(async move { pool.run(clients, &workload, seed, &stop).await })
+            tokio::spawn(async move {
+                if workload.faults.iter().any(|rule| rule.when == When::AfterStart) {
+                    tokio::time::sleep(HEAD_START).await;
+                }
+                pool.run(clients, &workload, seed, &stop).await
+            })
         });
         let end = Instant::now() + workload.duration;
         let recovery = RecoveryWait {
@@ -124,7 +131,7 @@ impl TestBed {
         workload: &Workload,
         stop: &CancellationToken,
     ) -> Option<AbortOnDropHandle<()>> {
-        let is_chained = workload.faults.iter().any(|rule| rule.when == When::AfterRecovery);
+        let is_chained = workload.faults.iter().any(|rule| rule.when.is_chained());
         (is_chained && !self.injector.has_operator()).then(|| {
             let lost = self.injector.cluster().majority_lost(&workload.system.layout().voters());
             let (recorder, stop) = (self.recorder.clone(), stop.clone());

@@ -50,7 +50,7 @@ pub(super) fn simpler(file: &Value, workload: &Workload) -> Vec<Value> {
 fn without_idle_time(file: &Value, workload: &Workload) -> Vec<Value> {
     let times = workload.faults.iter().map(|rule| match rule.when {
         When::At(at) => Some((at, at + rule.length())),
-        When::Every(_) | When::On(..) | When::AfterRecovery => None,
+        When::Every(_) | When::On(..) | When::AfterRecovery | When::AfterStart => None,
     });
     let Some(times) = times.collect::<Option<Vec<_>>>().filter(|times| !times.is_empty()) else {
         return Vec::new();

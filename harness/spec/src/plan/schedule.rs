@@ -30,6 +30,8 @@ pub struct Occurrence {
     pub on: Option<Trigger>,
     /// Whether it waits for the previous such occurrence, and for the cluster to recover.
     pub after_recovery: bool,
+    /// Whether it comes before those, and waits for nothing.
+    pub after_start: bool,
     /// The rounds, each a sequence of steps. A triggered rule has one round for each time that it
     /// is triggered.
     pub rounds: Vec<Vec<Step>>,
@@ -94,7 +96,7 @@ impl Schedule {
             let mut random = stream(seed, &format!("faults {place}"));
             occurrences.extend(occurrences_of(rule, workload.duration, &mut random));
         }
-        occurrences.sort_by_key(|it| (it.on.is_some(), it.after_recovery, it.at));
+        occurrences.sort_by_key(|it| (it.on.is_some(), it.after_recovery, it.after_start, it.at));
         let rounds = occurrences.iter_mut().flat_map(|occurrence| &mut occurrence.rounds);
         let faults = rounds.flatten().flat_map(|step| &mut step.faults);
         for (number, fault) in faults.enumerate() {
@@ -111,7 +113,7 @@ impl Schedule {
     /// Whether the faults end with the last rule, and not only after the duration of the workload.
     pub fn ends_with_last_rule(&self) -> bool {
         let mut steps = self.occurrences.iter().flat_map(|it| it.rounds.iter().flatten());
-        self.occurrences.iter().any(|occurrence| occurrence.after_recovery)
+        self.occurrences.iter().any(|it| it.after_recovery || it.after_start)
             && steps.all(|step| step.lasts != Lasts::Ever)
     }
 
@@ -136,7 +138,7 @@ impl FaultRule {
     /// Returns how often the rule can occur in a run: `every 5s` in 30 s gives six occurrences.
     pub fn occurrences(&self, duration: Duration) -> usize {
         match &self.when {
-            When::At(_) | When::AfterRecovery => 1,
+            When::At(_) | When::AfterRecovery | When::AfterStart => 1,
             When::On(_, times) => *times as usize,
             When::Every(period) => (duration.as_nanos() / period.as_nanos()) as usize,
         }
@@ -153,9 +155,15 @@ fn occurrences_of(rule: &FaultRule, duration: Duration, random: &mut Random) -> 
             let rounds = vec![round(rule, 1, random)];
             vec![Occurrence { at: *at, rounds, ..Occurrence::default() }]
         }
-        When::AfterRecovery => {
+        When::AfterRecovery | When::AfterStart => {
             let rounds = vec![round(rule, 1, random)];
-            vec![Occurrence { after_recovery: true, rounds, ..Occurrence::default() }]
+            let after_start = rule.when == When::AfterStart;
+            vec![Occurrence {
+                after_recovery: !after_start,
+                after_start,
+                rounds,
+                ..Occurrence::default()
+            }]
         }
         When::On(trigger, _) => {
             let rounds = (1..=count).map(|number| round(rule, number, random)).collect();

@@ -99,7 +99,7 @@ fn fitted(mut rule: FaultRule, duration: Duration) -> FaultRule {
             *period = (*period).max(length + Duration::from_millis(1)).min(duration);
         }
         When::At(at) => *at = (*at).min(duration.saturating_sub(length)),
-        When::On(..) | When::AfterRecovery => {}
+        When::On(..) | When::AfterRecovery | When::AfterStart => {}
     }
     rule
 }

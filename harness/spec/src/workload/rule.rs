@@ -40,6 +40,15 @@ pub enum When {
     On(Trigger, u32),
     /// `after: recovery`: once, when the previous such rule has ended and the cluster serves again.
     AfterRecovery,
+    /// `after: start`: once, before the first operation of a client.
+    AfterStart,
+}
+
+impl When {
+    /// Whether it is one of the rules with `after`, which fire one by one.
+    pub fn is_chained(&self) -> bool {
+        matches!(self, Self::AfterRecovery | Self::AfterStart)
+    }
 }
 
 /// A rule as written in YAML.
@@ -84,6 +93,7 @@ impl TryFrom<RawRule> for FaultRule {
             (None, Some(Time(at)), None, None) => When::At(at),
             (None, None, Some(trigger), None) => When::On(trigger, times_max),
             (None, None, None, Some(After::Recovery)) => When::AfterRecovery,
+            (None, None, None, Some(After::Start)) => When::AfterStart,
             _ => return Err("a fault rule has exactly one of `every`, `at`, `on` and `after`"),
         };
         if times.is_some() && !matches!(when, When::On(..)) {
@@ -109,6 +119,8 @@ impl TryFrom<RawRule> for FaultRule {
 enum After {
     /// The recovery of the cluster.
     Recovery,
+    /// The first start of the cluster.
+    Start,
 }
 
 /// `times`: how often an event triggers the rule, a number or `always`.
@@ -151,7 +163,7 @@ impl FaultRule {
         let reacts = |step: &RuleStep| {
             step.lasts == Lasts::UntilHealed || step.within.is_some() || !step.names.is_empty()
         };
-        self.when == When::AfterRecovery
+        self.when.is_chained()
             || self.steps.iter().any(reacts)
             || self.triggers().any(Trigger::watches_process)
     }
@@ -163,6 +175,7 @@ impl FaultRule {
             When::At(at) => format!("at {}", units::duration_words(*at)),
             When::On(trigger, _) => format!("on {}", trigger.describe()),
             When::AfterRecovery => "after recovery".into(),
+            When::AfterStart => "after start".into(),
         };
         let mut kinds: Vec<_> = self.faults().map(Fault::kind).collect();
         kinds.dedup();
@@ -178,7 +191,7 @@ impl FaultRule {
     pub fn triggers(&self) -> impl Iterator<Item = &Trigger> {
         let when = match &self.when {
             When::On(trigger, _) => Some(trigger),
-            When::Every(_) | When::At(_) | When::AfterRecovery => None,
+            When::Every(_) | When::At(_) | When::AfterRecovery | When::AfterStart => None,
         };
         let steps = self.steps.iter().flat_map(|step| step.on.iter().chain(&step.until));
         when.into_iter().chain(steps)

@@ -50,7 +50,7 @@ impl Validation<'_> {
                 let late = "the fault must be able to end within the run";
                 self.require(length <= duration, &long, late);
             }
-            When::AfterRecovery => {
+            When::AfterRecovery | When::AfterStart => {
                 let late = "the fault must be able to end within the run";
                 self.require(length <= duration, &long, late);
                 self.require(self.has_writes(), &key("after"), NO_WRITES);

@@ -40,7 +40,7 @@ pub(super) struct SearchArguments {
     /// Time limit, including the time before --resume
     #[arg(long, value_name = "TIME", default_value = "30m", value_parser = super::check::duration)]
     time: Duration,
-    /// Maximum number of parallel clusters [default: the number of CPUs]
+    /// Maximum number of parallel clusters [default: as many as CPU, memory and disk allow]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
     jobs: Option<u16>,
     /// Output directory
@@ -120,7 +120,10 @@ impl SearchArguments {
         // A search that is killed leaves no older report in place.
         write_search(archive.folder(), &Summary::of(&archive, &search.known))?;
         let interrupt = interrupt_in_background()?;
-        let runner = Runner::new(self.jobs.map(usize::from), interrupt.clone());
+        let runner = match self.jobs {
+            Some(jobs) => Runner::new(Some(jobs.into()), interrupt.clone()),
+            None => Runner::fitting_host(interrupt.clone()),
+        };
         // What was found before an error is still reported.
         let ran = search.run(&mut archive, runner).map_or_else(run_failed, |()| ExitCode::Valid);
         let code = finish(&archive, &search.known, self.output, self.warnings)?.merge(ran);

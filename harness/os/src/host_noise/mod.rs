@@ -6,6 +6,7 @@
 //! conclusions (`checker/src/properties/host.rs`).
 
 mod processors;
+mod usage;
 
 use std::fs::File;
 use std::io::{Seek, Write};
@@ -20,6 +21,7 @@ use faultline_base::recorder::{Line, Recorder, SlowTime};
 use serde_json::{Value, json};
 
 use self::processors::Waits;
+pub use self::usage::Usage;
 
 /// Duration of each sleep.
 const NAP: Duration = Duration::from_millis(5);

@@ -78,7 +78,8 @@ impl Waits {
     }
 }
 
-fn idle_time() -> Option<(f64, f64)> {
+/// Returns the seconds for which the CPUs of this process have been idle, and their number.
+pub(super) fn idle_time() -> Option<(f64, f64)> {
     let (stat, allowed) =
         (std::fs::read_to_string("/proc/stat").ok()?, sched_getaffinity(None).ok()?);
     let ticks = idle_ticks(&stat, |cpu| cpu < CpuSet::MAX_CPU && allowed.is_set(cpu));

@@ -122,10 +122,19 @@ pub fn state(pid: u32) -> Option<char> {
 
 /// Returns the CPU time that all threads of a process have used.
 pub fn cpu_time(pid: u32) -> Option<Duration> {
-    // The 14th and 15th field (proc_pid_stat(5)); the first two are cut off.
+    cpu_times(pid, 2)
+}
+
+/// The same together with the children that it has reaped.
+pub(crate) fn cpu_time_with_children(pid: u32) -> Option<Duration> {
+    cpu_times(pid, 4)
+}
+
+/// Adds up so many of `utime`, `stime`, `cutime` and `cstime` (proc_pid_stat(5)).
+fn cpu_times(pid: u32, count: usize) -> Option<Duration> {
     let fields = stat(pid)?;
-    let ticks = |place: usize| fields.get(place)?.parse::<u64>().ok();
-    let ticks = ticks(11)? + ticks(12)?;
+    let times = fields.get(11..11 + count)?.iter().map(|ticks| ticks.parse::<u64>().ok());
+    let ticks = times.sum::<Option<u64>>()?;
     Some(Duration::from_secs_f64(ticks as f64 / rustix::param::clock_ticks_per_second() as f64))
 }
 

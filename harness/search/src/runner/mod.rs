@@ -7,6 +7,7 @@
 //! A run is usually a child process ([`RunPlan`]), so nothing here knows of systems or faults.
 
 mod archive;
+mod capacity;
 mod log;
 mod ordered;
 mod pace;
@@ -27,10 +28,13 @@ pub use plan::{RunPlan, Variant};
 pub use process::{Attempt, MESSAGES, Run, RunResult};
 pub(crate) use progress::Progress;
 
+/// Even a cluster that only waits has threads, sockets and mounts.
+const JOBS_PER_CPU_MAX: usize = 16;
+
 /// Chooses the runs to execute.
 pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
-    /// Returns a run that can start now. The runner asks again after every result, and ends when
-    /// there is none and none is in progress.
+    /// Returns a run that can start now. The runner asks again after every result and every
+    /// second, and ends when there is none and none is in progress.
     fn next(&mut self) -> Option<Plan>;
 
     /// Takes the result of a run, also of one that was interrupted. An error stops the runner.
@@ -52,6 +56,8 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
 pub struct Runner {
     /// The maximum number of parallel runs.
     pub(crate) jobs: usize,
+    /// Whether to start only as many as the measured host has room for.
+    pub(crate) fits_host: bool,
     /// No run starts after this time.
     pub(crate) deadline: Option<Instant>,
     /// Runs still in progress at this time are interrupted.
@@ -63,8 +69,18 @@ pub struct Runner {
 impl Runner {
     /// Returns a runner without a time limit. `jobs` defaults to the number of CPUs.
     pub fn new(jobs: Option<usize>, stop: CancellationToken) -> Self {
-        let cpus = || std::thread::available_parallelism().map_or(1, usize::from);
-        Self { jobs: jobs.unwrap_or_else(cpus), deadline: None, cutoff: None, stop }
+        Self {
+            jobs: jobs.unwrap_or_else(cpus),
+            fits_host: false,
+            deadline: None,
+            cutoff: None,
+            stop,
+        }
+    }
+
+    /// Returns a runner that chooses the number of parallel runs from what they use of the host.
+    pub fn fitting_host(stop: CancellationToken) -> Self {
+        Self { fits_host: true, ..Self::new(Some(JOBS_PER_CPU_MAX * cpus()), stop) }
     }
 
     /// Executes the runs of a planner, and blocks until all have ended. Returns the first error.
@@ -91,7 +107,8 @@ impl Runner {
                 if running == 0 {
                     return result;
                 }
-                let output = self.wait(&outputs, stop).unwrap_or_else(|panic| resume_unwind(panic));
+                let Some(output) = self.wait(&outputs, stop) else { continue };
+                let output = output.unwrap_or_else(|panic| resume_unwind(panic));
                 running -= 1;
                 // Runs that end after an error are still recorded.
                 let recorded = output.and_then(|output| planner.record(output));
@@ -107,20 +124,20 @@ impl Runner {
         self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 
-    /// Waits for the next run to end, and enforces the cutoff.
-    fn wait<T>(&self, outputs: &Receiver<T>, stop: &CancellationToken) -> T {
-        if let Some(cutoff) = self.cutoff.filter(|_| !stop.is_cancelled()) {
-            let left = cutoff.saturating_duration_since(Instant::now());
-            if let Ok(output) = outputs.recv_timeout(left) {
-                return output;
-            }
+    /// Waits a moment for the next run to end, and enforces the cutoff.
+    fn wait<T>(&self, outputs: &Receiver<T>, stop: &CancellationToken) -> Option<T> {
+        if !stop.is_cancelled() && self.cutoff.is_some_and(|cutoff| Instant::now() >= cutoff) {
             err!(
                 "faultline: --time has expired: runs in progress are interrupted and do not count"
             );
             stop.cancel();
         }
-        outputs.recv().expect("the runner holds a sender")
+        outputs.recv_timeout(capacity::INTERVAL).ok()
     }
+}
+
+fn cpus() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use checker::verdict::ExitCode;
 
+use super::capacity::Capacity;
 use super::process::PREPARED;
 use super::{Planner, Run, RunPlan, Runner};
 
@@ -25,7 +26,8 @@ impl Runner {
         planner: &mut dyn Planner,
         out: &Path,
     ) -> anyhow::Result<()> {
-        let pace = Pace::new(self.jobs);
+        let pace =
+            Pace { capacity: self.fits_host.then(|| Capacity::new(out)), ..Pace::new(self.jobs) };
         let (again, pending) = Default::default();
         let mut paced = Paced { planner, runner: self, pace, running: 0, again, pending };
         // No cluster outlives a command: libraries may change, or the host may crash.
@@ -51,7 +53,7 @@ struct Paced<'a> {
 
 impl Planner for Paced<'_> {
     fn next(&mut self) -> Option<RunPlan> {
-        if self.running >= self.pace.jobs {
+        if !self.pace.has_room(self.running) {
             return None;
         }
         let plan = self.again.pop().or_else(|| self.planner.next())?;
@@ -73,6 +75,10 @@ impl Planner for Paced<'_> {
         let can_repeat = !run.was_interrupted
             && !self.runner.is_past_deadline()
             && run.unknown().is_some_and(|unknown| unknown.only_lacks_evidence());
+        if self.runner.fits_host && run.is_unknown_on_slow_host() {
+            // A slow disk, for example, shows in no measurement of `Capacity`.
+            self.pace.jobs = self.pace.jobs.min(self.running + 1);
+        }
         if !run.is_unknown_on_slow_host() {
             self.pace.judged();
         } else if !can_repeat {
@@ -91,8 +97,8 @@ impl Planner for Paced<'_> {
 }
 
 /// The number of parallel runs.
-#[derive(Debug)]
 struct Pace {
+    capacity: Option<Capacity>,
     jobs: usize,
     jobs_max: usize,
     /// Runs that were judged since the last change.
@@ -103,7 +109,11 @@ struct Pace {
 
 impl Pace {
     fn new(jobs: usize) -> Self {
-        Self { jobs, jobs_max: jobs, judged: 0, repeats: BTreeMap::new() }
+        Self { capacity: None, jobs, jobs_max: jobs, judged: 0, repeats: BTreeMap::new() }
+    }
+
+    fn has_room(&mut self, running: usize) -> bool {
+        self.capacity.as_mut().is_none_or(|it| running < it.runs(running)) && running < self.jobs
     }
 
     /// Whether to repeat a run for which the host was too slow. Other programs may have made it

@@ -1,0 +1,85 @@
+//! What this process and its descendants use of the host, and what is left.
+
+use std::fs::read_to_string;
+use std::path::Path;
+
+use super::processors::idle_time;
+use crate::processes::kernel::{cpu_time_with_children, trees};
+
+/// For cgroup v2 and v1: the controller, the files with limit and usage, and the line of
+/// `memory.stat` with the cache that the kernel reclaims first.
+const CGROUPS: [[&str; 4]; 2] = [
+    ["", "memory.max", "memory.current", "inactive_file"],
+    ["memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"],
+];
+
+/// A reading of the host. What cannot be read counts as plentiful.
+#[derive(Clone, Copy, Debug)]
+pub struct Usage {
+    /// The CPU seconds of this process and its descendants so far.
+    pub cpu: f64,
+    /// The seconds for which its CPUs have been idle.
+    pub idle: Option<f64>,
+    /// The free bytes of memory and of disk.
+    pub free: [u64; 2],
+}
+
+impl Usage {
+    /// Reads the host, and the disk that has a directory.
+    pub fn read(directory: &Path) -> Self {
+        let times = trees(vec![std::process::id()]).into_iter().filter_map(cpu_time_with_children);
+        let disk = rustix::fs::statvfs(directory).map(|it| it.f_bavail.saturating_mul(it.f_frsize));
+        Self {
+            cpu: times.map(|time| time.as_secs_f64()).sum(),
+            idle: idle_time().map(|(seconds, _)| seconds),
+            free: [free_memory(), disk.ok()].map(|free| free.unwrap_or(u64::MAX)),
+        }
+    }
+}
+
+fn free_memory() -> Option<u64> {
+    let host = number(Path::new("/proc/meminfo"), "MemAvailable:").map(|kib| kib * 1024);
+    let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
+    let groups = groups.lines().filter_map(|it| free_in_cgroup(Path::new("/sys/fs/cgroup"), it));
+    groups.chain(host).min()
+}
+
+/// Returns what the tightest limit leaves to the group in a line of `/proc/self/cgroup`.
+fn free_in_cgroup(root: &Path, line: &str) -> Option<u64> {
+    let (controller, group) = line.split_once(':')?.1.split_once(":/")?;
+    let [_, limit, usage, cache] = CGROUPS.iter().find(|row| row[0] == controller)?;
+    let free = |group: &Path| {
+        let read = |file, key| number(&root.join(controller).join(group).join(file), key);
+        let used = read(*usage, "")?.saturating_sub(read("memory.stat", cache)?);
+        Some(read(limit, "")?.saturating_sub(used))
+    };
+    Path::new(group).ancestors().filter_map(free).min()
+}
+
+/// Reads the number that follows a key at the start of a line.
+fn number(file: &Path, key: &str) -> Option<u64> {
+    let text = read_to_string(file).ok()?;
+    text.lines().find_map(|line| line.strip_prefix(key))?.split_whitespace().next()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limit_of_a_parent_group_counts_and_its_cache_is_free() {
+        let root = tempfile::tempdir().unwrap();
+        for (group, limit) in [("ci", "1000"), ("ci/job", "max")] {
+            let group = root.path().join(group);
+            std::fs::create_dir(&group).unwrap();
+            for (file, text) in
+                [("max", limit), ("current", "700"), ("stat", "anon 1\ninactive_file 200")]
+            {
+                std::fs::write(group.join(format!("memory.{file}")), text).unwrap();
+            }
+        }
+        assert_eq!(free_in_cgroup(root.path(), "0::/ci/job"), Some(500));
+        assert_eq!(free_in_cgroup(root.path(), "0::/other"), None);
+        assert!(Usage::read(root.path()).free.iter().all(|free| *free < u64::MAX));
+    }
+}

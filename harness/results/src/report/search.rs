@@ -1,5 +1,6 @@
 //! The page of a search: for the terminal, and as `summary.md`, `report.html` and `search.json`.
 
+use std::collections::BTreeSet;
 use std::io::Write as _;
 use std::path::Path;
 use std::time::Duration;
@@ -70,7 +71,8 @@ pub(super) fn headline(summary: &Summary) -> String {
         0 => String::new(),
         count => format!("; {}", counted(count, "suspicion")),
     };
-    format!("{}: {}{suspicions}", summary.system, summary.conclusion)
+    let warnings = String::from_iter(summary.warnings.iter().map(|it| format!("{}; ", it.message)));
+    format!("{}: {warnings}{}{suspicions}", summary.system, summary.conclusion)
 }
 
 fn in_markdown(summary: &Summary) -> String {
@@ -92,7 +94,14 @@ fn in_markdown(summary: &Summary) -> String {
 }
 
 fn sections(summary: &Summary) -> Vec<Section<'_>> {
-    summary.findings.iter().zip(1..).map(finding).chain(lists(summary, true)).collect()
+    let findings = summary.variants().into_iter().zip(1..).map(|(it, number)| finding(&it, number));
+    warnings(summary).into_iter().chain(findings).chain(lists(summary, true)).collect()
+}
+
+/// They come first, because they say what the rest is worth.
+pub(super) fn warnings(summary: &Summary) -> Option<Section<'_>> {
+    let items = Vec::from_iter(summary.warnings.iter().map(|it| plain(it.to_string())));
+    (!items.is_empty()).then(|| Section { title: "Warnings".into(), items, listing: None })
 }
 
 /// Returns the sections after the findings. A page with charts needs no `figures`.
@@ -111,39 +120,51 @@ pub(super) fn lists(summary: &Summary, figures: bool) -> Vec<Section<'_>> {
     if !summary.coverage.is_empty() {
         sections.push(list("To search more", summary.gaps.iter().cloned().map(plain).collect()));
     }
-    sections
-        .push(list("Warnings", summary.warnings.iter().map(|it| plain(it.to_string())).collect()));
     sections.retain(|section| !section.items.is_empty());
     sections
 }
 
-pub(super) fn finding((finding, number): (&Finding, u64)) -> Section<'_> {
-    let Finding { fingerprint, needs, reproduced, confirming, .. } = finding;
-    let first = humantime::format_duration(Duration::from_secs(finding.first_seconds as u64));
-    let repeats = match confirming.runs {
-        0 => "not repeated yet".into(),
-        _ if reproduced.runs == 0 => {
-            format!("parts of this workload reproduced it in {confirming}; it is not repeated yet")
-        }
-        _ if confirming == reproduced || confirming.hits == 0 => {
-            format!("reproduced in {confirming}")
-        }
-        _ => format!("reproduced in {confirming}, {reproduced} of this workload"),
-    };
+/// Shows the first variant in full, and the others in a line each.
+pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> {
+    let finding = variants[0];
+    let first = variants.iter().map(|it| it.first_seconds as u64).min().unwrap_or_default();
+    let first = humantime::format_duration(Duration::from_secs(first));
+    let also = BTreeSet::from_iter(variants.iter().flat_map(|it| &it.also));
     let mut items = vec![plain(finding.summary.clone())];
-    items.extend(finding.also.iter().map(|also| plain(format!("also: {also}"))));
+    items.extend(also.iter().map(|also| plain(format!("also: {also}"))));
     items.extend([
-        plain(format!("{}: {needs}", if finding.shrunk { "needs" } else { "seen with" })),
-        plain(format!("first seen after {first}; {repeats}")),
+        plain(faults(finding)),
+        plain(format!("first seen after {first}; {}", repeats(finding))),
     ]);
     items.extend(finding.command.as_ref().map(|command| plain(format!("again: {command}"))));
     for (text, path) in [("run:", &finding.run), ("bundle:", &finding.bundle)] {
         items.extend(path.as_deref().map(|path| Item { path: Some(path), ..plain(text.into()) }));
     }
-    let title =
-        format!("Finding {number}{}: {fingerprint}", if finding.known { " (known)" } else { "" });
+    items.extend(variants[1..].iter().map(|it| Item {
+        text: format!("variant{}: {}; {}", known(it), faults(it), repeats(it)),
+        path: it.run.as_deref(),
+        again: it.command.as_deref(),
+    }));
+    let title = format!("Finding {number}{}: {}", known(finding), finding.title);
     // A workload that was not shrunk fills pages.
     Section { title, items, listing: finding.shrunk.then_some(&finding.workload) }
+}
+
+fn known(finding: &Finding) -> &str {
+    if finding.known { " (known)" } else { "" }
+}
+
+fn faults(finding: &Finding) -> String {
+    format!("{}: {}", if finding.shrunk { "needs" } else { "seen with" }, finding.needs)
+}
+
+/// Once it has reproduced, runs with fewer faults say nothing about its command.
+fn repeats(Finding { reproduced, confirming, .. }: &Finding) -> String {
+    match (reproduced.hits, confirming.runs) {
+        (0, 0) => "not repeated yet".into(),
+        (0, _) => format!("reproduced in {confirming}"),
+        _ => format!("reproduced in {reproduced}"),
+    }
 }
 
 fn covered(summary: &Summary, figures: bool) -> Vec<String> {

@@ -40,8 +40,7 @@ pub(super) fn scenarios(
         crash_points::scenarios(usual, points.unwrap_or_default()),
     ]
     .concat();
-    // Without a tour, there is nothing to wait for.
-    let has_disks = points.is_some() || crash_points::tour(usual).is_empty();
+    let has_disks = crash_points::has_disk_faults(usual, points);
     let swarm = |name: &str| usual.scenario(Family::Swarm, name.into(), vec![]);
     let uses_disks = |name: &&str| name.contains("power") || name.contains("disks");
     all.extend(subject.swarms().into_iter().filter(|it| has_disks || !uses_disks(it)).map(swarm));
@@ -68,14 +67,8 @@ pub(super) fn scenarios(
 }
 
 /// Returns the scenarios whose faults the system and its links support.
-fn supported(writer: &Writer<'_>, mut all: Vec<Scenario>) -> Vec<Scenario> {
-    let Writer { subject, timing, .. } = writer;
-    all.retain(|scenario| {
-        let limits = (*timing, 10 * subject.recovery(timing));
-        subject
-            .validate(&subject.with_rules(&scenario.setup, vec![scenario.rule()], limits, 0))
-            .is_ok()
-    });
+pub(super) fn supported(writer: &Writer<'_>, mut all: Vec<Scenario>) -> Vec<Scenario> {
+    all.retain(|scenario| writer.supports(scenario));
     all
 }
 

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::clients::Client;
 use super::job::Jobs;
 use super::novelty::Novelty;
+use super::random::{self, Pool};
 use super::record::Purpose;
 use super::scenario::{Family, Scenario};
 use super::setup::{CLIENT, Setup, choice};
@@ -24,6 +25,7 @@ pub(super) type Shuffled = (Scenario, u64);
 pub(super) struct Chooser<'a> {
     pub(super) jobs: &'a Jobs<'a>,
     pub(super) catalog: &'a [Shuffled],
+    pub(super) pool: &'a Pool,
 }
 
 impl Chooser<'_> {
@@ -34,17 +36,30 @@ impl Chooser<'_> {
         for entry in self.catalog.iter().filter(|(scenario, _)| self.is_available(scenario)) {
             families.entry(entry.0.family).or_default().push(entry);
         }
+        families.extend((!self.catalog.is_empty()).then_some((Family::Random, Vec::new())));
         families.retain(|family, _| self.seconds_each(*family) <= left);
-        let ranks = families.iter().map(|(family, scenarios)| {
-            (self.attempts(*family), self.share_used(*family, scenarios), *family)
-        });
-        let (.., family) = ranks.min_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)))?;
+        let rank = |(family, open): (Family, Vec<_>)| {
+            (self.attempts(family), self.share_used(family, &open), family, open)
+        };
+        let mut ranks = Vec::from_iter(families.into_iter().map(rank));
+        ranks.sort_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));
+        let mut offers = ranks.into_iter().map(|(.., family, open)| self.scenarios(family, open));
+        let mut scenarios = offers.find(|scenarios| !scenarios.is_empty())?;
+        scenarios.sort_by_key(|scenario| (!scenario.is_first, scenario.is_last));
+        Some((self.setup(&scenarios), scenarios))
+    }
+
+    fn scenarios(&self, family: Family, open: Vec<&Shuffled>) -> Vec<Scenario> {
         let each = self.seconds_each(family);
         // A run that the end interrupts loses all its scenarios, so the last ones keep a margin.
-        let fitting = ((self.life(family) + each / 2.0).min(0.7 * left) / each) as usize;
+        let fitting = ((self.life(family) + each / 2.0).min(0.7 * self.jobs.left) / each) as usize;
         let count = if family.runs_alone() { 1 } else { fitting.clamp(1, SCENARIOS_MAX) };
-        let scenarios = self.most_novel(family, families.remove(&family)?, count);
-        Some((self.setup(&scenarios), scenarios))
+        match family {
+            Family::Random => {
+                random::scenarios(self.jobs, self.pool, count, |it| self.is_available(it))
+            }
+            _ => self.most_novel(family, open, count),
+        }
     }
 
     /// Returns how many clusters a family has had in vain, or the maximum if it needs no more.
@@ -59,7 +74,8 @@ impl Chooser<'_> {
     /// have had its turn after a third of the search.
     fn life(&self, family: Family) -> f64 {
         let turns = if self.attempts(family) < ATTEMPTS_MAX { 1.0 } else { 2.0 };
-        let turn = turns * self.jobs.time.as_secs_f64() * family.row().1 / 400.0;
+        let time = self.jobs.time.as_secs_f64() * (1 + self.jobs.running.len()) as f64;
+        let turn = turns * time * family.row().1 / 400.0;
         turn.min((12.0 * self.jobs.state.timing.start).max(40.0))
     }
 
@@ -100,8 +116,7 @@ impl Chooser<'_> {
         seconds / family.row().1 * if is_repeat { 2.0 } else { 1.0 }
     }
 
-    /// Takes scenarios that can share a cluster. All or none of them cut the power, because a
-    /// loss that shows only in the final reads would be blamed on that.
+    /// Takes scenarios that can share a cluster.
     fn most_novel(&self, family: Family, mut open: Vec<&Shuffled>, count: usize) -> Vec<Scenario> {
         let all = self.catalog.iter().map(|(scenario, _)| scenario);
         let mut novelty = Novelty::of(self.jobs.state, all.filter(|it| it.family == family));
@@ -114,16 +129,10 @@ impl Chooser<'_> {
             else {
                 break;
             };
-            open.retain(|(other, _)| {
-                other.name != next.name
-                    && other.setup == next.setup
-                    && other.needs.has("power_loss") == next.needs.has("power_loss")
-                    && !(other.is_last && next.is_last)
-            });
+            open.retain(|(other, _)| other.can_share_cluster(next));
             novelty.add(next, 1);
             chosen.push(next.clone());
         }
-        chosen.sort_by_key(|scenario| scenario.is_last);
         chosen
     }
 
@@ -177,13 +186,16 @@ impl Chooser<'_> {
         let works = |choice: &str| self.uses(choice).is_some_and(|uses| uses.works);
         let may_be_new = setup.choices().all(|choice| works(&choice));
         let use_of = |(value, weight): &(Value, f64)| {
+            let running = self.jobs.running.iter().filter(|it| it.setup.0.get(key) == Some(value));
+            let running = running.count() as u64;
             let Some(uses) = self.uses(&choice(key, value)) else {
-                return may_be_new.then_some(1.0 / weight);
+                return (may_be_new && running == 0).then_some(1.0 / weight);
             };
             let (all, here) =
                 (uses.runs.values().sum::<u64>(), uses.runs.get(&Purpose::Explore(family)));
             // Runs without a verdict count twice.
-            let count = 1 + (2 * all - uses.checked) / 4 + here.copied().unwrap_or_default();
+            let count =
+                1 + (running + 2 * all - uses.checked) / 4 + here.copied().unwrap_or_default();
             (uses.failure().is_none() && (may_be_new || uses.works))
                 .then_some(count as f64 / weight)
         };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::bail;
+use checker::history::Access;
 use faultline_spec::workload::ObjectKind;
 use serde_json::{Value, json};
 
@@ -39,7 +40,16 @@ impl Client {
         if self.grows() { 60 } else { 300 }
     }
 
-    pub(super) fn grows(&self) -> bool {
+    /// Returns the share of its operations that write. Half do, unless it has a `mix`.
+    pub(super) fn write_share(&self) -> f64 {
+        let mix = || self.work["mix"].as_object().into_iter().flatten();
+        let weight = |(_, weight): (_, &Value)| weight.as_f64();
+        let writes: f64 =
+            mix().filter(|(name, _)| Access::of(name).may_write()).filter_map(weight).sum();
+        if writes > 0.0 { writes / mix().filter_map(weight).sum::<f64>() } else { 0.5 }
+    }
+
+    fn grows(&self) -> bool {
         GROWING.contains(&self.name.as_str())
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use super::data_loss::of_checker;
 use super::findings::{Group, Stage};
 use super::job::{Job, Jobs};
 use super::record::Purpose;
@@ -31,7 +32,7 @@ pub(super) fn confirming(jobs: &Jobs<'_>, displaces: bool) -> Option<Job> {
     let (is_open, groups) = (!jobs.has_finding(), state.findings.groups());
     let fits = |group: &Group| {
         let seconds = expected_seconds(jobs, group, usual);
-        let is_due = match is_in_question(jobs, group, &groups) {
+        let is_due = match is_in_question(jobs, group, groups) {
             _ if !displaces => true,
             true => used < DESCRIBING_SHARE * all || jobs.left < CLOSING_SHARE * time,
             false => used + seconds / 2.0 < DESCRIBING_SHARE * all,
@@ -39,7 +40,7 @@ pub(super) fn confirming(jobs: &Jobs<'_>, displaces: bool) -> Option<Job> {
         is_open && group.stall().is_some_and(Stall::is_decisive) && jobs.left > 0.0
             || is_due && used + seconds <= budget && seconds <= jobs.left + state.timing.start
     };
-    let (_, workload) = wanted(jobs).into_iter().find(fits)?.next?;
+    let (_, workload) = wanted(jobs).into_iter().find(|it| fits(it))?.next.clone()?;
     Some(jobs.of_workload(Purpose::Confirm, workload))
 }
 
@@ -48,21 +49,22 @@ pub(super) fn confirming(jobs: &Jobs<'_>, displaces: bool) -> Option<Job> {
 fn is_in_question(jobs: &Jobs<'_>, group: &Group, all: &[Group]) -> bool {
     let is_cause =
         |it: &Group| !it.is_timeout && (it.first == group.first || it.needs == group.needs);
-    jobs.known.mentions(&group.fingerprint)
+    jobs.known.mentions(of_checker(&group.fingerprint))
         || is_suspicion(group)
-            && group.stall().is_none_or(|stall| stall == Stall::Outage)
+            && group.stall().is_none_or(Stall::is_outage)
             && !all.iter().any(is_cause)
 }
 
 /// Returns the groups that need a run, the most urgent first. Kinds of violation take turns, so
 /// that a frequent one cannot use up the time.
-fn wanted(jobs: &Jobs<'_>) -> Vec<Group> {
+fn wanted<'a>(jobs: &Jobs<'a>) -> Vec<&'a Group> {
     let kind = |group: &Group| (group.fingerprint.clone(), group.needs.losses());
-    let (mut groups, mut runs) = (jobs.state.findings.groups(), BTreeMap::<_, u32>::new());
+    let (mut groups, mut runs) =
+        (Vec::from_iter(jobs.state.findings.groups()), BTreeMap::<_, u32>::new());
     groups.iter().for_each(|it| *runs.entry(kind(it)).or_default() += it.confirming.runs);
     let is_open = |(_, next): &(Stage, Value)| jobs.running.iter().all(|job| job.workload != *next);
     groups.retain(|it| {
-        it.next.as_ref().is_some_and(is_open) && !jobs.known.contains(&it.fingerprint)
+        it.next.as_ref().is_some_and(is_open) && !jobs.known.contains(of_checker(&it.fingerprint))
     });
     groups.sort_by_cached_key(|group| {
         let stage = group.next.as_ref().map(|(stage, _)| *stage);

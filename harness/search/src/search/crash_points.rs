@@ -31,8 +31,8 @@ const ELECTION: &str = "an election";
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct CrashPoint {
     phase: String,
-    on: String,
-    files: String,
+    pub(super) on: String,
+    pub(super) files: String,
     /// How often one node executed it in this phase.
     count: u64,
     /// How often all nodes did in all phases.
@@ -124,7 +124,17 @@ pub(super) fn observed(events: &[Event], phases: &[&str]) -> Vec<CrashPoint> {
 
 /// Whether nodes wrote files, and synced none.
 pub(super) fn never_syncs(points: &[CrashPoint]) -> bool {
-    !points.is_empty() && points.iter().all(|point| point.on != "fsync")
+    !points.is_empty() && !ever_executes(points, "fsync")
+}
+
+pub(super) fn ever_executes(points: &[CrashPoint], operation: &str) -> bool {
+    points.iter().any(|point| point.on == operation)
+}
+
+/// Whether the nodes are known to run on faulty disks. Without a tour, there is nothing to wait
+/// for.
+pub(super) fn has_disk_faults(writer: &Writer<'_>, points: Option<&[CrashPoint]>) -> bool {
+    points.is_some() || tour(writer).is_empty()
 }
 
 /// A way to fail at a point.

@@ -3,6 +3,7 @@
 //! This is a pure function of the violations seen and of the workloads tried. Each finding names
 //! the workload that it wants to see run next, and findings with the same cause share those runs.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::fmt::Display;
@@ -11,6 +12,7 @@ use std::path::PathBuf;
 use checker::properties::node_logs::without_signature;
 use serde_json::Value;
 
+use super::data_loss::{DATA_LOSS, of_checker};
 use super::needs::Needs;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
@@ -33,6 +35,8 @@ pub(super) struct Findings {
     seen: Vec<Seen>,
     /// The results of confirming runs, by workload.
     trials: BTreeMap<String, Trial>,
+    /// Follows from the two, and is needed for every choice.
+    groups: OnceCell<Vec<Group>>,
 }
 
 #[derive(Debug)]
@@ -101,6 +105,9 @@ pub(super) struct Group {
 
 impl Findings {
     pub(super) fn add(&mut self, record: &Record) {
+        if record.purpose == Purpose::Confirm || !record.violations.is_empty() {
+            self.groups.take();
+        }
         let example = |sighting: &Sighting| Example {
             summary: sighting.summary.clone(),
             directory: record.directory.clone(),
@@ -160,7 +167,11 @@ impl Findings {
     }
 
     /// Returns the groups in the order in which they were first seen.
-    pub(super) fn groups(&self) -> Vec<Group> {
+    pub(super) fn groups(&self) -> &[Group] {
+        self.groups.get_or_init(|| self.regroup())
+    }
+
+    fn regroup(&self) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
         for seen in &self.seen {
             // One that did not reproduce says nothing about the next.
@@ -180,10 +191,11 @@ impl Findings {
     /// lose data in the same ways.
     pub(super) fn merged(&self, known: &Known) -> Vec<Group> {
         let mut merged: Vec<Group> = Vec::new();
-        for group in self.groups() {
+        for group in self.groups().iter().cloned() {
             let is_alike = |it: &Group| {
                 let kind = |it: &Group| (it.is_timeout, it.stall(), it.is_known(known));
-                kind(it) == kind(&group)
+                let would_hide_loss = group.fingerprint == DATA_LOSS && it.fingerprint != DATA_LOSS;
+                kind(it) == kind(&group) && !would_hide_loss
             };
             let has_it = |it: &Group| {
                 it.fingerprint == group.fingerprint || it.also.contains(&group.fingerprint)
@@ -253,10 +265,14 @@ impl Findings {
         let hit = |workload: &Value| self.trial(workload)?.hits.get(fingerprint);
         let Some(first) = reproducers.iter().find(|it| hit(it).is_some()) else {
             self.count_runs(group, reproducers);
-            // Each run with a stall costs a minute, so it is repeated once, and not shrunk.
+            // Each run with a stall costs a minute, so it needs one repetition, and is not shrunk.
             let tries = if is_stall { 1 } else { TRIES };
             let next = self.least_tried(reproducers, tries, reproducers.last());
-            group.next = next.map(|it| (Stage::Reproduce, it));
+            // Which majority is left depends on the elections, so that gets more if there is time.
+            let more = (group.stall() == Some(Stall::Majority))
+                .then(|| self.least_tried(reproducers, TRIES, None));
+            let more = more.flatten().map(|it| (Stage::Measure, it));
+            group.next = next.map(|it| (Stage::Reproduce, it)).or(more);
             return;
         };
         let candidates = |workload: &Value| match hit(workload) {
@@ -327,8 +343,9 @@ impl Group {
 
     /// Whether the user accepts its fingerprint, or does so with the faults that it needs.
     pub(super) fn is_known(&self, known: &Known) -> bool {
-        let spellings = [&self.fingerprint, without_signature(&self.fingerprint)];
-        known.contains(&self.fingerprint)
+        let fingerprint = of_checker(&self.fingerprint);
+        let spellings = [fingerprint, without_signature(fingerprint)];
+        known.contains(fingerprint)
             || self.is_shrunk
                 && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
     }
@@ -340,7 +357,9 @@ impl Group {
     }
 
     fn explains(&self, fingerprint: &str, needs: &Needs) -> bool {
-        self.fingerprint == fingerprint && self.needs.is_subset(needs)
+        // A loss of data shows as stale reads too.
+        let is_loss_behind = self.is_reproduced() && of_checker(&self.fingerprint) == fingerprint;
+        (self.fingerprint == fingerprint || is_loss_behind) && self.needs.is_subset(needs)
     }
 }
 

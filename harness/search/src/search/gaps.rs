@@ -73,6 +73,12 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     for phase in tour(&writer).iter().skip(state.spent(Purpose::Files).scenarios as usize) {
         all.push(format!("crash points during {}: no run has observed that phase", phase.name));
     }
+    for kind in &state.pointless {
+        all.push(format!("`{kind}` faults: they had no effect on a cluster under load"));
+    }
+    for (fault, _) in state.timing.failover.iter().filter(|(_, seconds)| seconds.is_none()) {
+        all.push(format!("returns of the leader from a {fault}: no other node took over"));
+    }
     let catalog = catalog::scenarios(subject, &state.timing, points);
     for kind in ["packets", "connections", "clock"].into_iter().filter(|it| subject.allows(it)) {
         if !catalog.iter().any(|scenario| scenario.needs.has(kind)) {

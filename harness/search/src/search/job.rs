@@ -2,22 +2,16 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::crash_points;
 use super::record::Purpose;
-use super::scenario::{
-    ABSENCES, Family, Scenario, VICTIM, Writer, await_event, inject, name, wait,
-};
+use super::scenario::{Family, Scenario};
 use super::setup::Setup;
-use super::stalls::patient;
+use super::stalls::{patient, with_progress_limit};
 use super::state::State;
 use super::subject::Subject;
 use super::verdict::is_suspicion;
 use crate::campaign::Known;
-
-/// How often a learning run is tried.
-const LEARNING_TRIES: u64 = 2;
 
 /// A run to start.
 #[derive(Debug)]
@@ -32,6 +26,8 @@ pub(super) struct Job {
     /// guesses.
     pub(super) requires_recovery: bool,
     pub(super) requires_progress: bool,
+    /// Whether the search itself expects a healthy majority to serve.
+    pub(super) expects_failover: bool,
 }
 
 /// Writes the next job.
@@ -60,54 +56,6 @@ impl Jobs<'_> {
         Job { setup, ..self.of_workload(Purpose::Baseline, workload) }
     }
 
-    /// Returns the next run that measures a failover time, or finds the crash points.
-    pub(super) fn learning(&self) -> Option<Job> {
-        let (subject, state) = (self.subject, self.state);
-        if let Some(failover) = self.unmeasured().into_iter().find(|it| !self.is_running(it)) {
-            let mut job =
-                self.of_scenarios(Purpose::Failover, subject.default_setup(), vec![failover]);
-            job.workload["duration"] = "5m".into();
-            return Some(job);
-        }
-        let is_open = state.points.is_none()
-            && state.spent(Purpose::Files).runs < LEARNING_TRIES
-            && self.running.iter().all(|job| job.purpose != Purpose::Files);
-        let tour = is_open.then(|| crash_points::tour(&Writer::all(subject, &state.timing)[0]));
-        let tour = tour.filter(|tour| !tour.is_empty())?;
-        let mut setup = subject.default_setup().with("system.observe_files", true);
-        if subject.allows("power_loss") && subject.client(&setup).has_traceable_writes() {
-            setup = setup.with("expect.copies", 0);
-        }
-        Some(self.of_scenarios(Purpose::Files, setup, tour))
-    }
-
-    /// Returns a scenario for each failover time that is still to be measured. Each needs its own
-    /// cluster: a leader that has just returned can delay the next failover.
-    pub(super) fn unmeasured(&self) -> Vec<Scenario> {
-        let (subject, state) = (self.subject, self.state);
-        let writer = Writer::all(subject, &state.timing)[0];
-        let tries_max = LEARNING_TRIES * ABSENCES.len() as u64;
-        if writer.voters() < 2 || state.spent(Purpose::Failover).runs >= tries_max {
-            return Vec::new();
-        }
-        let limit = Duration::from_secs((self.time.as_secs() / 20).clamp(10, 90));
-        // A partition takes longest to detect, and a cluster that stalls uses up any limit.
-        let is_bounded = state.timing.fails_over("partition")
-            || state.findings.groups().iter().any(|group| group.stall().is_some());
-        let limit = if is_bounded { limit.min(state.timing.patience()) } else { limit };
-        let served = await_event(json!({ "served": { "writes": 1, "without": VICTIM } }), limit);
-        let scenario = |fault: &str| {
-            // The old leader may still serve reads meanwhile.
-            let stay = wait(Duration::from_secs(1));
-            let steps =
-                vec![name("victim", &writer.leader()), inject(fault, VICTIM), served.clone(), stay];
-            writer.scenario(Family::Crash, format!("failover after {fault}"), steps)
-        };
-        let open =
-            |fault: &&str| subject.allows(fault) && !state.timing.failover.contains_key(*fault);
-        ABSENCES.into_iter().filter(open).map(scenario).collect()
-    }
-
     pub(super) fn is_running(&self, scenario: &Scenario) -> bool {
         self.running.iter().flat_map(|job| &job.scenarios).any(|it| it.name == scenario.name)
     }
@@ -131,8 +79,14 @@ impl Jobs<'_> {
             subject.with_rules(&setup, rules, (timing, duration), self.seed)
         };
         // No time would be left to tell a slow recovery from none.
-        if self.left < 1.5 * subject.recovery(timing).as_secs_f64() && !self.has_finding() {
+        if self.left < 2.0 * subject.recovery(timing).as_secs_f64() && !self.has_finding() {
             workload = patient(workload);
+            if self.expects_failover()
+                && scenarios[0].family != Family::Swarm
+                && matches!(purpose, Purpose::Explore(_))
+            {
+                workload = with_progress_limit(workload);
+            }
         }
         if let Some(Value::Object(mix)) = workload.pointer_mut("/workload/mix") {
             let client = &subject.client(&setup).name;
@@ -145,6 +99,23 @@ impl Jobs<'_> {
         let [requires_recovery, requires_progress] = ["recovers_within", "progress"]
             .map(|key| !self.subject.overrides["expect"][key].is_null());
         let (number, setup, scenarios) = (self.number, Setup::default(), Vec::new());
-        Job { number, purpose, setup, scenarios, workload, requires_recovery, requires_progress }
+        let expects_failover = self.expects_failover();
+        Job {
+            number,
+            purpose,
+            setup,
+            scenarios,
+            workload,
+            requires_recovery,
+            requires_progress,
+            expects_failover,
+        }
+    }
+
+    /// The reference node has a limit for progress in every run, and so may the user.
+    fn expects_failover(&self) -> bool {
+        self.state.timing.ever_fails_over()
+            && self.subject.file.is_some()
+            && self.subject.overrides["expect"]["progress"].is_null()
     }
 }

@@ -2,9 +2,9 @@
 //!
 //! The `planner` writes ordinary workloads, in three kinds of runs:
 //!
-//! 1. It learns the `timing` of the [`Subject`], and its file operations.
+//! 1. `learning` measures the `timing` of the [`Subject`], and finds its file operations.
 //! 2. It explores: the `catalog` lists all scenarios, `choice` takes the next ones for a cluster
-//!    by their `novelty`, and `setup` makes a workload of them.
+//!    by their `novelty` or draws `random` ones, and `setup` makes a workload of them.
 //! 3. It repeats and shrinks each violation, which `findings` groups, in the time that
 //!    `confirming` allows.
 //!
@@ -17,18 +17,23 @@ mod choice;
 mod clients;
 mod confirming;
 mod crash_points;
+mod data_loss;
 mod findings;
 mod gaps;
 mod job;
+mod learning;
+mod load;
 mod log_lines;
 mod needs;
 mod novelty;
 mod observe;
 mod planner;
+mod random;
 mod record;
 mod scenario;
 mod setup;
 mod sightings;
+mod situations;
 mod smaller;
 mod stalls;
 mod state;

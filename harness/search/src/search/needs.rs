@@ -97,6 +97,7 @@ fn describe((kind, fault): (&String, &Value)) -> String {
     match kind.as_str() {
         "hook" => format!("hook {}", fault["name"].as_str().unwrap_or_default()),
         "disk" if fault["error"].is_string() => "disk error".into(),
+        "disk" if fault["short"] == true => "disk with short writes".into(),
         "disk" => "disk latency".into(),
         "power_loss" if fault["torn"].is_object() => "power_loss with torn writes".into(),
         _ if fault["node"] == "all" => format!("{kind} of all nodes"),

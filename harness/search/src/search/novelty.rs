@@ -21,7 +21,7 @@ pub(super) struct Novelty<'a> {
 
 impl<'a> Novelty<'a> {
     pub(super) fn of(state: &State, family: impl Iterator<Item = &'a Scenario>) -> Self {
-        let triggers = state.findings.groups().into_iter().map(|group| group.needs).collect();
+        let triggers = state.findings.groups().iter().map(|group| group.needs.clone()).collect();
         let mut novelty = Self { pairs: BTreeMap::new(), triggers };
         for scenario in family {
             if let Some(plays) = state.scenarios.get(&scenario.name).filter(|it| it.tries > 0) {

@@ -1,10 +1,12 @@
 //! Reduces a finished run to its record: which scenarios it played, and what went wrong in which.
 
+mod stalls;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use checker::history::{Access, Event, History, Recorder, Stage};
+use checker::history::{self, Access, Event, History, Recorder, View};
 use checker::judge::Unknown;
 use checker::nemesis::{FaultLine, Note};
 use checker::properties::{
@@ -17,14 +19,14 @@ use serde_json::Value;
 
 use super::job::Job;
 use super::needs::Needs;
-use super::record::{Outcome, Played, Purpose, Record, Sighting};
+use super::record::{Outcome, Played, Purpose, Record};
 use super::scenario::{Family, Scenario};
 use super::sightings::sightings;
-use super::stalls::{Stall, is_patient};
+use super::stalls::Stall;
 use super::timing::Timing;
-use super::{crash_points, log_lines, verdict};
+use super::{crash_points, log_lines, situations, verdict};
 use crate::runner::{Run, RunResult};
-use crate::shrink::{as_rules, list};
+use crate::shrink::as_rules;
 
 /// The error of a client adapter that lacks an operation.
 const NOT_SUPPORTED: &str = "error 10:";
@@ -58,6 +60,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         schedule: None,
         points: Vec::new(),
         unsupported: Vec::new(),
+        pointless: BTreeSet::new(),
         copies: None,
         assertions: BTreeMap::new(),
         directory: None,
@@ -82,13 +85,13 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
 }
 
 fn never_began(scenario: &Scenario) -> Played {
-    let (name, needs) = (scenario.name.clone(), scenario.needs.clone());
+    let Scenario { name, needs, seeds, .. } = scenario.clone();
     Played {
         name,
         needs,
-        seconds: 0.0,
+        seeds,
         missed: Some("its cluster never served".into()),
-        stalled: false,
+        ..Played::default()
     }
 }
 
@@ -106,7 +109,7 @@ fn seconds(nanoseconds: u64) -> f64 {
 
 impl Observed<'_> {
     fn fill(&self, record: &mut Record) {
-        record.violations = sightings(self.job, self.judgement, &self.spans);
+        record.violations = sightings(self.job, self.judgement, &self.history, &self.spans);
         let outcome = if record.violations.is_empty() { self.outcome() } else { Outcome::Checked };
         record.outcome = match self
             .judgement
@@ -123,6 +126,13 @@ impl Observed<'_> {
         for sighting in record.violations.iter().filter(|it| it.rules.len() == 1) {
             record.scenarios.get_mut(sighting.rules[0]).into_iter().for_each(|it| it.missed = None);
         }
+        let reached = situations::reached(
+            self.directory,
+            &self.history,
+            &self.judgement.faults,
+            &self.spans[..self.spans.len().min(record.scenarios.len())],
+        );
+        record.scenarios.iter_mut().zip(reached).for_each(|(it, reached)| it.situations = reached);
         record.assertions = commands::reached(self.judgement);
         record.copies = self.copies();
         let refusals =
@@ -142,6 +152,7 @@ impl Observed<'_> {
             Purpose::Failover => {
                 record.violations.extend(self.final_stall().and_then(|_| self.stall()))
             }
+            Purpose::Effects => record.pointless = self.pointless(),
             Purpose::Baseline => {}
         }
         if self.is_swarm() && !record.violations.is_empty() {
@@ -180,6 +191,24 @@ impl Observed<'_> {
 
     fn successes(&self) -> u64 {
         self.judgement.operations.values().map(|counts| counts.ok).sum()
+    }
+
+    /// Returns the acknowledged writes.
+    fn writes(&self) -> impl Iterator<Item = View<'_>> {
+        let acknowledged = self.history.views().filter(|it| it.outcome() == history::Outcome::Ok);
+        acknowledged.filter(|it| Access::of(it.f()).may_write())
+    }
+
+    /// Returns the kinds of faults that were all injected, and all had no effect.
+    fn pointless(&self) -> BTreeSet<String> {
+        let faults = &self.judgement.faults;
+        let is_pointless = |kind: &String| {
+            faults
+                .iter()
+                .filter(|it| it.kind == *kind)
+                .all(|it| it.began.is_some() && !it.effective)
+        };
+        faults.iter().map(|fault| fault.kind.clone()).filter(is_pointless).collect()
     }
 
     /// Returns the outcome of a run without a violation.
@@ -223,7 +252,12 @@ impl Observed<'_> {
         }
         match (self.job.purpose, drive.zip(heal)) {
             (Purpose::Baseline, Some((drive, heal))) => {
-                timing.rate = (self.successes() as f64 / seconds(heal - drive).max(0.1)).ceil();
+                let rate = |count: u64| (count as f64 / seconds(heal - drive).max(0.1)).ceil();
+                timing.rate = rate(self.successes());
+                timing.writes = Some(rate(self.writes().count() as u64));
+                let asked = BTreeSet::from_iter(self.history.views().map(|it| it.node())).len();
+                let accepting = BTreeSet::from_iter(self.writes().map(|it| it.node())).len();
+                timing.accepting = (accepting > 0).then(|| accepting as f64 / asked as f64);
             }
             (Purpose::Failover, _) => {
                 for wait in self.lines(Note::Waited) {
@@ -259,18 +293,16 @@ impl Observed<'_> {
     fn played(&self, took: f64) -> Vec<Played> {
         let scenarios = self.job.scenarios.iter();
         if self.job.purpose == Purpose::Explore(Family::Swarm) {
-            let (needs, missed) = (Needs::default(), None);
             let name = scenarios.map(|scenario| scenario.name.clone()).collect();
-            return vec![Played { name, needs, seconds: took, missed, stalled: false }];
+            return vec![Played { name, seconds: took, ..Played::default() }];
         }
         let played = scenarios.zip(&self.spans).enumerate().map(|(rule, (scenario, span))| {
             let has_operator = self.lines(Note::Operator).any(|event| span.contains(&event.time));
             Played {
-                name: scenario.name.clone(),
-                needs: scenario.needs.clone(),
                 seconds: seconds(span.end - span.start).min(took),
                 missed: self.missed(rule, &scenario.needs),
                 stalled: has_operator || rule + 1 == self.spans.len() && self.stall().is_some(),
+                ..never_began(scenario)
             }
         });
         played.collect()
@@ -290,85 +322,6 @@ impl Observed<'_> {
         let fault =
             faults().find(|it| !it.effective && !is_cut_short(&it.kind) && !was_reset(&it.kind))?;
         Some(format!("{}: {}", fault.kind, fault.effect))
-    }
-
-    /// Whether the run ended because the cluster had stopped serving.
-    fn gave_up(&self) -> bool {
-        self.lines(Note::Problem).any(|event| FaultLine::of(event).what() == Some(STALLED))
-            && self.check(recovery::NAME).is_some_and(|it| it.verdict != Verdict::Valid)
-    }
-
-    /// Returns the stall that ended the run, unless a violation covers it.
-    fn stall(&self) -> Option<Sighting> {
-        let is_covered = self.job.requires_recovery && self.is_violated(recovery::NAME);
-        if is_covered || self.is_violated(nodes_alive::NAME) || self.successes() == 0 {
-            return None;
-        }
-        let (stall, what) =
-            self.final_stall().or_else(|| Some((Stall::Other, self.missed_wait()?)))?;
-        let (workload, last) = (&self.job.workload, self.spans.len().checked_sub(1));
-        let all = list(&workload["faults"]);
-        let rules = Vec::from_iter(last.map_or(0..all.len(), |last| last..last + 1));
-        let stall = if self.may_stay_broken(stall) { Stall::Other } else { stall };
-        Some(Sighting {
-            fingerprint: stall.fingerprint().into(),
-            summary: what,
-            is_timeout: true,
-            needs: Needs::of_rules(workload, rules.iter().filter_map(|rule| all.get(*rule))),
-            rules,
-        })
-    }
-
-    /// Returns what did not work again after the last heal.
-    fn final_stall(&self) -> Option<(Stall, String)> {
-        let limit = self.job.workload["expect"]["stall_limit"].as_str().unwrap_or_default();
-        // In a confirming run, only a violation counts: the check may have an excuse.
-        let is_first_look = self.job.purpose != Purpose::Confirm || !is_patient(&self.job.workload);
-        if self.is_violated(recovery::NAME) || self.gave_up() && is_first_look {
-            return Some((
-                Stall::Outage,
-                format!("the healed cluster did not serve within {limit}"),
-            ));
-        }
-        let alive = self.check(nodes_alive::NAME).filter(|it| it.verdict == Verdict::Unknown)?;
-        self.lines(Note::NotReady).next().map(|_| (Stall::Node, alive.detail.clone()))
-    }
-
-    /// Describes the wait of a rule for writes or for a node that was in vain, if any.
-    fn missed_wait(&self) -> Option<String> {
-        let waits = self.lines(Note::Waited).map(FaultLine::of);
-        let missed = waits.filter(|it| it.event()["file"].is_null()).find_map(|it| it.missed());
-        let between =
-            self.lines(Note::NoRecovery).next().map(|_| "the healed cluster was slow to recover");
-        missed.or(between).map(String::from)
-    }
-
-    /// Whether a correct system may need an operator after this run: a lock has lost its holder,
-    /// or a node has corrupt files, or was not restarted after a disk error. Commands may just be
-    /// slow.
-    fn may_stay_broken(&self, stall: Stall) -> bool {
-        let workload = &self.job.workload;
-        let last = list(&workload["faults"]).get(self.spans.len().wrapping_sub(1));
-        let needs = Needs::of_rules(workload, last);
-        let is_restarted = needs.has("kill") || needs.has("terminate");
-        stall == Stall::Outage
-            && ["lock", "lease", "commands"]
-                .iter()
-                .any(|kind| workload["workload"]["kind"] == *kind)
-            || needs.has("damage")
-            || !is_restarted && !self.with_broken_disks().is_empty()
-    }
-
-    /// Returns the nodes that got errors from their disks, or corrupt data.
-    fn with_broken_disks(&self) -> BTreeSet<&str> {
-        let lines = || self.history.nemesis().iter();
-        let breaks = |plan: &&Event| {
-            plan.value["disk"]["error"].is_string() || plan.value["damage"].is_object()
-        };
-        let ids: BTreeSet<_> = lines().filter(breaks).map(|plan| &plan.fault).collect();
-        let done =
-            lines().filter(|event| event.stage == Some(Stage::Done) && ids.contains(&event.fault));
-        done.flat_map(|event| FaultLine::of(event).nodes()).filter_map(|it| it.node()).collect()
     }
 
     fn copies(&self) -> Option<u64> {

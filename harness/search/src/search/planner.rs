@@ -7,7 +7,6 @@ use anyhow::Context;
 use faultline_base::console::{counted, err};
 use faultline_base::random::stream;
 use faultline_base::sanitize;
-use faultline_spec::workload::duration_words;
 
 use super::archive::Archive;
 use super::choice::{Chooser, Shuffled};
@@ -15,11 +14,12 @@ use super::confirming::confirming;
 use super::findings::Group;
 use super::job::{Job, Jobs};
 use super::observe::observe;
+use super::random::Pool;
 use super::record::{Ending, FORMAT, Header, Line, Outcome, Purpose};
 use super::scenario::{Family, Scenario};
 use super::setup::file_text;
 use super::subject::Subject;
-use super::{catalog, gaps, verdict};
+use super::{catalog, gaps, situations, verdict};
 use crate::campaign::{Known, Shard};
 use crate::runner::{Planner, Progress, Run, RunPlan, Runner};
 
@@ -88,6 +88,8 @@ struct SearchPlanner<'a> {
     number: u64,
     /// Empty until the timing is known.
     catalog: Vec<Shuffled>,
+    /// What random combinations are made of.
+    pool: Pool,
     running: BTreeMap<RunPlan, Job>,
     /// How many of the latest runs have failed.
     failures: u32,
@@ -114,7 +116,8 @@ impl Planner for SearchPlanner<'_> {
 
     fn record(&mut self, run: Run) -> anyhow::Result<()> {
         let job = self.running.remove(&run.plan).context("a run ended that was not planned")?;
-        let record = observe(&job, &run, self.now());
+        let mut record = observe(&job, &run, self.now());
+        situations::keep_new(&mut record.scenarios, &self.archive.state.situations);
         self.failures =
             if matches!(record.outcome, Outcome::Failed(_)) { self.failures + 1 } else { 0 };
         let patience = self.archive.state.timing.patience();
@@ -136,7 +139,7 @@ impl Planner for SearchPlanner<'_> {
             // Its load may be what slows the host.
             Purpose::Baseline => matches!(observe(job, run, 0.0).outcome, Outcome::Failed(_)),
             Purpose::Explore(_) => !self.jobs().has_finding(),
-            Purpose::Failover | Purpose::Files | Purpose::Confirm => true,
+            Purpose::Failover | Purpose::Files | Purpose::Effects | Purpose::Confirm => true,
         })
     }
 
@@ -159,6 +162,7 @@ impl<'a> SearchPlanner<'a> {
             first_seed: header.seed.wrapping_add(header.shard.index.wrapping_mul(SEEDS_PER_SHARD)),
             number: state.next_number,
             catalog: Vec::new(),
+            pool: Pool::of(&search.subject),
             running: BTreeMap::new(),
             failures: 0,
             announced: BTreeSet::new(),
@@ -207,10 +211,12 @@ impl<'a> SearchPlanner<'a> {
     /// Lists the scenarios of this shard, once the timing is known.
     fn list_scenarios(&mut self) -> anyhow::Result<()> {
         let (subject, state) = (&self.search.subject, &self.archive.state);
-        if state.timing.rate == 0.0 || !self.jobs().unmeasured().is_empty() {
+        if !self.jobs().knows_timing() {
             return Ok(());
         }
         let mut all = catalog::scenarios(subject, &state.timing, state.points.as_deref());
+        let jobs = self.jobs();
+        all.retain(|it| it.needs.kinds().all(|kind| jobs.may_affect(kind)));
         let new = all.iter().filter(|scenario| !state.scenarios.contains_key(&scenario.name));
         let new: Vec<_> = new.map(|scenario| (scenario.family, scenario.name.clone())).collect();
         let is_own = |name: &str| self.search.shard.has(stream(0, name).next_u64());
@@ -224,7 +230,8 @@ impl<'a> SearchPlanner<'a> {
     }
 
     fn exploring(&self, jobs: &Jobs<'_>) -> Option<Job> {
-        let (setup, scenarios) = Chooser { jobs, catalog: &self.catalog }.choose()?;
+        let (setup, scenarios) =
+            Chooser { jobs, catalog: &self.catalog, pool: &self.pool }.choose()?;
         Some(jobs.of_scenarios(Purpose::Explore(scenarios[0].family), setup, scenarios))
     }
 
@@ -232,26 +239,24 @@ impl<'a> SearchPlanner<'a> {
     fn report(&mut self) {
         let state = &self.archive.state;
         let groups = state.findings.merged(&self.search.known);
-        let learned = (!self.catalog.is_empty()).then(|| format!("the system {}", state.timing));
+        let learned = verdict::no_failover(state).map(|it| format!("warning: {it}")).into_iter();
+        let learned = learned.chain([format!("the system {}", state.timing)]);
         let violation = |group: &Group| match group.is_reproduced() {
             _ if group.stall().is_some() => format!("stalled: {}", group.example.summary),
             false => format!("seen: {}", group.fingerprint),
             true => format!("reproduced: {}", group.fingerprint),
         };
-        for line in learned.into_iter().chain(groups.iter().map(violation)) {
+        for line in learned.filter(|_| !self.catalog.is_empty()).chain(groups.iter().map(violation))
+        {
             if self.announced.insert(line.clone()) && self.search.shows_progress {
                 self.progress.above(|| err!("{}", sanitize::line(&line)));
             }
         }
         let played = counted(state.scenarios.values().map(|plays| plays.tries).sum(), "scenario");
         let doubtful = groups.iter().filter(|group| verdict::is_suspicion(group)).count();
-        let found = counted((groups.len() - doubtful) as u64, "finding");
+        let found = verdict::count_findings(groups.iter().filter(|it| !verdict::is_suspicion(it)));
         let suspected = counted((state.suspicions.len() + doubtful) as u64, "suspicion");
-        let limit = duration_words(self.search.subject.stall_limit(&state.timing));
-        let running = self.running.values().next().map_or_else(String::new, |job| {
-            let limit = job.workload["expect"]["stall_limit"].as_str().unwrap_or(&limit);
-            format!("; {}: waits up to {limit} for writes and nodes", job.purpose.label())
-        });
-        self.progress.show(&format!("{played}, {found}, {suspected}{running}"));
+        let running = counted(self.running.len() as u64, "cluster");
+        self.progress.show(&format!("{played}, {found}, {suspected}; {running} at once"));
     }
 }

@@ -1,6 +1,6 @@
 //! The lines of `search.jsonl`: what a search is about, and what it keeps of each run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
@@ -62,6 +62,8 @@ pub(super) enum Purpose {
     Failover,
     /// To find the crash points.
     Files,
+    /// To find the faults that cannot affect the system.
+    Effects,
     Explore(Family),
     /// To repeat or shrink a violation.
     Confirm,
@@ -73,6 +75,7 @@ impl Purpose {
             Self::Baseline => "baseline",
             Self::Failover => "failover",
             Self::Files => "files",
+            Self::Effects => "effects",
             Self::Explore(family) => family.row().0,
             Self::Confirm => "confirm",
         }
@@ -121,6 +124,9 @@ pub(super) struct Record {
     pub(super) points: Vec<CrashPoint>,
     /// The operations that the client adapter does not support.
     pub(super) unsupported: Vec<String>,
+    /// The kinds of faults that were injected in a learning run, and had no effect.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) pointless: BTreeSet<String>,
     /// The fewest durable copies of an acknowledged write, if they were counted.
     pub(super) copies: Option<u64>,
     /// Whether each SDK assertion was reached.
@@ -130,7 +136,7 @@ pub(super) struct Record {
     pub(super) directory: Option<PathBuf>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Played {
     pub(super) name: String,
     pub(super) needs: Needs,
@@ -139,6 +145,12 @@ pub(super) struct Played {
     pub(super) missed: Option<String>,
     /// Whether the cluster was unavailable for long, or needed its operator.
     pub(super) stalled: bool,
+    /// The seeds of a random combination.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) seeds: Vec<u64>,
+    /// The hashes of the situations that it was the first to reach.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) situations: BTreeSet<u64>,
 }
 
 /// A violation in one run.

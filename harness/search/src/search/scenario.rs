@@ -15,6 +15,8 @@ use super::timing::Timing;
 pub(super) const VICTIM: &str = "$victim";
 /// The faults that take a node away for a while, and lose none of its data.
 pub(super) const ABSENCES: [&str; 3] = ["partition", "kill", "pause"];
+/// An action has nothing to heal, so it needs no time.
+pub(super) const INSTANT: Duration = Duration::from_millis(1);
 /// So many acknowledged writes put an absent node behind, and show that a cluster serves.
 const WRITES: u32 = 10;
 
@@ -23,6 +25,7 @@ const WRITES: u32 = 10;
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Family {
     Return,
+    Random,
     NewCluster,
     Crash,
     Disk,
@@ -41,6 +44,8 @@ impl Family {
     pub(super) fn row(self) -> (&'static str, f64) {
         match self {
             Self::Return => ("returns", 12.0),
+            // As much as all the others together.
+            Self::Random => ("random combinations", 107.0),
             Self::NewCluster => ("new cluster", 1.0),
             Self::Crash => ("crashes", 6.0),
             Self::Disk => ("disks", 15.0),
@@ -75,6 +80,10 @@ pub(super) struct Scenario {
     pub(super) weight: f64,
     /// Whether it may leave a correct node broken, so that nothing can follow it on its cluster.
     pub(super) is_last: bool,
+    /// Whether it begins before the first operation of its cluster.
+    pub(super) is_first: bool,
+    /// The seeds of a random combination.
+    pub(super) seeds: Vec<u64>,
     pub(super) steps: Vec<Value>,
     pub(super) needs: Needs,
 }
@@ -85,8 +94,19 @@ impl Scenario {
         self
     }
 
+    /// Both or neither cut the power, because a loss that shows only in the final reads would be
+    /// blamed on that.
+    pub(super) fn can_share_cluster(&self, other: &Self) -> bool {
+        let needs_whole_cluster = |it: &Self| it.is_first && it.is_last;
+        let want_same_place = self.is_first && other.is_first || self.is_last && other.is_last;
+        self.name != other.name
+            && self.setup == other.setup
+            && self.needs.has("power_loss") == other.needs.has("power_loss")
+            && !(want_same_place || needs_whole_cluster(self) || needs_whole_cluster(other))
+    }
+
     pub(super) fn rule(&self) -> Value {
-        json!({ "after": "recovery", "sequence": self.steps })
+        json!({ "after": if self.is_first { "start" } else { "recovery" }, "sequence": self.steps })
     }
 }
 
@@ -117,7 +137,27 @@ impl<'a> Writer<'a> {
         let needs = Needs::of_steps(&steps);
         let victim = steps.iter().filter_map(|step| step["name"]["victim"].as_str());
         let choices = needs.iter().chain(victim).map(String::from).collect();
-        Scenario { name, family, setup, choices, weight: 1.0, is_last: false, needs, steps }
+        Scenario {
+            name,
+            family,
+            setup,
+            choices,
+            weight: 1.0,
+            is_last: false,
+            is_first: false,
+            seeds: Vec::new(),
+            needs,
+            steps,
+        }
+    }
+
+    /// Whether the system, its links and the machine support the faults of a scenario.
+    pub(super) fn supports(&self, scenario: &Scenario) -> bool {
+        let Self { subject, timing, .. } = self;
+        let limits = (*timing, 10 * subject.recovery(timing));
+        let workload = || subject.with_rules(&scenario.setup, vec![scenario.rule()], limits, 0);
+        scenario.needs.kinds().all(|kind| subject.allows(kind))
+            && subject.validate(&workload()).is_ok()
     }
 
     pub(super) fn voters(&self) -> usize {
@@ -130,6 +170,13 @@ impl<'a> Writer<'a> {
             true => vec!["leader".into(), "follower".into()],
             false => vec![self.any_voter()],
         }
+    }
+
+    /// Returns how many nodes those targets can name.
+    pub(super) fn nameable(&self) -> usize {
+        let role =
+            self.layout.roles.iter().find(|it| self.follower() == format!("any of {}", it.name));
+        role.map_or_else(|| self.voters(), |role| role.nodes.len())
     }
 
     /// No target means any voter of several roles, so the largest one has to do.
@@ -165,8 +212,7 @@ impl<'a> Writer<'a> {
         let can_serve =
             self.voters() > 2 && (victim == "follower" || self.timing.fails_over(fault));
         let served = json!({ "served": { "writes": WRITES, "without": VICTIM } });
-        let steps =
-            if can_serve { vec![await_event(served, self.timing.patience())] } else { vec![] };
+        let steps = if can_serve { vec![await_event(served, self.patience())] } else { vec![] };
         [steps.concat(), self.wait(if can_serve { 0.3 } else { 1.0 })].concat()
     }
 
@@ -179,7 +225,14 @@ impl<'a> Writer<'a> {
     }
 
     pub(super) fn served(&self) -> Vec<Value> {
-        await_event(json!({ "served": { "writes": WRITES } }), self.timing.patience())
+        await_event(json!({ "served": { "writes": WRITES } }), self.patience())
+    }
+
+    /// Returns how long to wait for writes. An outage must be able to exceed the user's limit.
+    fn patience(&self) -> Duration {
+        let limit = self.subject.overrides["expect"]["progress"]["within"].as_str();
+        let limit = limit.and_then(|text| humantime::parse_duration(text).ok());
+        self.timing.patience().max(2 * limit.unwrap_or_default())
     }
 
     pub(super) fn ready(&self) -> Vec<Value> {
@@ -195,8 +248,12 @@ impl<'a> Writer<'a> {
 
     /// Makes the victim read its files again.
     pub(super) fn restart(&self) -> Vec<Value> {
+        self.restart_of(VICTIM)
+    }
+
+    pub(super) fn restart_of(&self, node: &str) -> Vec<Value> {
         let how = ["kill", "terminate"].into_iter().find(|fault| self.subject.allows(fault));
-        how.map_or_else(Vec::new, |how| [inject(how, VICTIM), heal(VICTIM)].concat())
+        how.map_or_else(Vec::new, |how| [inject(how, node), heal(node)].concat())
     }
 
     /// Exposes the damage in a victim that has survived: restarts it, and depends on it.

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use faultline_base::random::stream;
 use faultline_spec::workload::duration_words;
 use faultline_spec::{shipped, yaml};
 use serde::{Deserialize, Serialize};
@@ -20,12 +19,9 @@ use crate::shrink::workload_text;
 pub(super) const CLIENT: &str = "client";
 /// The choice of a nearly idle cluster, in which most messages are heartbeats.
 pub(super) const IDLE: &str = "idle";
-const IDLE_RATE: &str = "10/s";
-/// A crash point can lose only the writes of a moment, so it gets this rate if the system can bear
-/// it.
-const CRASH_POINT_RATE: u32 = 60;
 /// With so few registers, clients contend.
 const KEYS_MIN: u64 = 5;
+pub(super) const ROUTING: &str = "clients.routing";
 pub(super) const NODES: &str = "system.nodes";
 pub(super) const VERSION: &str = "system.version";
 /// How long a run without faults lasts.
@@ -68,7 +64,7 @@ impl Subject {
     pub(super) fn baseline_of(&self, setup: &Setup, client: &Client) -> Value {
         let rate = format!("{}/s", 4 * client.rate_max());
         let own = json!({
-            "clients": { "rate": rate, "timeout": "5s" },
+            "clients": { "rate": rate, "routing": "any", "timeout": "5s" },
             "duration": duration_words(BASELINE),
             "faults": "none",
             "workload": self.register_keys(client, 0),
@@ -85,17 +81,9 @@ impl Subject {
         seed: u64,
     ) -> Value {
         let has_crash_point = Needs::of_rules(&Value::Null, &rules).crash_point().is_some();
-        let mut own = self.load_of(setup, timing, seed, has_crash_point);
+        let mut own = self.with_faults(setup, timing, seed, has_crash_point);
         own["duration"] = duration_words(Duration::from_secs(duration.as_secs())).into();
         own["faults"] = rules.into();
-        if setup.0.contains_key(IDLE) {
-            let routing = if self.has_leader() { "leader" } else { "any" };
-            let count = self.client_count(setup);
-            merge(
-                &mut own["clients"],
-                &json!({ "count": count, "rate": IDLE_RATE, "routing": routing }),
-            );
-        }
         self.workload(setup, self.client(setup), &own)
     }
 
@@ -122,7 +110,7 @@ impl Subject {
             merge(&mut swarm, &self.overrides);
             return swarm;
         }
-        let mut own = self.load_of(setup, timing, seed, false);
+        let mut own = self.with_faults(setup, timing, seed, false);
         for key in ["duration", "swarm", "budget", "faults", "seed"] {
             own[key] = swarm[key].take();
         }
@@ -135,29 +123,22 @@ impl Subject {
     }
 
     /// Returns the load and the expectations of a run with faults.
-    fn load_of(&self, setup: &Setup, timing: &Timing, seed: u64, has_crash_point: bool) -> Value {
-        let (client, mut random) = (self.client(setup), stream(seed, "search load"));
-        let usual = timing.sustainable_rate().min(client.rate_max());
-        let high = (3 * usual).min((0.75 * timing.rate) as u32).max(usual);
-        let rate = match random.next_u64() % 6 {
-            _ if has_crash_point => high.min(CRASH_POINT_RATE).max(usual),
-            0 if !client.grows() => high,
-            0..=2 => usual,
-            _ => (usual / 2).max(20),
-        };
-        // Pinned clients keep talking to a deposed leader. Each blocks on its first write there, so
-        // only a crowd keeps reading.
-        let is_pinned = random.chance(0.75) && !client.holds_locks();
-        let is_crowd = is_pinned && random.chance(0.5);
+    fn with_faults(
+        &self,
+        setup: &Setup,
+        timing: &Timing,
+        seed: u64,
+        has_crash_point: bool,
+    ) -> Value {
+        let (client, clients) =
+            (self.client(setup), self.load_of(setup, timing, seed, has_crash_point));
         let few = self.client_count(setup);
-        let count = if is_crowd { (rate as usize / 5).min(30).max(few) } else { few };
-        let (routing, timeout) =
-            (if is_pinned { "pinned" } else { "any" }, duration_words(timing.timeout(few)));
+        let is_crowd = clients["count"] != few;
         let progress = self.file.is_none().then(|| json!({ "within": "10s" }));
         // Final reads go key by key, so one client must get through all in about a second.
         let keys = if is_crowd { 0 } else { timing.rate as u64 / few as u64 };
         json!({
-            "clients": { "count": count, "rate": format!("{rate}/s"), "routing": routing, "timeout": timeout },
+            "clients": clients,
             "workload": self.register_keys(client, keys),
             "expect": {
                 "faults": 0,
@@ -175,14 +156,14 @@ impl Subject {
         most.map_or_else(|| json!({}), |most| json!({ "keys": wanted.max(KEYS_MIN).min(most) }))
     }
 
-    fn client_count(&self, setup: &Setup) -> usize {
+    pub(super) fn client_count(&self, setup: &Setup) -> usize {
         let size = self.sizes.iter().find(|(nodes, _)| setup.0.get(NODES) == Some(&json!(nodes)));
         let serving = size.map_or(0, |(_, layout)| layout.serving().len());
         (2 * serving).max(6)
     }
 
     fn workload(&self, setup: &Setup, client: &Client, own: &Value) -> Value {
-        let clients = json!({ "count": self.client_count(setup), "routing": "pinned" });
+        let clients = json!({ "count": self.client_count(setup) });
         let mut workload = json!({});
         merge(
             &mut workload,

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use checker::fingerprint::first_fingerprint;
+use checker::history::History;
 use checker::properties::{convergence, progress, recovery};
 use checker::verdict::{CheckReport, Judgement, Verdict, Violation};
 
+use super::data_loss::{DATA_LOSS, STALE_READ, first_loss};
 use super::job::Job;
 use super::needs::Needs;
 use super::record::Sighting;
@@ -14,8 +16,18 @@ use crate::shrink::list;
 
 /// Returns the violations, one for each fingerprint and set of faults. `spans` has the time of each
 /// rule that began.
-pub(super) fn sightings(job: &Job, judgement: &Judgement, spans: &[Range<u64>]) -> Vec<Sighting> {
-    let counts = |check: &&CheckReport| check.name != recovery::NAME || job.requires_recovery;
+pub(super) fn sightings(
+    job: &Job,
+    judgement: &Judgement,
+    history: &History,
+    spans: &[Range<u64>],
+) -> Vec<Sighting> {
+    // The search's own limits give stalls instead.
+    let counts = |check: &&CheckReport| match check.name.as_str() {
+        recovery::NAME => job.requires_recovery,
+        progress::NAME => !job.expects_failover,
+        _ => true,
+    };
     let violated = judgement.checks.iter().filter(|it| it.verdict == Verdict::Invalid);
     let mut found = BTreeMap::new();
     for (place, check) in violated.filter(counts).enumerate() {
@@ -26,7 +38,11 @@ pub(super) fn sightings(job: &Job, judgement: &Judgement, spans: &[Range<u64>]) 
             found.entry(key).or_insert(sighting);
         }
     }
-    found.into_values().collect()
+    let may_have_lost = job.workload["workload"]["kind"] == "register"
+        && found.values().any(|it| it.fingerprint == STALE_READ);
+    let loss = may_have_lost.then(|| first_loss(history, &judgement.faults)).flatten();
+    let loss = loss.map(|it| attributed(job, DATA_LOSS.into(), it.summary, Some(it.time), spans));
+    loss.into_iter().chain(found.into_values()).collect()
 }
 
 fn sighting(
@@ -35,19 +51,31 @@ fn sighting(
     violation: Option<&Violation>,
     spans: &[Range<u64>],
 ) -> Sighting {
+    let summary = violation.map_or(&check.detail, |violation| &violation.summary).clone();
+    let is_timeout =
+        check.name == convergence::NAME || check.name == progress::NAME && !job.requires_progress;
+    let time = violation.and_then(time_of);
+    Sighting { is_timeout, ..attributed(job, fingerprint(check, violation), summary, time, spans) }
+}
+
+/// Suspects the rules that were active at that time, or else all that began.
+fn attributed(
+    job: &Job,
+    fingerprint: String,
+    summary: String,
+    time: Option<Range<u64>>,
+    spans: &[Range<u64>],
+) -> Sighting {
     let all = list(&job.workload["faults"]);
-    let mut rules = violation.map(|violation| suspects(violation, spans)).unwrap_or_default();
+    let overlaps = |span: &Range<u64>| {
+        time.as_ref().is_some_and(|time| span.start <= time.end && time.start < span.end)
+    };
+    let mut rules = Vec::from_iter((0..spans.len()).filter(|rule| overlaps(&spans[*rule])));
     if rules.is_empty() {
         rules = (0..if spans.is_empty() { all.len() } else { spans.len() }).collect();
     }
-    Sighting {
-        fingerprint: fingerprint(check, violation),
-        summary: violation.map_or(&check.detail, |violation| &violation.summary).clone(),
-        is_timeout: check.name == convergence::NAME
-            || check.name == progress::NAME && !job.requires_progress,
-        needs: Needs::of_rules(&job.workload, rules.iter().filter_map(|rule| all.get(*rule))),
-        rules,
-    }
+    let needs = Needs::of_rules(&job.workload, rules.iter().filter_map(|rule| all.get(*rule)));
+    Sighting { fingerprint, summary, is_timeout: false, rules, needs }
 }
 
 fn fingerprint(check: &CheckReport, violation: Option<&Violation>) -> String {
@@ -57,12 +85,11 @@ fn fingerprint(check: &CheckReport, violation: Option<&Violation>) -> String {
     first_fingerprint(&alone).unwrap_or_default()
 }
 
-/// Returns the rules between the last two operations of a violation. One showed the correct state,
+/// Returns the time between the last two operations of a violation. One showed the correct state,
 /// and the next one did not.
-fn suspects(violation: &Violation, spans: &[Range<u64>]) -> Vec<usize> {
+fn time_of(violation: &Violation) -> Option<Range<u64>> {
     let mut invoked = violation.operations.iter().rev().map(|operation| operation.invoked);
     let last = invoked.next();
-    let Some(to) = violation.time.or(last) else { return Vec::new() };
-    let from = invoked.next().unwrap_or(to).min(to);
-    (0..spans.len()).filter(|rule| spans[*rule].start <= to && from < spans[*rule].end).collect()
+    let to = violation.time.or(last)?;
+    Some(invoked.next().unwrap_or(to).min(to)..to)
 }

@@ -33,6 +33,13 @@ pub struct State {
     /// The last ending of each shard that has ended, by the number of shards and its index.
     pub(super) endings: BTreeMap<(u64, u64), Ending>,
     pub(super) timing: Timing,
+    /// How often each failover time was measured.
+    pub(super) measured: BTreeMap<String, u64>,
+    /// The kinds of faults that cannot affect the system.
+    pub(super) pointless: BTreeSet<String>,
+    /// The situations so far, and the seeds of each random combination that reached a new one.
+    pub(super) situations: BTreeSet<u64>,
+    pub(super) fruitful: Vec<Vec<u64>>,
     /// The operations that a client lacks, each with that client.
     pub(super) unsupported: BTreeSet<(String, String)>,
     /// None until nodes have run with their file operations intercepted.
@@ -121,19 +128,7 @@ impl State {
         match line {
             Line::Search(header) => self.headers.push(header.clone()),
             Line::Scenarios(scenarios) => {
-                for (family, name) in scenarios {
-                    let plays = Plays {
-                        family: *family,
-                        tries: 0,
-                        complete: 0,
-                        futile: 0,
-                        has_failed: false,
-                        has_passed: false,
-                        outage: None,
-                        missed: None,
-                    };
-                    self.scenarios.entry(name.clone()).or_insert(plays);
-                }
+                scenarios.iter().for_each(|(family, name)| self.list(*family, name));
             }
             Line::Run(record) => self.add_run(record),
             Line::End(ending) => {
@@ -161,6 +156,19 @@ impl State {
             || !record.violations.is_empty() && self.findings.wants(record)
     }
 
+    fn list(&mut self, family: Family, name: &str) {
+        self.scenarios.entry(name.into()).or_insert(Plays {
+            family,
+            tries: 0,
+            complete: 0,
+            futile: 0,
+            has_failed: false,
+            has_passed: false,
+            outage: None,
+            missed: None,
+        });
+    }
+
     fn add_run(&mut self, record: &Record) {
         self.clock = self.clock.max(record.ended);
         self.next_number = self.next_number.max(record.number.saturating_add(1));
@@ -169,11 +177,18 @@ impl State {
         self.discarded += record.discarded;
         self.findings.add(record);
         self.assertions.add(record.assertions.clone());
-        let spent = self.spent.entry(record.purpose).or_default();
-        spent.seconds += record.took;
+        self.spent.entry(record.purpose).or_default().seconds += record.took;
         if record.outcome == Outcome::Interrupted {
             return;
         }
+        for played in &record.scenarios {
+            self.situations.extend(&played.situations);
+            if !played.seeds.is_empty() {
+                self.list(Family::Random, &played.name);
+                self.fruitful.extend((!played.situations.is_empty()).then(|| played.seeds.clone()));
+            }
+        }
+        let spent = self.spent.entry(record.purpose).or_default();
         spent.runs += 1;
         spent.checked += u64::from(record.outcome == Outcome::Checked);
         for played in record.scenarios.iter().filter(|played| played.seconds > 0.0) {
@@ -204,8 +219,8 @@ impl State {
 
     /// Counts a scenario as played and failed once its outage has become a finding.
     fn blame_outages(&mut self) {
-        let mut groups = self.findings.groups();
-        groups.retain(|it| it.stall() == Some(Stall::Outage) && it.is_reproduced());
+        let mut groups = self.findings.groups().to_vec();
+        groups.retain(|it| it.stall().is_some_and(Stall::is_outage) && it.is_reproduced());
         for plays in self.scenarios.values_mut() {
             if plays
                 .outage
@@ -226,9 +241,16 @@ impl State {
         match (record.purpose, &record.outcome) {
             (Purpose::Baseline, Outcome::Failed(why)) => self.failure = Some(why.clone()),
             (Purpose::Baseline, _) => {
-                (self.timing.start, self.timing.rate) = (record.timing.start, record.timing.rate);
+                let Timing { start, rate, writes, accepting, .. } = record.timing;
+                self.timing = Timing { start, rate, writes, accepting, ..self.timing.clone() };
             }
-            (Purpose::Failover, _) => self.timing.failover.extend(record.timing.failover.clone()),
+            (Purpose::Failover, _) => {
+                for (fault, seconds) in &record.timing.failover {
+                    *self.measured.entry(fault.clone()).or_default() += 1;
+                    self.timing.failover.insert(fault.clone(), *seconds);
+                }
+            }
+            (Purpose::Effects, _) => self.pointless.clone_from(&record.pointless),
             (Purpose::Files, Outcome::Checked | Outcome::Unknown(_)) => {
                 (self.points, self.copies) = (Some(record.points.clone()), record.copies);
             }
@@ -248,7 +270,7 @@ impl State {
         plays.has_passed |= plays.missed.is_none() && !record.violations.iter().any(breaks_cluster);
         plays.futile += u64::from(played.stalled || played.missed.is_some());
         let is_outage = |it: &&Sighting| {
-            Stall::of(&it.fingerprint) == Some(Stall::Outage) && it.rules == [rule]
+            Stall::of(&it.fingerprint).is_some_and(Stall::is_outage) && it.rules == [rule]
         };
         if let Some(outage) = record.violations.iter().find(is_outage) {
             plays.outage = Some(outage.needs.clone());

@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::archive::Archive;
+use super::data_loss::of_checker;
 use super::findings::{Group, with_needs};
 use super::record::{FORMAT, Purpose};
 use super::scenario::Family;
@@ -61,6 +62,8 @@ pub struct Summary {
 /// A violation, with the faults that it needs.
 #[derive(Clone, Debug, Serialize)]
 pub struct Finding {
+    /// What was violated. Reports show those with the same title as variants of one finding.
+    pub title: String,
     pub fingerprint: String,
     /// The fingerprints that come with it.
     pub also: BTreeSet<String>,
@@ -151,7 +154,7 @@ impl Summary {
             learned: state.timing.to_string(),
             findings: findings.collect(),
             suspicions: state.suspicions.values().map(note).chain(doubtful).collect(),
-            warnings: Vec::from_iter(no_failover(state)),
+            warnings: Vec::from_iter(verdict::no_failover(state)),
             coverage: coverage(state),
             setups: setups(state),
             not_reached: not_reached(state),
@@ -161,6 +164,17 @@ impl Summary {
             time: time(state),
             assertions: state.assertions.clone(),
         }
+    }
+
+    /// Returns the variants of each finding. New ones come first, and then those that were shrunk.
+    pub fn variants(&self) -> Vec<Vec<&Finding>> {
+        let mut titles = BTreeSet::new();
+        let of = |first: &Finding| {
+            let mut all = Vec::from_iter(self.findings.iter().filter(|it| it.title == first.title));
+            all.sort_by_key(|it| (it.known, !it.shrunk, it.reproduced.hits == 0, it.needs.len()));
+            all
+        };
+        self.findings.iter().filter(|it| titles.insert(&it.title)).map(of).collect()
     }
 
     /// Returns every line of `--allow-known` that would accept one of the findings.
@@ -189,7 +203,8 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
         shrunk: group.is_shrunk,
         workload: file_text(&format!("finding-{number}"), &group.workload),
         run: group.example.directory,
-        fingerprint: group.fingerprint,
+        fingerprint: of_checker(&group.fingerprint).into(),
+        title: group.fingerprint,
         also: group.also,
         workload_file: None,
         bundle: None,
@@ -209,15 +224,6 @@ fn suspicion(group: Group) -> Note {
     Note { text, count: group.count, run: group.example.directory, command: None }
 }
 
-/// The other warnings of runs are about workloads, which the search has written itself.
-fn no_failover(state: &State) -> Option<Warning> {
-    let failover = &state.timing.failover;
-    let faults = Vec::from_iter(failover.keys().map(String::as_str)).join(", ");
-    let message = format!("no other node took over after any fault of the leader ({faults})");
-    (!failover.is_empty() && failover.values().all(Option::is_none))
-        .then(|| Warning::no_failover(message))
-}
-
 /// Returns what every shard has left out.
 fn skipped(state: &State) -> BTreeSet<String> {
     let each = state.endings.values().map(|ending| BTreeSet::from_iter(ending.skipped.clone()));
@@ -229,7 +235,7 @@ fn time(state: &State) -> BTreeMap<&'static str, f64> {
     let mut add = |name, seconds: f64| *time.entry(name).or_default() += seconds.max(0.0).round();
     for (purpose, spent) in &state.spent {
         match purpose {
-            Purpose::Baseline | Purpose::Failover | Purpose::Files => {
+            Purpose::Baseline | Purpose::Failover | Purpose::Files | Purpose::Effects => {
                 add("learning", spent.seconds)
             }
             Purpose::Confirm => add("confirming", spent.seconds),
@@ -301,7 +307,11 @@ fn not_reached(state: &State) -> Vec<Note> {
             line(format!("`{name}`: the adapter for `{client}` lacks it"), 1)
         }),
     );
-    let missed = state.scenarios.iter().filter(|(_, plays)| plays.complete == 0);
+    // Nobody misses a particular random combination.
+    let missed = state
+        .scenarios
+        .iter()
+        .filter(|(_, plays)| plays.complete == 0 && plays.family != Family::Random);
     let mut missed = missed.filter_map(|(name, plays)| {
         Some(line(format!("{name}: {}", plays.missed.as_ref()?), plays.tries))
     });

@@ -17,6 +17,10 @@ pub(super) struct Timing {
     pub(super) start: f64,
     /// The successful operations per second, when clients send as fast as they may.
     pub(super) rate: f64,
+    /// The acknowledged writes among them.
+    pub(super) writes: Option<f64>,
+    /// The share of the nodes that acknowledged any. The others refuse what clients send them.
+    pub(super) accepting: Option<f64>,
     /// The seconds from a fault on the leader until another node acknowledges a write, by kind of
     /// fault. None if none did.
     pub(super) failover: BTreeMap<String, Option<f64>>,
@@ -40,6 +44,10 @@ impl Timing {
         self.failover.get(fault).is_some_and(Option::is_some)
     }
 
+    pub(super) fn ever_fails_over(&self) -> bool {
+        self.failover.values().any(Option::is_some)
+    }
+
     /// Returns how long a healthy majority may serve no write before that is suspicious.
     pub(super) fn patience(&self) -> Duration {
         let (factor, measured) = match self.is_hasty {
@@ -49,9 +57,9 @@ impl Timing {
         self.t(factor).max(rounded(measured.max(3.0 * self.start)))
     }
 
-    /// Returns a rate that leaves the nodes room for recovery.
-    pub(super) fn sustainable_rate(&self) -> u32 {
-        (self.rate / 4.0).clamp(20.0, 300.0) as u32
+    /// Returns a rate of writes that leaves the nodes room for recovery.
+    pub(super) fn sustainable_writes(&self) -> f64 {
+        (0.75 * self.writes.unwrap_or(self.rate / 2.0)).max(5.0)
     }
 
     /// Returns a client timeout that only faults cause.
@@ -64,6 +72,9 @@ impl Timing {
 impl fmt::Display for Timing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "starts in {:.1} s, serves {} operations/s", self.start, self.rate)?;
+        if let Some(writes) = self.writes {
+            write!(f, " ({writes} writes/s)")?;
+        }
         for (place, (fault, seconds)) in self.failover.iter().enumerate() {
             f.write_str(if place == 0 { "; failover: " } else { ", " })?;
             match seconds {

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use checker::properties::warnings::Warning;
 use checker::properties::{evidence, host};
 use checker::verdict::{CheckReport, ExitCode, POSSIBLE_VIOLATION, Verdict};
 use faultline_base::console::counted;
 
-use super::findings::Group;
+use super::findings::{Group, Stage};
 use super::record::Purpose;
 use super::stalls::Stall;
 use super::state::State;
@@ -26,10 +27,7 @@ pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
     let all = counted(state.scenarios.len() as u64, "scenario");
     let played = format!("{played} of {all}{scope}");
     if !findings.is_empty() {
-        return (
-            ExitCode::Violation,
-            format!("{} in {played}", counted(findings.len() as u64, "finding")),
-        );
+        return (ExitCode::Violation, format!("{} in {played}", count_findings(findings)));
     }
     if let Some(why) = &state.failure {
         return (ExitCode::RunFailed, format!("the system did not start: {why}"));
@@ -43,10 +41,24 @@ pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
     }
 }
 
+/// Groups with one fingerprint are variants of one finding.
+pub(super) fn count_findings<'a>(groups: impl IntoIterator<Item = &'a Group>) -> String {
+    let violated = BTreeSet::from_iter(groups.into_iter().map(|it| &it.fingerprint));
+    counted(violated.len() as u64, "finding")
+}
+
+/// The other warnings of runs are about workloads, which the search has written itself.
+pub(super) fn no_failover(state: &State) -> Option<Warning> {
+    let failover = &state.timing.failover;
+    let faults = Vec::from_iter(failover.keys().map(String::as_str)).join(", ");
+    let message = format!("no other node took over after any fault of the leader ({faults})");
+    (!failover.is_empty() && !state.timing.ever_fails_over()).then(|| Warning::no_failover(message))
+}
+
 /// Whether a group proves no violation, such as a time limit that was exceeded rarely.
 pub(super) fn is_suspicion(group: &Group) -> bool {
     match group.stall() {
-        Some(Stall::Outage) => !group.is_reproduced(),
+        Some(Stall::Outage | Stall::Majority) => !group.is_reproduced(),
         Some(Stall::Node | Stall::Other) => true,
         None => group.is_timeout && !group.is_reproduced() && group.count < FREQUENT,
     }
@@ -57,7 +69,7 @@ fn open_question(group: &Group) -> Option<String> {
     let (summary, needs) = (&group.example.summary, &group.needs);
     match group.stall() {
         Some(Stall::Other) => None,
-        _ if group.next.is_some() => {
+        _ if matches!(group.next, Some((Stage::Reproduce, _))) => {
             Some("an outage is still to be repeated: resume with more --time".into())
         }
         Some(_) if group.is_reproduced() => Some(format!("twice after {needs}: {summary}")),

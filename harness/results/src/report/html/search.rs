@@ -20,23 +20,27 @@ pub(in super::super) fn search(directory: &Path, summary: &Summary) -> String {
         "<header class=\"{class}\"><h1>{word} <span>{}</span></h1></header>\n",
         prose(&text::headline(summary))
     );
+    page.extend(text::warnings(summary).map(|it| section(directory, &it)));
     if !summary.findings.is_empty() {
         page += "<h2>Findings</h2>\n";
         page.extend(
-            summary.findings.iter().zip(1..).map(|(it, number)| finding(directory, it, number)),
+            summary.variants().iter().zip(1..).map(|(it, number)| finding(directory, it, number)),
         );
     }
     if !summary.coverage.is_empty() {
         page += &(scenarios(&summary.coverage) + &time(summary));
     }
-    for Section { title, items, .. } in text::lists(summary, false) {
-        page += &format!("<h2>{}</h2>\n{}", escape(&title), list(directory, &items, true));
-    }
+    page.extend(text::lists(summary, false).iter().map(|it| section(directory, it)));
     page + "</main></body></html>\n"
 }
 
-fn finding(directory: &Path, finding: &Finding, number: u64) -> String {
-    let Section { title, items, .. } = text::finding((finding, number));
+fn section(directory: &Path, Section { title, items, .. }: &Section<'_>) -> String {
+    format!("<h2>{}</h2>\n{}", escape(title), list(directory, items, true))
+}
+
+fn finding(directory: &Path, variants: &[&Finding], number: u64) -> String {
+    let Section { title, items, .. } = text::finding(variants, number);
+    let finding = variants[0];
     let mut html = format!("<section class=\"violation\"><h3>{}</h3>\n", prose(&title));
     html += &list(directory, &items, false);
     if let Some(run) = &finding.run {

@@ -1,18 +1,14 @@
 //! Scenarios around what operators do: hooks, repairs and upgrades.
 
-use std::time::Duration;
-
 use serde_json::{Value, json};
 
 use crate::search::scenario::{
-    Family, Scenario, VICTIM, Writer, heal, hook, inject, inject_fault, name, timed,
+    Family, INSTANT, Scenario, VICTIM, Writer, heal, hook, inject, inject_fault, name, timed,
 };
 use crate::search::setup::VERSION;
 
 /// How often a hook and its crash are repeated, because the window between them is short.
 const HOOK_ROUNDS: usize = 3;
-/// An action has nothing to heal, so it needs no time.
-const INSTANT: Duration = Duration::from_millis(1);
 
 /// A hook runs, and its node crashes right afterwards.
 pub(super) fn hooks(writer: &Writer<'_>) -> Vec<Scenario> {

@@ -10,6 +10,7 @@ use crate::search::catalog::scenarios;
 use crate::search::choice::Chooser;
 use crate::search::crash_points::CrashPoint;
 use crate::search::job::{Job, Jobs};
+use crate::search::random::Pool;
 use crate::search::record::{Line, Outcome, Played, Purpose};
 use crate::search::scenario::{Family, Scenario};
 use crate::search::smaller::smaller;
@@ -45,9 +46,11 @@ pub(super) fn explore(
     state.add(&Line::Scenarios(
         catalog.iter().map(|(it, _)| (it.family, it.name.clone())).collect(),
     ));
+    let pool = Pool::of(subject);
     let next = |_| {
         let jobs = jobs(subject, &state);
-        let (setup, chosen) = Chooser { jobs: &jobs, catalog: &catalog }.choose().unwrap();
+        let (setup, chosen) =
+            Chooser { jobs: &jobs, catalog: &catalog, pool: &pool }.choose().unwrap();
         let job = jobs.of_scenarios(Purpose::Explore(chosen[0].family), setup, chosen);
         let mut run = record(job.purpose, &job.workload, &[]);
         (run.number, run.setup, run.took) = (job.number, job.setup.clone(), 60.0);
@@ -55,8 +58,8 @@ pub(super) fn explore(
             name: it.name.clone(),
             needs: it.needs.clone(),
             seconds: 6.0,
-            missed: None,
-            stalled: false,
+            seeds: it.seeds.clone(),
+            ..Played::default()
         };
         run.scenarios = job.scenarios.iter().map(played).collect();
         run.outcome = if fails(&job) { Outcome::Failed("no start".into()) } else { run.outcome };
@@ -162,7 +165,8 @@ fn swarm_of_the_reference_node_covers_no_choice() {
 #[test]
 fn every_family_gets_a_cluster_before_any_gets_two() {
     let subject = subject("etcd");
-    let families = BTreeSet::from_iter(catalog(&subject).iter().map(|it| it.family));
+    let families =
+        BTreeSet::from_iter(catalog(&subject).iter().map(|it| it.family).chain([Family::Random]));
     let jobs = explore(&subject, families.len(), |_| false);
     assert_eq!(BTreeSet::from_iter(jobs.iter().map(|job| job.scenarios[0].family)), families);
     assert!(families.contains(&Family::Network) && families.contains(&Family::Clock));

@@ -27,7 +27,7 @@ fn search(workloads: &[Value], system: impl Fn(&str) -> Vec<&'static str>) -> St
     };
     for workload in workloads {
         run(&mut state, EXPLORE, workload);
-        while let Some((_, next)) = state.findings.groups().into_iter().find_map(|it| it.next) {
+        while let Some((_, next)) = state.findings.groups().iter().find_map(|it| it.next.clone()) {
             run(&mut state, Purpose::Confirm, &next);
             assert!(state.spent(Purpose::Confirm).runs < 100, "confirming does not end");
         }
@@ -109,7 +109,7 @@ fn violation_that_never_reproduces_fails_the_search_unless_it_is_a_rare_timeout(
 fn faults_are_not_called_needed_if_the_run_without_them_failed() {
     let (mut state, kill) = (State::default(), workload(&[&["kill"]]));
     state.add(&Line::Run(Box::new(record(EXPLORE, &kill, &[LOST]))));
-    while let Some((_, next)) = state.findings.groups().remove(0).next {
+    while let Some((_, next)) = state.findings.groups()[0].clone().next {
         let mut run = record(Purpose::Confirm, &next, &[LOST]);
         if next != kill {
             (run.outcome, run.violations) = (Outcome::Failed("no start".into()), Vec::new());
@@ -128,7 +128,7 @@ fn scenario_passes_only_on_a_cluster_that_keeps_working() {
         state.add(&Line::Scenarios(vec![(Family::Return, "a".into())]));
         let mut run = record(EXPLORE, &workload(&[&["kill"]]), violations);
         let (name, needs) = ("a".into(), Needs::default());
-        run.scenarios.push(Played { name, needs, seconds: 1.0, missed: None, stalled: false });
+        run.scenarios.push(Played { name, needs, seconds: 1.0, ..Played::default() });
         state.add(&Line::Run(Box::new(run)));
         assert_eq!(state.scenarios["a"].has_passed, has_passed, "{violations:?}");
     }
@@ -178,7 +178,7 @@ fn stall_counts_only_if_it_repeats() {
 fn every_confirming_run_is_counted() {
     let system = |needs: &str| Vec::from_iter(needs.contains("kill").then_some(LOST));
     let state = search(&[workload(&[&["pause"], &["kill", "terminate"]])], system);
-    let group = state.findings.groups().remove(0);
+    let group = state.findings.groups()[0].clone();
     assert_eq!(u64::from(group.confirming.runs), state.spent(Purpose::Confirm).runs);
     assert!(group.confirming.runs > group.rate.runs);
 }
@@ -189,7 +189,7 @@ fn fault_that_only_lets_time_pass_is_not_needed() {
     next["duration"] = "1m".into();
     next["expect"]["stall_limit"] = "10s".into();
     state.add(&Line::Run(Box::new(record(EXPLORE, &next, &[LOST]))));
-    while let Some((_, next)) = state.findings.groups().remove(0).next {
+    while let Some((_, next)) = state.findings.groups()[0].clone().next {
         let has = |word| next.to_string().contains(word);
         let is_lost = has("kill") && (has("pause") || has("wait"));
         let run = record(Purpose::Confirm, &next, is_lost.then_some(LOST).as_slice());

@@ -55,6 +55,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         schedule: None,
         points: Vec::new(),
         unsupported: Vec::new(),
+        pointless: Default::default(),
         copies: None,
         assertions: BTreeMap::new(),
         directory: None,

@@ -49,7 +49,7 @@ fn recovery_that_takes_55_seconds_is_no_endless_outage() {
         let limit = humantime::parse_duration(workload["expect"]["stall_limit"].as_str().unwrap());
         let outage = (limit.unwrap().as_secs() < 55).then_some(Stall::Outage.fingerprint());
         state.add(&line(record(purpose, &workload, outage.as_slice())));
-        next = state.findings.groups().remove(0).next.map(|(_, it)| (Purpose::Confirm, it));
+        next = state.findings.groups()[0].clone().next.map(|(_, it)| (Purpose::Confirm, it));
     }
     assert!(is_suspicion(&state.findings.groups()[0]));
 }
@@ -69,7 +69,7 @@ fn slow_system_gets_fewer_registers_to_read_at_the_end() {
 fn failover_after_a_partition_bounds_the_other_measurements() {
     let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
     state.timing.failover.remove("kill");
-    assert_eq!(jobs(&subject, &state).unmeasured()[0].steps[2]["within"], "10s");
+    assert_eq!(jobs(&subject, &state).learning().unwrap().scenarios[0].steps[2]["within"], "10s");
 }
 
 #[test]

@@ -1,0 +1,98 @@
+//! Tells the loss of a register's value from other stale reads.
+//!
+//! The checker reports the first violation of each key, and calls both a stale read. A system that
+//! reads stale values without any fault would so hide that a fault erases its data. This only
+//! groups violations of a run that has failed already.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use checker::history::{History, Outcome, View};
+use checker::verdict::FaultReport;
+
+pub(super) const STALE_READ: &str = "linearizable: stale read";
+/// What a search groups such a loss by. No fingerprint of the checker has parentheses.
+pub(super) const DATA_LOSS: &str = "linearizable: stale read (data loss)";
+
+/// Returns the fingerprint that runs and `--allow-known` have for that of a search.
+pub(super) fn of_checker(fingerprint: &str) -> &str {
+    if fingerprint == DATA_LOSS { STALE_READ } else { fingerprint }
+}
+
+pub(super) struct Loss {
+    pub(super) summary: String,
+    /// From the acknowledgement to the read that missed the write.
+    pub(super) time: Range<u64>,
+}
+
+/// Finds an acknowledged write that a node lacks after a fault, although that node acknowledges
+/// new writes, and that no later read returns.
+pub(super) fn first_loss(history: &History, faults: &[FaultReport]) -> Option<Loss> {
+    let mut operations = Vec::from_iter(history.views().filter_map(Operation::of));
+    operations.sort_by_key(|it| it.time.end);
+    let (reads, writes): (Vec<_>, Vec<_>) = operations.iter().partition(|it| it.is_read);
+    let last_reads = BTreeMap::from_iter(reads.iter().map(|it| (it.version(), it.time.end)));
+    let sources = BTreeMap::from_iter(writes.iter().map(|it| (it.version(), it.time.end)));
+    let (by_key, by_node) = (Writes::by(&writes, |it| &it.key), Writes::by(&writes, |it| it.node));
+    reads.iter().find_map(|read| {
+        let missed = by_key.last(&read.key, read.time.start)?;
+        let written = if read.value.is_some() { *sources.get(&read.version())? } else { 0 };
+        let is_gone = written < missed.time.start
+            && last_reads.get(&missed.version()) < Some(&read.time.start);
+        let newer = by_node.last(read.node, read.time.start).filter(|_| is_gone)?;
+        let mut changes = faults.iter().flat_map(|it| it.began.into_iter().chain(it.ended));
+        changes.find(|time| (missed.time.end..newer.time.start).contains(time))?;
+        let [acknowledged, lacking] = [missed, read].map(|it| it.time.end as f64 / 1e9);
+        let (key, value, node) = (&read.key, missed.value?, read.node);
+        let summary = format!(
+            "key {key}: the write of {value} was acknowledged at {acknowledged:.3} s, but {node} \
+             lacks it at {lacking:.3} s, and no later read returns it"
+        );
+        Some(Loss { summary, time: missed.time.end..read.time.end })
+    })
+}
+
+/// A successful operation on a register.
+struct Operation<'a> {
+    key: String,
+    node: &'a str,
+    is_read: bool,
+    /// What it read or wrote.
+    value: Option<i64>,
+    time: Range<u64>,
+}
+
+impl<'a> Operation<'a> {
+    fn of(view: View<'a>) -> Option<Self> {
+        let end = view.completed_time().filter(|_| view.outcome() == Outcome::Ok)?;
+        let value = if view.f() == "cas" { view.value().get(1)?.clone() } else { view.value() };
+        Some(Self {
+            key: view.key()?.into(),
+            node: view.node()?,
+            is_read: view.f() == "read",
+            value: serde_json::from_value(value).ok()?,
+            time: view.invoked_time()..end,
+        })
+    }
+
+    /// Values are unique within a key.
+    fn version(&self) -> (&str, Option<i64>) {
+        (&self.key, self.value)
+    }
+}
+
+/// Groups of writes, each in the order of their acknowledgement.
+struct Writes<'a>(BTreeMap<&'a str, Vec<&'a Operation<'a>>>);
+
+impl<'a> Writes<'a> {
+    fn by(writes: &[&'a Operation<'a>], group: fn(&'a Operation<'a>) -> &'a str) -> Self {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        writes.iter().for_each(|write| groups.entry(group(write)).or_default().push(*write));
+        Self(groups)
+    }
+
+    fn last(&self, group: &str, before: u64) -> Option<&'a Operation<'a>> {
+        let writes = self.0.get(group)?;
+        writes[..writes.partition_point(|it| it.time.end < before)].last().copied()
+    }
+}

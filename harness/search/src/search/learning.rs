@@ -1,0 +1,119 @@
+//! The runs that show how a system fails over, which files it uses, and which faults affect it.
+//! None needs the result of another, so they run in parallel.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use super::job::{Job, Jobs};
+use super::record::Purpose;
+use super::scenario::{
+    ABSENCES, Family, Scenario, VICTIM, Writer, await_event, inject, name, timed, wait,
+};
+use super::setup::{CLIENT, ROUTING};
+use super::{catalog, crash_points};
+
+/// How often a learning run is tried.
+const TRIES: u64 = 2;
+/// A server may never read the wall clock, and its peers may use no connections.
+const ON_TRIAL: [&str; 2] = ["clock", "connections"];
+/// How long such a fault has to show an effect.
+const TRIAL: Duration = Duration::from_secs(2);
+
+impl Jobs<'_> {
+    /// Returns the next learning run.
+    pub(super) fn learning(&self) -> Option<Job> {
+        self.failover().or_else(|| self.files()).or_else(|| self.effects())
+    }
+
+    /// Whether scenarios can be written.
+    pub(super) fn knows_timing(&self) -> bool {
+        self.state.timing.rate > 0.0
+            && self.open_failovers().all(|it| self.state.timing.failover.contains_key(it))
+    }
+
+    /// Whether a kind of fault is worth injecting, as far as is known now.
+    pub(super) fn may_affect(&self, kind: &str) -> bool {
+        let is_untried = ON_TRIAL.contains(&kind) && self.state.spent(Purpose::Effects).runs == 0;
+        !is_untried && !self.state.pointless.contains(kind)
+    }
+
+    /// Returns the faults whose failover time is to be measured. If the system fails over after one
+    /// and not after another, that may have been bad luck.
+    fn open_failovers(&self) -> impl Iterator<Item = &'static str> {
+        let (state, timing) = (self.state, &self.state.timing);
+        let has_tries = state.spent(Purpose::Failover).runs < TRIES * ABSENCES.len() as u64;
+        let tries = if timing.ever_fails_over() { TRIES } else { 1 };
+        let faults = ABSENCES.into_iter().filter(move |_| has_tries && self.writer().voters() > 1);
+        faults.filter(move |fault| {
+            self.subject.allows(fault)
+                && !timing.fails_over(fault)
+                && state.measured.get(*fault) < Some(&tries)
+        })
+    }
+
+    /// Each needs its own cluster: a leader that has just returned can delay the next failover.
+    fn failover(&self) -> Option<Job> {
+        let mut open = self.open_failovers().map(|fault| self.failover_after(fault));
+        let scenario = open.find(|it| !self.is_running(it))?;
+        // Every node must be asked at once, or the clients' search for the leader is measured.
+        let setup = self.subject.default_setup();
+        let mut job = self.of_scenarios(
+            Purpose::Failover,
+            setup.clone().with(ROUTING, "pinned"),
+            vec![scenario],
+        );
+        job.workload["duration"] = "5m".into();
+        Some(Job { setup, ..job })
+    }
+
+    fn failover_after(&self, fault: &str) -> Scenario {
+        let (state, writer) = (self.state, self.writer());
+        let limit = Duration::from_secs((self.time.as_secs() / 20).clamp(10, 90));
+        // A partition takes longest to detect, and a cluster that stalls uses up any limit.
+        let is_bounded = state.timing.fails_over("partition")
+            || state.findings.groups().iter().any(|group| group.stall().is_some());
+        let limit = if is_bounded { limit.min(state.timing.patience()) } else { limit };
+        let served = await_event(json!({ "served": { "writes": 1, "without": VICTIM } }), limit);
+        // The old leader may still serve reads meanwhile.
+        let stay = wait(Duration::from_secs(1));
+        let steps = vec![name("victim", &writer.leader()), inject(fault, VICTIM), served, stay];
+        writer.scenario(Family::Crash, format!("failover after {fault}"), steps)
+    }
+
+    fn files(&self) -> Option<Job> {
+        let subject = self.subject;
+        let is_open = self.state.points.is_none() && self.may_start(Purpose::Files, TRIES);
+        let tour = is_open.then(|| crash_points::tour(&self.writer()));
+        let tour = tour.filter(|tour| !tour.is_empty())?;
+        let mut setup = subject.default_setup().with("system.observe_files", true);
+        if subject.allows("power_loss") && subject.client(&setup).has_traceable_writes() {
+            setup = setup.with("expect.copies", 0);
+        }
+        Some(self.of_scenarios(Purpose::Files, setup, tour))
+    }
+
+    fn effects(&self) -> Option<Job> {
+        let writer = self.may_start(Purpose::Effects, 1).then(|| self.writer())?;
+        // Leases promise their time only under a small drift.
+        let client = self.subject.clients.iter().find(|it| !it.holds_locks());
+        let victims = writer.victims().into_iter().filter(|_| client.is_some());
+        let skews = victims.map(|node| json!({ "clock": { "node": node, "jump": "+100ms" } }));
+        let reset = (writer.voters() > 1).then(|| json!({ "connections": { "reset": true } }));
+        let scenario =
+            |fault| writer.scenario(Family::Network, "effect".into(), vec![timed(TRIAL, fault)]);
+        let all = catalog::supported(&writer, skews.chain(reset).map(scenario).collect());
+        let client = client.unwrap_or(&self.subject.clients[0]);
+        let setup = self.subject.default_setup().with(CLIENT, client.name.as_str());
+        (!all.is_empty()).then(|| self.of_scenarios(Purpose::Effects, setup, all))
+    }
+
+    fn may_start(&self, purpose: Purpose, tries: u64) -> bool {
+        self.state.spent(purpose).runs < tries
+            && self.running.iter().all(|job| job.purpose != purpose)
+    }
+
+    fn writer(&self) -> Writer<'_> {
+        Writer::all(self.subject, &self.state.timing)[0]
+    }
+}

@@ -1,0 +1,60 @@
+//! The load of a cluster: how many clients send how much to which nodes.
+
+use faultline_base::random::{Random, stream};
+use faultline_spec::workload::duration_words;
+use serde_json::{Value, json};
+
+use super::setup::{IDLE, ROUTING, Setup};
+use super::subject::Subject;
+use super::timing::Timing;
+
+/// The acknowledged writes per second from which a cluster draws. Most are low, because the CPU
+/// that a cluster saves buys another cluster.
+const WRITES: [f64; 6] = [20.0, 20.0, 20.0, 20.0, 40.0, 100.0];
+const IDLE_WRITES: f64 = 5.0;
+/// A crash point can lose only the writes of a moment.
+const CRASH_POINT_WRITES: f64 = 40.0;
+/// The most clients, and the operations per second of each one in such a crowd.
+const CROWD: (usize, f64) = (30, 3.0);
+
+impl Subject {
+    /// Returns the section `clients` of a run with faults.
+    pub(super) fn load_of(
+        &self,
+        setup: &Setup,
+        timing: &Timing,
+        seed: u64,
+        has_crash_point: bool,
+    ) -> Value {
+        let (client, mut random) = (self.client(setup), stream(seed, "search load"));
+        let writes = match *random.pick(&WRITES).expect("there are rates") {
+            _ if setup.0.contains_key(IDLE) => IDLE_WRITES,
+            _ if has_crash_point => CRASH_POINT_WRITES,
+            drawn => drawn,
+        };
+        let routing = self.routing(setup, &mut random);
+        let served = writes.min(timing.sustainable_writes()) / client.write_share();
+        let accepted = timing.accepting.filter(|_| routing != "leader").unwrap_or(1.0);
+        let rate = (served.min(client.rate_max().into()) / accepted).ceil();
+        // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
+        let is_crowd = routing == "pinned" && (accepted < 1.0 || random.chance(0.5));
+        let few = self.client_count(setup);
+        let count = if is_crowd { ((rate / CROWD.1) as usize).min(CROWD.0).max(few) } else { few };
+        let timeout = duration_words(timing.timeout(few));
+        json!({ "count": count, "rate": format!("{rate}/s"), "routing": routing, "timeout": timeout })
+    }
+
+    /// Pinned clients keep talking to a deposed leader, and those that follow the leader waste no
+    /// requests.
+    fn routing<'a>(&'a self, setup: &'a Setup, random: &mut Random) -> &'a str {
+        let moving = if self.has_leader() { "leader" } else { "any" };
+        let drawn = match random.below(6) {
+            _ if setup.0.contains_key(IDLE) => moving,
+            0..3 if !self.client(setup).holds_locks() => "pinned",
+            3 => "any",
+            _ => moving,
+        };
+        let chosen = self.overrides["clients"].get("routing").or_else(|| setup.0.get(ROUTING));
+        chosen.and_then(Value::as_str).unwrap_or(drawn)
+    }
+}

@@ -1,0 +1,199 @@
+//! Turns a list of seeds into a scenario. The first seed chooses the cluster, and each other one a
+//! move: a fault or a heal, and what to wait for afterwards. Every list gives a valid scenario, so
+//! a list can be varied one move at a time.
+
+use std::time::Duration;
+
+use faultline_base::random::{Random, stream};
+use faultline_spec::yaml::in_line;
+use serde_json::{Value, json};
+
+use super::pool::{Effect, Entry, Pool};
+use crate::search::job::Jobs;
+use crate::search::scenario::{
+    Family, INSTANT, Scenario, VICTIM, Writer, await_event, heal, inject, inject_fault, name,
+    timed, wait,
+};
+
+/// The names of the voters. The first one leads when the scenario begins.
+const NODES: [&str; 5] = ["$a", "$b", "$c", "$d", "$e"];
+/// How often a move draws before it gives up.
+const DRAWS_MAX: usize = 30;
+/// A fault that lasts less may meet nothing to affect.
+const EFFECTIVE: Duration = Duration::from_millis(500);
+
+/// Returns the scenario of some seeds, unless it has no fault.
+pub(super) fn scenario(jobs: &Jobs<'_>, pool: &Pool, seeds: &[u64]) -> Option<Scenario> {
+    let (cluster, moves) = seeds.split_first()?;
+    let (mut random, writers) =
+        (stream(*cluster, "cluster"), Writer::all(jobs.subject, &jobs.state.timing));
+    let writer = if random.chance(0.25) { *random.pick(&writers)? } else { writers[0] };
+    let mut combination = Combination::new(jobs, pool, writer);
+    moves.iter().for_each(|seed| combination.add_move(&mut stream(*seed, "move")));
+    let is_first = random.chance(0.5);
+    Some(Scenario { seeds: seeds.into(), ..combination.finish(is_first, &mut random)? })
+}
+
+struct Combination<'a> {
+    jobs: &'a Jobs<'a>,
+    pool: &'a Pool,
+    writer: Writer<'a>,
+    nodes: &'static [&'static str],
+    steps: Vec<Value>,
+    words: Vec<String>,
+    /// All faults so far, and those that await their heal, each with its node.
+    used: Vec<&'a Entry>,
+    active: Vec<(&'static str, &'a Entry)>,
+}
+
+impl<'a> Combination<'a> {
+    fn new(jobs: &'a Jobs<'a>, pool: &'a Pool, writer: Writer<'a>) -> Self {
+        let nodes = &NODES[..writer.nameable().clamp(1, NODES.len())];
+        let target = |node| if node == NODES[0] { writer.leader() } else { writer.follower() };
+        let steps = nodes.iter().flat_map(|node| name(&node[1..], &target(*node))).collect();
+        let (words, used, active) = Default::default();
+        Self { jobs, pool, writer, nodes, steps, words, used, active }
+    }
+
+    fn add_move(&mut self, random: &mut Random) {
+        // The more faults are active, the less a further one has to affect.
+        let heals = random.chance(0.35 * self.active.len() as f64);
+        if let Some(&(node, _)) = random.pick(&self.active).filter(|_| heals) {
+            self.active.retain(|(other, _)| *other != node);
+            self.add(format!("heal {node}"), heal(node));
+        } else if let Some((entry, target)) = (0..DRAWS_MAX).find_map(|_| self.draw(random)) {
+            self.add_fault(entry, target, random);
+        }
+        self.add_wait(random);
+    }
+
+    /// Draws a fault and its target. Returns none if they do not fit the faults so far.
+    fn draw(&self, random: &mut Random) -> Option<(&'a Entry, &'static str)> {
+        let entry = self.pool.draw(self.jobs, random).filter(|it| self.may_join(it))?;
+        let mut targets = [self.nodes, &NODES[..1]].concat();
+        targets.retain(|node| {
+            let mut own = self.active.iter().filter(|(other, _)| other == node);
+            own.all(|(_, it)| it.effect == Effect::Impairs && it.kind != entry.kind)
+        });
+        if entry.effect == Effect::Stops || entry.kind == "hook" {
+            targets.extend(self.unnamed_targets());
+        }
+        Some((entry, *random.pick(&targets)?))
+    }
+
+    /// No system survives the loss of several copies, so a fault that may cost a node its data
+    /// excludes all others that may. A cluster has one version to upgrade to.
+    fn may_join(&self, entry: &Entry) -> bool {
+        let corrupts = |it: &Entry| matches!(it.effect, Effect::Breaks | Effect::Erases);
+        let loses = |it: &Entry| corrupts(it) || it.kind == "power_loss";
+        let conflicts = |a: &Entry, b: &Entry| {
+            corrupts(a) && loses(b) || a.kind == b.kind && a.setup != b.setup
+        };
+        // Removing a member needs all the others.
+        (entry.effect != Effect::Erases || self.active.is_empty())
+            && !self.used.iter().any(|used| conflicts(used, entry) || conflicts(entry, used))
+    }
+
+    /// Returns the targets that are resolved when the fault begins.
+    fn unnamed_targets(&self) -> Vec<&'static str> {
+        let may_have_leader =
+            self.writer.leader() == "leader" && 2 * self.active.len() < self.writer.voters();
+        let all_run = self.active.iter().all(|(_, it)| it.effect == Effect::Impairs);
+        let targets = [("leader", may_have_leader), ("all", all_run), ("any", all_run)];
+        targets.into_iter().filter_map(|(target, applies)| applies.then_some(target)).collect()
+    }
+
+    fn add_fault(&mut self, entry: &'a Entry, target: &'static str, random: &mut Random) {
+        let mut options = entry.options.clone();
+        let place = options.as_object_mut().and_then(|it| it.values_mut().find(|it| *it == VICTIM));
+        let can_heal_by_name =
+            place.map(|place| *place = target.into()).is_some() && NODES.contains(&target);
+        let (words, fault) =
+            (format!("{} {}", entry.kind, in_line(&options)), json!({ &entry.kind: options }));
+        let time = self.writer.timing.t(if random.chance(0.5) { 0.3 } else { 1.5 }).max(EFFECTIVE);
+        let steps = match entry.effect {
+            Effect::Acts => timed(INSTANT, fault),
+            Effect::Breaks => {
+                // The restart ends with a heal of its node.
+                self.active.retain(|(other, _)| *other != target);
+                [
+                    timed(time.max(4 * EFFECTIVE), fault),
+                    self.writer.run_on(),
+                    self.writer.restart_of(target),
+                ]
+                .concat()
+            }
+            Effect::Impairs | Effect::Stops if can_heal_by_name => {
+                self.active.push((target, entry));
+                let lasts = if entry.effect == Effect::Impairs { wait(EFFECTIVE) } else { vec![] };
+                [inject_fault(fault), lasts].concat()
+            }
+            _ => timed(time, fault),
+        };
+        self.used.push(entry);
+        self.add(words, steps);
+    }
+
+    /// Waits for the moment of the next move. No event has to come, because a majority may be down.
+    fn add_wait(&mut self, random: &mut Random) {
+        let writer = self.writer;
+        let until = |factor: f64, event: Value| {
+            let mut step = writer.wait(factor);
+            step[0]["until"] = event;
+            step
+        };
+        let points = self.jobs.state.points.as_deref().unwrap_or_default();
+        let (words, steps) = match (random.below(12), random.pick(points), random.pick(self.nodes))
+        {
+            (0..3, ..) => return,
+            (3, ..) if writer.leader() == "leader" => {
+                ("an election".into(), until(1.5, json!({ "leader": "elected" })))
+            }
+            (4, Some(point), Some(node)) => {
+                let file = json!({ "node": node, "on": point.on, "files": point.files });
+                (
+                    format!("{} of {} on {node}", point.on, point.files),
+                    until(1.0, json!({ "file": file })),
+                )
+            }
+            (5..8, ..) => ("some writes".into(), until(2.0, json!({ "served": { "writes": 5 } }))),
+            (8, ..) => ("many writes".into(), until(3.0, json!({ "served": { "writes": 100 } }))),
+            (9, ..) => ("long".into(), writer.wait(1.5)),
+            _ => ("a moment".into(), writer.wait(0.2)),
+        };
+        self.add(format!("wait for {words}"), steps);
+    }
+
+    /// Heals the cluster, and takes one node away, which may be the only one with the right data.
+    fn finish(mut self, is_first: bool, random: &mut Random) -> Option<Scenario> {
+        self.used.first()?;
+        let writer = self.writer;
+        let is_last =
+            self.used.iter().any(|it| it.effect == Effect::Erases || !it.setup.0.is_empty());
+        self.steps.extend(if self.active.is_empty() { vec![] } else { heal("all") });
+        if writer.voters() > 2 && writer.subject.allows("kill") {
+            let ready =
+                await_event(json!({ "ready": "all" }), writer.subject.stall_limit(writer.timing));
+            let [before, after] = if is_last {
+                [writer.wait(1.0), writer.wait(2.0)]
+            } else {
+                [ready, writer.depend()]
+            };
+            let node = random.pick(self.nodes)?;
+            self.add(
+                format!("heal all; kill {node}"),
+                [before, inject("kill", node), after].concat(),
+            );
+        }
+        let start = if is_first { ", from the start" } else { "" };
+        let name = format!("{} nodes{start}: {}", writer.nodes, self.words.join("; "));
+        let mut scenario = writer.scenario(Family::Random, name, vec![self.steps]);
+        scenario.setup.0.extend(self.used.iter().flat_map(|it| it.setup.0.clone()));
+        Some(Scenario { is_first, is_last, ..scenario })
+    }
+
+    fn add(&mut self, words: String, steps: Vec<Value>) {
+        self.words.push(words);
+        self.steps.extend(steps);
+    }
+}

@@ -1,0 +1,131 @@
+//! The faults from which random combinations draw, as far as the system supports them.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
+use faultline_base::random::Random;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::search::crash_points::{ever_executes, has_disk_faults};
+use crate::search::job::Jobs;
+use crate::search::scenario::{Family, Writer, name, timed};
+use crate::search::setup::{Setup, VERSION};
+use crate::search::subject::Subject;
+
+/// What a fault does to its node, which decides what it can be combined with.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Effect {
+    /// The node runs on.
+    Impairs,
+    /// The node does not run until the heal.
+    Stops,
+    /// There is nothing to heal.
+    Acts,
+    /// A correct node may need a restart afterwards.
+    Breaks,
+    /// A correct node may never return.
+    Erases,
+}
+
+/// A fault with its options.
+#[derive(Debug)]
+pub(super) struct Entry {
+    pub(super) kind: String,
+    pub(super) options: Value,
+    pub(super) effect: Effect,
+    /// What it requires of its cluster.
+    pub(super) setup: Setup,
+    /// Validation is slow, so it waits until the entry is drawn.
+    is_supported: OnceCell<bool>,
+}
+
+/// The entries of each row of `faults.yaml`, with its weight.
+pub(in crate::search) struct Pool(Vec<(usize, Vec<Entry>)>);
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Row {
+    weight: usize,
+    effect: Effect,
+    like: Option<String>,
+    options: Vec<Value>,
+}
+
+impl Pool {
+    pub(in crate::search) fn of(subject: &Subject) -> Self {
+        let mut rows: BTreeMap<String, Row> =
+            serde_yaml::from_str(include_str!("faults.yaml")).expect("the table is valid");
+        rows.retain(|_, row| row.like.as_ref().is_none_or(|kind| subject.allows(kind)));
+        let entries = |(name, row): (&String, &Row)| {
+            let kind = name.split(' ').next().unwrap_or(name);
+            let all = row.options.iter().flat_map(|options| completed(subject, kind, options));
+            let entry = |(options, setup)| Entry {
+                kind: kind.into(),
+                options,
+                effect: row.effect,
+                setup,
+                is_supported: OnceCell::new(),
+            };
+            (row.weight, all.map(entry).collect())
+        };
+        Self(rows.iter().map(entries).collect())
+    }
+
+    /// Draws a fault. Returns none if that one cannot affect the system.
+    pub(super) fn draw(&self, jobs: &Jobs<'_>, random: &mut Random) -> Option<&Entry> {
+        let lots =
+            Vec::from_iter(self.0.iter().flat_map(|(weight, entries)| vec![entries; *weight]));
+        let entries = *random.pick(&lots)?;
+        let writer = Writer::all(jobs.subject, &jobs.state.timing)[0];
+        random.pick(entries).filter(|it| it.may_affect(jobs, &writer) && it.is_supported(&writer))
+    }
+}
+
+impl Entry {
+    fn may_affect(&self, jobs: &Jobs<'_>, writer: &Writer<'_>) -> bool {
+        let points = jobs.state.points.as_deref();
+        jobs.may_affect(&self.kind)
+            && match self.kind.as_str() {
+                "disk" => self.options["on"]
+                    .as_str()
+                    .is_some_and(|on| ever_executes(points.unwrap_or_default(), on)),
+                "power_loss" => has_disk_faults(writer, points),
+                "partition" | "packets" | "connections" | "messages" => {
+                    writer.layout.nodes.len() > 1
+                }
+                _ => self.effect != Effect::Erases || writer.voters() > 2,
+            }
+    }
+
+    fn is_supported(&self, writer: &Writer<'_>) -> bool {
+        *self.is_supported.get_or_init(|| {
+            let fault = timed(writer.timing.t(4.0), json!({ &self.kind: self.options }));
+            let mut alone =
+                writer.scenario(Family::Random, String::new(), vec![name("victim", "any"), fault]);
+            alone.setup.0.extend(self.setup.0.clone());
+            writer.supports(&alone)
+        })
+    }
+}
+
+/// Adds what only the system file knows: each hook, each version, and the files to damage.
+fn completed(subject: &Subject, kind: &str, options: &Value) -> Vec<(Value, Setup)> {
+    let with = |key: &str, value: &str| {
+        let mut options = options.clone();
+        options[key] = value.into();
+        (options, Setup::default())
+    };
+    match kind {
+        "hook" => subject.hooks().into_iter().map(|hook| with("name", hook)).collect(),
+        "damage" => Vec::from_iter(subject.damage().map(|files| with("files", files))),
+        "upgrade" => {
+            let file = subject.file.iter().filter(|_| subject.options.contains_key(VERSION));
+            let to =
+                |next: &str| Setup::default().with(VERSION, Value::Null).with("system.next", next);
+            file.flat_map(|it| &it.search.upgrades).map(|it| (options.clone(), to(it))).collect()
+        }
+        _ => vec![(options.clone(), Setup::default())],
+    }
+}

@@ -6,6 +6,7 @@
 mod data;
 mod depth;
 mod equality;
+mod kept;
 mod language;
 pub mod map_file;
 mod scope;
@@ -27,6 +28,7 @@ use serde_json::Value;
 pub use self::data::plain;
 use self::data::{DATA_ENVIRONMENT, FUNCTIONS};
 pub(crate) use self::data::{key_of, to_item, to_json};
+pub use self::kept::Kept;
 use self::language::{ENVIRONMENT, invalid};
 use self::scope::NAMES;
 pub use self::scope::Scope;
@@ -249,11 +251,11 @@ impl Expression {
         serde_json::to_value(&value).map_err(|error| format!("`{}`: {error}", self.source))
     }
 
-    /// Says which field of the node the expression uses that does not exist. Such an expression
-    /// would never hold.
+    /// Says which field of `node` or `kept` the expression uses that does not exist. Such an
+    /// expression would never hold.
     pub fn objection(&self, scope: &Scope) -> Option<String> {
         let mut used = self.compiled.undeclared_variables(true);
-        used.retain(|path| path.starts_with("node."));
+        used.retain(|path| path.starts_with("node.") || path.starts_with("kept."));
         let missing = scope.missing_field(used)?;
         Some(format!("the expression `{}`: {missing}", self.source))
     }

@@ -72,6 +72,11 @@ pub trait System: Debug + Send + Sync {
         Duration::ZERO
     }
 
+    /// Whether a step that follows the start of a node has not succeeded yet.
+    fn awaits_setup(&self, _node: &str) -> bool {
+        false
+    }
+
     /// Probes a node once that has been ready. True if there is no way to probe it.
     async fn is_still_ready(&self, _node: &str) -> bool {
         true
@@ -83,8 +88,8 @@ pub trait System: Debug + Send + Sync {
         None
     }
 
-    /// Returns what a node that is not ready answered last, if it is asked anything.
-    fn unready_answer(&self) -> Option<String> {
+    /// Returns the last response of a node that was not ready: of this one, or of any.
+    fn unready_answer(&self, _node: Option<&str>) -> Option<String> {
         None
     }
 

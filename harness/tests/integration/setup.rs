@@ -22,6 +22,62 @@ fn steps_run_once_in_order_and_are_retried_until_they_succeed() {
     assert_eq!(place.read("steps"), "n1\nn1\nn3\n");
 }
 
+/// Runs the toy with faults, and returns the report.
+fn run_with(place: &Place, faults: &str, code: i32) -> String {
+    let workload = place.read("toy.yaml").replace("faults: none", &format!("faults: [{faults}]"));
+    unwrapped(&place.run(&workload, code, &[]))
+}
+
+#[test]
+fn kept_value_reaches_steps_and_clients_and_is_masked() {
+    let steps = "setup:\n\
+        - { command: [sh, -c, 'echo Okapi-$((6 * 7))-token'], keep: { token: output } }\n\
+        - { command: [echo, '8000'], keep: { port: output | int } }\n\
+        - command: [sh, -c, 'echo {{ node.name }} {{ kept.token }} | tee -a steps {{ node.data }}/t']\n  \
+          every: node";
+    let Some(place) = toy_with(steps) else { return };
+    let system = place.read("system.yaml");
+    place.file("system.yaml", &system.replace(":8000/", ":{{ kept.port }}/{{ kept.token }}/"));
+    check(&place, &["run", "toy.yaml"], 0, &[]);
+    assert_eq!(place.read("steps"), "n1 Okapi-42-token\nn2 Okapi-42-token\nn3 Okapi-42-token\n");
+    check(&place, &["logs"], 0, &["POST /***/"]);
+}
+
+#[test]
+fn failing_step_shows_no_value_that_is_to_be_kept() {
+    let step = "command: [sh, -c, 'echo Okapi-$((6 * 7))-token'], keep: { token: output }";
+    let failing = "when: exit == 1, within: 1s";
+    for (rest, words) in
+        [("", "may be secret"), ("}, { command: [echo, '{{ kept.token }}'],", "output ***")]
+    {
+        let Some(place) = toy_with(&format!("setup: [{{ {step}, {rest} {failing} }}]")) else {
+            return;
+        };
+        check(&place, &["run", "toy.yaml"], 4, &[words]);
+    }
+}
+
+#[test]
+fn steps_follow_every_start_and_one_that_hangs_holds_up_no_fault() {
+    let steps = "setup:\n\
+        - { command: [sleep, '{{ 999 if node.incarnation == 2 else 0 }}'], every: start, within: 9m }\n\
+        - { command: [sh, -c, 'echo {{ node.name }}.{{ node.incarnation }} >>steps'], every: start }\n\
+        - { command: [sh, -c, 'echo once >>steps'], every: node, on: n2 }";
+    let Some(place) = toy_with(steps) else { return };
+    let kill = |at| format!("{{ at: {at}, for: 100ms, all_of: [kill: {{ node: n2 }}] }}");
+    run_with(&place, &["0s", "500ms"].map(kill).join(", "), 0);
+    assert_eq!(place.read("steps"), "n1.1\nn2.1\nn3.1\nonce\nn2.3\n");
+}
+
+#[test]
+fn step_that_never_succeeds_after_a_restart_is_reported() {
+    let steps = "setup: [{ command: [test, '{{ node.incarnation }}', =, '1'], every: start }]";
+    let Some(place) = toy_with(steps) else { return };
+    place.file("system.yaml", &place.read("system.yaml").replace("8000 }", "8000 }, within: 10s"));
+    let report = run_with(&place, "{ at: 0s, for: 100ms, all_of: [kill: { node: n2 }] }", 3);
+    assert!(report.contains("step 1 of `setup`"), "{report}");
+}
+
 #[test]
 fn nodes_agree_only_after_the_steps() {
     let Some(place) = toy_with("setup: [command: [touch, initiated]]") else { return };
@@ -47,6 +103,10 @@ fn failing_step_ends_the_run_with_its_first_and_last_response() {
 fn mistake_in_a_step_is_an_error_of_the_file() {
     for (step, words) in [
         ("{ on: n1 }", "a step needs a request"),
+        ("{ command: ['{{ kept.a }}'], keep: { a: output } }", "`kept` has no field `a`"),
+        ("{ command: [a], when: kept.a }", "`kept` has no field `a`"),
+        ("{ command: [a], keep: { a: output }, every: node }", "only one of"),
+        ("{ command: [a], keep: { a: output } }, { command: [a], keep: { a: exit } }", "two steps"),
         ("{ log: started }", "a step needs a request"),
         ("{ command: ['{{ node.adress }}'] }", "did you mean `address`?"),
     ] {

@@ -36,7 +36,7 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
             let operator = file.recover_limit(nodes).map(|it| 2 * (it + nodes * start) + recovery);
             2 * (start + recovery)
                 + operator.unwrap_or_default()
-                + file.setup_limit()
+                + file.setup_limit(&workload.system.layout())
                 + faults * file.hooks_limit()
                 + 3 * digests
         })

@@ -74,15 +74,15 @@ impl TestBed {
         if !running.iter().any(|name| name == node) {
             return Some("was down at the end of the run".into());
         }
-        if self.recorder.has_served_since_heal(node) || cluster.was_ready(node) && !self.is_whole()
-        {
+        let serves = self.recorder.has_served_since_heal(node) && !self.system.awaits_setup(node);
+        if serves || cluster.was_ready(node) && !self.is_whole() {
             return None;
         }
         let ready = self.system.ready(node, cluster.incarnation(node));
         if let Ok(ready) = tokio::time::timeout(left, ready).await {
             return ready.err();
         }
-        let response = self.system.unready_answer().unwrap_or_default();
+        let response = self.system.unready_answer(Some(node)).unwrap_or_default();
         let response = response.strip_prefix(&format!("{node}, ")).map(|text| format!(" ({text})"));
         let (limit, response) = (duration_words(limit), response.unwrap_or_default());
         Some(format!("was not ready {limit} after the heal{response}"))

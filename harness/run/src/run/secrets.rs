@@ -31,7 +31,9 @@ pub(super) fn hide(workload: &Workload) -> anyhow::Result<()> {
 /// Masks secrets in the files that needed them while the nodes ran.
 pub(super) fn scrub(workload: &Workload, directory: &RunDirectory) {
     let system = &workload.system;
-    if SystemFile::of(system).is_none_or(|file| file.secrets(system).is_empty()) {
+    if SystemFile::of(system)
+        .is_none_or(|file| file.secrets(system).is_empty() && !file.keeps_values())
+    {
         return;
     }
     // `cleanup` needs the commands that end open faults.

@@ -190,7 +190,7 @@ fn show_start(system: Arc<dyn System>) -> AbortOnDropHandle<()> {
         let mut last = None;
         loop {
             tokio::time::sleep(START_PAUSE).await;
-            let answer = system.unready_answer();
+            let answer = system.unready_answer(None);
             if let Some(answer) = answer.as_ref().filter(|_| answer != last) {
                 err!("faultline: waiting until all nodes are ready; {answer}");
             }

@@ -7,18 +7,20 @@ use minijinja::value::{Serde, Value as Item};
 use serde::Serialize;
 use serde_json::Value;
 
+use super::Kept;
 use super::language::text_of;
 use crate::yaml::suggest;
 
 /// Every name that templates and expressions can use somewhere, so that a misspelt one is an error
 /// of the file.
-pub(super) const NAMES: [&str; 48] = [
+pub(super) const NAMES: [&str; 49] = [
     // Everywhere.
     "node",
     "nodes",
     "peers",
     "roles",
     "with",
+    "kept",
     "here",
     "seed",
     "run", //
@@ -80,6 +82,12 @@ impl Scope {
     pub fn with(mut self, name: &'static str, value: impl Serialize) -> Self {
         debug_assert!(NAMES.contains(&name), "the file cannot use `{name}`");
         Arc::make_mut(&mut self.0).insert(name, Item::from(Serde(value)));
+        self
+    }
+
+    /// Adds `kept`, including the values that are set later.
+    pub fn with_kept(mut self, kept: &Arc<Kept>) -> Self {
+        Arc::make_mut(&mut self.0).insert("kept", Item::from_dyn_object(kept.clone()));
         self
     }
 

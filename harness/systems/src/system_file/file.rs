@@ -74,7 +74,7 @@ pub struct SystemFile {
     pub nodes: Vec<ExistingNode>,
     /// When a node is ready. Optional if each role has its own.
     ready: Option<Asked<ReadyRules>>,
-    /// Steps that run once, in order, when the nodes are ready.
+    /// Steps that run in order when the nodes are ready.
     #[serde(default)]
     pub(super) setup: Vec<Step>,
     /// Whether runs start from the data of a cluster that was formed and shut down before: `true`,

@@ -11,6 +11,7 @@ mod hosts;
 mod images;
 mod installation;
 mod invariants;
+mod keep;
 mod log_matches;
 mod members;
 mod monitor;
@@ -19,6 +20,7 @@ mod output;
 mod own_keys;
 mod program;
 mod programs;
+mod readiness;
 mod request;
 mod requester;
 mod response;
@@ -30,9 +32,8 @@ mod steps;
 pub mod suite;
 mod topology;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -40,15 +41,13 @@ use async_trait::async_trait;
 use faultline_base::recorder::Recorder;
 use faultline_net::{Links, MessageLinks};
 use faultline_os::spawner::Placement;
-use faultline_spec::template::Scope;
 use faultline_spec::workload::SystemSection;
-use serde_json::Value;
 
 pub use self::clients::{ClientContext, ClientSpec};
 pub use self::companions::{Omission, Omissions, is_private};
 pub use self::crash_message::CrashMessage;
 pub use self::fault_commands::{Begun, FaultCommands, HookRun};
-use self::file::{Leadership, ReadyRules, SystemFile};
+use self::file::{Leadership, SystemFile};
 pub use self::hooks::CommandHook;
 use self::hooks::Hook;
 pub use self::images::image_digests;
@@ -61,8 +60,9 @@ use self::output::Output;
 use self::own_keys::OwnKeys;
 pub use self::program::Launcher;
 pub(crate) use self::program::find_program;
-use self::request::{Asked, Request};
-use self::requester::{Requester, Unanswered};
+use self::readiness::{Readiness, probe_timeout};
+use self::request::Request;
+use self::requester::Requester;
 pub use self::runbook::Runbook;
 pub use self::secrets::{Secret, sealed};
 use self::suite::InstalledSuite;
@@ -86,14 +86,13 @@ pub struct SystemFromFile {
     file: Arc<SystemFile>,
     /// What the workload says of the system.
     section: SystemSection,
-    nodes: Nodes,
+    nodes: Arc<Nodes>,
     /// None for `kind: commands`, which has a suite instead.
     client: Option<ClientSpec>,
     suite: Option<Arc<InstalledSuite>>,
     context: ClientContext,
     output: Output,
-    /// The incarnation of each node that was last awaited.
-    incarnations: Mutex<BTreeMap<String, u64>>,
+    readiness: Readiness,
     /// Faults on an existing cluster. None if the harness starts the nodes.
     commands: Option<FaultCommands>,
     /// What an operator does if the cluster does not recover by itself.
@@ -104,8 +103,6 @@ pub struct SystemFromFile {
     own_keys: Option<String>,
     /// The single messages between nodes, if the links read them.
     messages: Option<Arc<MessageLinks>>,
-    /// The latest answer to the question whether a node is ready.
-    last_answer: Mutex<String>,
 }
 
 impl SystemFromFile {
@@ -115,7 +112,7 @@ impl SystemFromFile {
         let kind = setup.workload.workload.kind;
         let client = file.clients.get(&kind);
         let launcher = Launcher::new(setup.spawner.clone());
-        let nodes = Nodes::new(setup, file, links, &launcher)?;
+        let nodes = Arc::new(Nodes::new(setup, file, links, &launcher)?);
         let suite = InstalledSuite::find(setup, &nodes)?;
         let logs = setup.directory.path().join("logs");
         let context = ClientContext {
@@ -127,7 +124,8 @@ impl SystemFromFile {
             bounds: <_>::default(),
         };
         for (client, scope) in context.scopes.values().filter_map(|scope| Some((client?, scope))) {
-            client.check(scope).map_err(anyhow::Error::msg).context("in the system file")?;
+            let scope = keep::made_up(scope, file.kept_names());
+            client.check(&scope).map_err(anyhow::Error::msg).context("in the system file")?;
         }
         let output = Output::new(file, setup.recorder.clone());
         let commands = file
@@ -138,7 +136,8 @@ impl SystemFromFile {
         // Names of runs are unique in their folder only.
         let run = || format!("{} {}", setup.directory.path().display(), setup.recorder.epoch());
         let own_keys = file.is_existing_cluster().then(|| own_keys::ending(&run()));
-        let (file, client, last_answer) = (file.clone(), client.cloned(), Mutex::default());
+        let readiness = Readiness::new(file.clone(), nodes.clone(), output.clone());
+        let (file, client) = (file.clone(), client.cloned());
         let messages = links.messages().cloned();
         let section = setup.workload.system.clone();
         Ok(Self {
@@ -154,34 +153,12 @@ impl SystemFromFile {
             is_prepared,
             own_keys,
             messages,
-            last_answer,
-            incarnations: Mutex::default(),
+            readiness,
         })
     }
 
     fn requester(&self) -> Requester {
         Requester::new(self.context.launcher.clone())
-    }
-
-    /// Waits until all nodes with this `ready` section give the same answer to it.
-    async fn agreed(&self, ready: &Asked<ReadyRules>) {
-        let Some(agree) = &ready.rules.agree else { return };
-        let mut requester = self.requester();
-        let uses_it = |node: &&String| std::ptr::eq(self.file.ready_of(node), ready);
-        let nodes: Vec<_> = self.context.scopes.keys().filter(uses_it).collect();
-        loop {
-            let mut answers: Vec<Option<Value>> = Vec::new();
-            for node in &nodes {
-                let scope = self.nodes.ready_scope(node, 1);
-                let answer = probe(&mut requester, ready, &scope).await;
-                let answer = answer.ok().filter(|answer| is_ready(ready, answer));
-                answers.push(answer.and_then(|answer| agree.evaluate(&answer).ok()));
-            }
-            if answers.iter().all(|answer| answer.is_some() && *answer == answers[0]) {
-                return;
-            }
-            tokio::time::sleep(READY_PAUSE).await;
-        }
     }
 }
 
@@ -189,7 +166,9 @@ impl SystemFromFile {
 impl System for SystemFromFile {
     async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch> {
         self.output.starts(start.node, start.incarnation);
-        self.nodes.launch(start).await
+        let launch = self.nodes.launch(start).await?;
+        self.readiness.started(start.node, start.incarnation);
+        Ok(launch)
     }
 
     fn data(&self, own: PathBuf) -> PathBuf {
@@ -206,50 +185,23 @@ impl System for SystemFromFile {
     }
 
     async fn ready(&self, node: &str, incarnation: u64) -> Result<(), String> {
-        let ready = self.file.ready_of(node);
-        if let Request::Log(_) = ready.request {
-            self.output.ready(node, incarnation).await;
-            return Ok(());
-        }
-        self.incarnations
-            .lock()
-            .expect("an insert does not panic")
-            .insert(node.into(), incarnation);
-        let scope = &self.nodes.ready_scope(node, incarnation);
-        let asked = requester::asked(&ready.request, scope);
-        let mut requester = self.requester();
-        loop {
-            let answer = probe(&mut requester, ready, scope).await;
-            let told = match answer {
-                Ok(answer) if is_ready(ready, &answer) => {
-                    self.output.set_ready(node, incarnation);
-                    return Ok(());
-                }
-                Ok(answer) => answer.answer(),
-                Err(error) => error.to_string(),
-            };
-            let told = format!("{node}, {asked}: {told}");
-            *self.last_answer.lock().expect("no thread panics while it holds the answer") = told;
-            tokio::time::sleep(READY_PAUSE).await;
-        }
+        self.readiness.wait(node, incarnation).await;
+        Ok(())
+    }
+
+    fn awaits_setup(&self, node: &str) -> bool {
+        self.readiness.awaits_setup(node)
     }
 
     async fn is_still_ready(&self, node: &str) -> bool {
-        let incarnations = || self.incarnations.lock().expect("an insert does not panic");
-        // A node that is ready by a line of its log has no entry.
-        let Some(incarnation) = incarnations().get(node).copied() else { return true };
-        let (ready, scope) = (self.file.ready_of(node), self.nodes.ready_scope(node, incarnation));
-        let answer = probe(&mut self.requester(), ready, &scope).await;
-        answer.is_ok_and(|answer| is_ready(ready, &answer))
+        self.readiness.holds(node).await
     }
 
     async fn all_ready(&self) -> Result<(), SetupError> {
-        if !self.is_prepared {
-            self.file.set_up(&self.nodes).await?;
-        }
+        self.file.set_up(&self.nodes, self.is_prepared).await?;
         for ready in self.file.ready_sections() {
             let limit = ready.rules.within;
-            tokio::time::timeout(limit, self.agreed(ready)).await.map_err(|_| {
+            tokio::time::timeout(limit, self.readiness.agreed(ready)).await.map_err(|_| {
                 let limit = limit.as_secs();
                 format!("the nodes did not agree within {limit} s (`agree` in the system file)")
             })?;
@@ -277,13 +229,12 @@ impl System for SystemFromFile {
         false
     }
 
-    fn unready_answer(&self) -> Option<String> {
-        let answer = self.last_answer.lock().expect("no thread panics while it holds the answer");
-        Some(answer.clone()).filter(|answer| !answer.is_empty())
+    fn unready_answer(&self, node: Option<&str>) -> Option<String> {
+        self.readiness.obstacle(node)
     }
 
     fn ready_hint(&self) -> String {
-        let told = self.unready_answer().unwrap_or_else(|| "none".into());
+        let told = self.unready_answer(None).unwrap_or_else(|| "none".into());
         let advice = match told.contains("Connection refused") && !self.file.is_existing_cluster() {
             true => ". Does the node listen on this port, and not only on 127.0.0.1?",
             false => "",
@@ -296,6 +247,7 @@ impl System for SystemFromFile {
     }
 
     fn stopped(&self, node: &str) {
+        self.readiness.stopped(node);
         self.output.stopped(node);
     }
 
@@ -410,46 +362,10 @@ impl System for SystemFromFile {
 /// How long a hook may take.
 const HOOK_LIMIT: Duration = Duration::from_secs(10);
 
-fn is_ready(ready: &Asked<ReadyRules>, answer: &Scope) -> bool {
-    response::is_ready(ready.rules.when.as_ref(), answer)
-}
-
-/// Sends the request of `ready`.
-async fn probe(
-    requester: &mut Requester,
-    ready: &Asked<ReadyRules>,
-    scope: &Scope,
-) -> Result<Scope, Unanswered> {
-    requester.ask(&ready.request, scope, probe_timeout(ready)).await
-}
-
-fn probe_timeout(ready: &Asked<ReadyRules>) -> Duration {
-    ready.rules.timeout.unwrap_or_else(|| default_timeout(&ready.request))
-}
-
 fn default_timeout(request: &Request) -> Duration {
     if matches!(request, Request::Command(_) | Request::Exec(_)) {
         READY_COMMAND_LIMIT
     } else {
         ANSWER_LIMIT
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn timeout_of_a_probe_replaces_the_default() {
-        let seconds = |yaml| probe_timeout(&serde_yaml::from_str(yaml).unwrap()).as_secs();
-        assert_eq!(["exec: [a]", "{ exec: [a], timeout: 20s }"].map(seconds), [10, 20]);
-    }
-
-    #[tokio::test(flavor = "multi_thread")]
-    async fn command_that_starts_slowly_can_tell_that_a_node_is_ready() {
-        let (launcher, _directory) = Launcher::without_guard();
-        let request = serde_yaml::from_str("command: [sleep, '1.2']").unwrap();
-        let answer = probe(&mut Requester::new(launcher), &request, &Scope::default()).await;
-        assert!(response::is_ready(None, &answer.unwrap()));
     }
 }

@@ -11,7 +11,7 @@ use faultline_net::Links;
 use faultline_os::processes::own_tmp;
 use faultline_os::spawner::Spawner;
 use faultline_spec::plan::CLIENTS;
-use faultline_spec::template::{Scope, Template};
+use faultline_spec::template::{Kept, Scope, Template};
 use faultline_spec::workload::{Fault, FaultRule, Layout, SystemSection};
 use netns::Namespace;
 use serde_json::{Value, json};
@@ -44,6 +44,7 @@ pub(super) struct Nodes {
     own: BTreeMap<String, Scope>,
     /// The values of `with`, by node: those of its version, and of the next one.
     values: BTreeMap<String, [BTreeMap<String, Value>; 2]>,
+    kept: Arc<Kept>,
     system: SystemSection,
     spawner: Spawner,
     namespaces: BTreeMap<String, Arc<Namespace>>,
@@ -64,7 +65,7 @@ impl Nodes {
         let here = folder(setup, file)?;
         let run = setup.directory.path().file_name().unwrap_or_default().to_string_lossy();
         let (mut scopes, mut own_scopes) = (BTreeMap::new(), BTreeMap::new());
-        let mut values = BTreeMap::new();
+        let (mut values, kept) = (BTreeMap::new(), Kept::new(file.kept_names()));
         for name in &names {
             let versions = [system.version_of(name), system.next_version()];
             let [current, next] = versions.map(|version| file.revealed_values(system, version));
@@ -76,6 +77,7 @@ impl Nodes {
                     if file.is_existing_cluster() { scope } else { with_folders(&scope, &root) };
                 scope
                     .with("with", &versions[0])
+                    .with_kept(&kept)
                     .with("here", &here)
                     .with("seed", setup.seed)
                     .with("run", &run)
@@ -95,6 +97,7 @@ impl Nodes {
             scopes: Arc::new(scopes),
             own: own_scopes,
             values,
+            kept,
             system: system.clone(),
             spawner: setup.spawner.clone(),
             namespaces: names.iter().filter_map(namespace).collect(),
@@ -122,10 +125,16 @@ impl Nodes {
     /// Returns the names for templates that ask a node whether it is ready. They are those of the
     /// node itself: a relay accepts connections before the node does.
     pub(super) fn ready_scope(&self, node: &str, incarnation: u64) -> Scope {
-        let scope = self.own[node].clone();
-        let mut node = scope.value("node").unwrap_or_default();
-        node["incarnation"] = incarnation.into();
-        scope.with("node", node)
+        with_incarnation(&self.own[node], incarnation)
+    }
+
+    /// Returns the names for templates of `setup`.
+    pub(super) fn step_scope(&self, node: &str, incarnation: u64) -> Scope {
+        with_incarnation(&self.scopes[node], incarnation)
+    }
+
+    pub(super) fn kept(&self) -> &Kept {
+        &self.kept
     }
 
     /// Writes the files of a node and prepares its start. Returns how to start it.
@@ -333,6 +342,12 @@ pub fn program_of(
     let scope = Scope::default().with("with", values).with("here", &file.folder);
     let spec = file.node_of(system, node).filter(|spec| spec.image.is_none())?;
     find_program(&spec.program.as_ref()?.render(&scope).ok()?, Some(&file.folder))
+}
+
+fn with_incarnation(scope: &Scope, incarnation: u64) -> Scope {
+    let mut node = scope.value("node").unwrap_or_default();
+    node["incarnation"] = incarnation.into();
+    scope.clone().with("node", node)
 }
 
 /// Adds `node.data` and `node.files`, which lie in the folder of the node.

@@ -1,10 +1,12 @@
 //! What a system file tells people of the system: its programs, their versions, its promises, and
 //! the requests of its clients.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
+use faultline_base::sanitize::secrets::MASK;
 use faultline_spec::template::{Scope, arguments};
 use faultline_spec::workload::{ObjectKind, SystemSection};
 use serde_json::json;
@@ -92,6 +94,8 @@ impl SystemFile {
         let nodes: Vec<_> = system.node_names().iter().map(address).collect();
         let scope =
             self.scope(system, &system.first_voter()).with("node", &nodes[0]).with("nodes", &nodes);
+        let kept = BTreeMap::from_iter(self.kept_names().map(|name| (name, MASK)));
+        let scope = scope.with("kept", kept);
         self.clients.get(&kind).map_or_else(Vec::new, |clients| clients.requests(kind, &scope))
     }
 

@@ -1,4 +1,4 @@
-//! The section `setup` of a system file: steps that run once, when the nodes are ready.
+//! The section `setup` of a system file: steps that run when the nodes are ready.
 
 use std::time::Duration;
 
@@ -10,14 +10,16 @@ use serde::{Deserialize, Deserializer};
 use tokio::time::Instant;
 
 use super::file::{NodeSpec, SystemFile};
+use super::keep::{self, Keep};
 use super::nodes::Nodes;
 use super::program::Launcher;
 use super::request::{Asked, HookRules, MayAsk, Request};
 use super::requester::{Requester, asked, try_request};
+use super::response;
 use crate::SetupError;
 
 /// The pause between two attempts.
-const RETRY_PAUSE: Duration = Duration::from_millis(250);
+pub(super) const RETRY_PAUSE: Duration = Duration::from_millis(250);
 /// How long a program may take by default. It often waits for the cluster by itself.
 const RUN_LIMIT: Duration = Duration::from_secs(180);
 
@@ -26,7 +28,19 @@ const RUN_LIMIT: Duration = Duration::from_secs(180);
 pub(super) struct Step {
     action: Action,
     on: Option<String>,
+    every: Option<Every>,
+    keep: Keep,
     within: Duration,
+}
+
+/// How often a step runs, if not once.
+#[derive(Clone, Copy, Debug, Deserialize, JsonSchema, PartialEq, Eq)]
+#[serde(rename_all = "lowercase")]
+enum Every {
+    /// On every node, one after the other.
+    Node,
+    /// The same, and again on each node that restarts.
+    Start,
 }
 
 /// What a step does.
@@ -45,7 +59,11 @@ struct StepRules {
     /// Instead of a request: a program or an image that runs once, with the keys of `node`.
     run: Option<Box<NodeSpec>>,
     /// The node that receives the request, or a role for its first node; default the first node.
+    /// With `every`, a role means all its nodes, and the default is all nodes.
     on: Option<String>,
+    every: Option<Every>,
+    #[serde(default)]
+    keep: Keep,
     /// Whether the response means that the step succeeded; by default any that is not an error.
     when: Option<Expression>,
     /// How long the step is retried, default 30s; or how long `run` may take, default 3m.
@@ -65,7 +83,11 @@ schema!(Step, |generator| {
 impl<'de> Deserialize<'de> for Step {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let MayAsk { request, rules } = MayAsk::deserialize(deserializer)?;
-        let StepRules { run, on, when, within } = rules;
+        let StepRules { run, on, every, keep, when, within } = rules;
+        if [run.is_some(), every.is_some(), !keep.is_empty()].iter().filter(|it| **it).count() > 1 {
+            let message = "a step can have only one of `run`, `every` and `keep`";
+            return Err(serde::de::Error::custom(message));
+        }
         let limit = if run.is_some() { RUN_LIMIT } else { default_limit() };
         let within = within.unwrap_or(limit);
         let action = match (request, run) {
@@ -77,13 +99,40 @@ impl<'de> Deserialize<'de> for Step {
             }
             (Some(request), None) => Action::Request(Asked { request, rules: HookRules { when } }),
         };
-        Ok(Self { action, on, within })
+        Ok(Self { action, on, every, keep, within })
     }
 }
 
 impl Step {
+    /// Sends the request of a step with `every` once.
+    pub(super) async fn attempt(
+        &self,
+        requester: &mut Requester,
+        scope: &Scope,
+    ) -> Result<(), String> {
+        let Action::Request(Asked { request, rules }) = &self.action else {
+            unreachable!("`run` excludes `every`")
+        };
+        let response = requester.ask(request, scope, self.within).await;
+        rules.judge(&response.map_err(|error| error.to_string())?).map(drop)
+    }
+
+    fn follows_every_start(&self) -> bool {
+        self.every == Some(Every::Start)
+    }
+
+    /// Returns the nodes on which it runs.
+    fn targets(&self, layout: &Layout) -> Vec<String> {
+        let mut nodes =
+            self.on.as_ref().map_or_else(|| layout.nodes.clone(), |on| select(on, layout));
+        if self.every.is_none() {
+            nodes.truncate(1);
+        }
+        nodes
+    }
+
     /// Fills in the templates, to find mistakes.
-    pub(super) fn try_out(&self, scope: &Scope) -> Result<(), String> {
+    fn try_out(&self, scope: &Scope) -> Result<(), String> {
         match &self.action {
             Action::Request(Asked { request, rules }) => {
                 try_request(request, scope)?;
@@ -93,10 +142,22 @@ impl Step {
         }
     }
 
-    async fn run(&self, number: usize, scope: &Scope, nodes: &Nodes) -> Result<(), String> {
+    async fn run(
+        &self,
+        number: usize,
+        scope: &Scope,
+        nodes: &Nodes,
+        file: &SystemFile,
+    ) -> Result<(), String> {
         match &self.action {
             Action::Request(Asked { request, rules }) => {
-                let accept = |response: &Scope| rules.judge(response).map(drop);
+                let accept = |response: &Scope| match rules.judge(response) {
+                    Ok(_) => self.keep.store(response, nodes.kept(), &file.text),
+                    Err(why) if self.keep.is_empty() || response::is_error(response) => Err(why),
+                    Err(_) => {
+                        Err("`when` does not hold for the response, which may be secret".into())
+                    }
+                };
                 retry(nodes.launcher(), request, scope, self.within, false, accept).await
             }
             Action::Run(spec) => {
@@ -110,21 +171,60 @@ impl Step {
 
 impl SystemFile {
     /// Runs the steps of `setup` in order. Fails with the response of one that does not succeed.
-    pub(super) async fn set_up(&self, nodes: &Nodes) -> Result<(), SetupError> {
-        let (scopes, layout) = (nodes.scopes(), nodes.layout());
+    /// A prepared cluster needs only those that follow every start.
+    pub(super) async fn set_up(&self, nodes: &Nodes, is_prepared: bool) -> Result<(), SetupError> {
         for (number, step) in (1..).zip(&self.setup) {
-            let node = &select(step.on.as_ref().unwrap_or(&layout.nodes[0]), &layout)[0];
-            step.run(number, &scopes[node], nodes).await.map_err(|why| {
-                let place = match step.action {
-                    Action::Request(_) => format!(" on {node}"),
-                    Action::Run(_) => String::new(),
-                };
-                let why =
-                    format!("step {number} of `setup` in the system file failed{place}: {why}");
-                SetupError { why, node: Some(node.clone()) }
-            })?;
+            if is_prepared && !step.follows_every_start() {
+                continue;
+            }
+            for node in &step.targets(&nodes.layout()) {
+                step.run(number, &nodes.step_scope(node, 1), nodes, self).await.map_err(|why| {
+                    let place = match step.action {
+                        Action::Request(_) => format!(" on {node}"),
+                        Action::Run(_) => String::new(),
+                    };
+                    let why =
+                        format!("step {number} of `setup` in the system file failed{place}: {why}");
+                    SetupError { why, node: Some(node.clone()) }
+                })?;
+            }
         }
         Ok(())
+    }
+
+    /// Returns the steps that follow a restart of a node, with their numbers.
+    pub(super) fn restart_steps(&self, node: &str, layout: &Layout) -> Vec<(usize, &Step)> {
+        let steps = (1..).zip(&self.setup).filter(|(_, step)| step.follows_every_start());
+        steps.filter(|(_, step)| step.targets(layout).iter().any(|it| it == node)).collect()
+    }
+
+    /// Whether steps keep values, which count as secrets.
+    pub fn keeps_values(&self) -> bool {
+        self.kept_names().next().is_some()
+    }
+
+    pub(super) fn kept_names(&self) -> impl Iterator<Item = &String> {
+        self.setup.iter().flat_map(|step| step.keep.names())
+    }
+
+    /// Finds the mistakes of the steps. Each sees only what earlier ones keep.
+    pub(super) fn try_steps(&self, scope: &Scope) -> Vec<Result<(), String>> {
+        let try_step = |(index, step): (usize, &Step)| {
+            let earlier = || self.setup[..index].iter().flat_map(|step| step.keep.names());
+            if let Some(name) = step.keep.names().find(|name| earlier().any(|it| it == *name)) {
+                return Err(format!("two steps keep `{name}`: rename one"));
+            }
+            if !step.keep.is_empty() && self.prepare.is_some() {
+                return Err(
+                    "a prepared cluster stores no values: remove `keep` or `prepare`".into()
+                );
+            }
+            if step.follows_every_start() && self.is_existing_cluster() {
+                return Err("`every: start` applies only to nodes that Faultline starts".into());
+            }
+            step.try_out(&keep::made_up(scope, earlier()))
+        };
+        self.setup.iter().enumerate().map(try_step).collect()
     }
 
     /// Says which `on` of `setup` and `recover` means no node of a cluster.
@@ -151,8 +251,9 @@ impl SystemFile {
     }
 
     /// Returns how long all steps may take.
-    pub fn setup_limit(&self) -> Duration {
-        self.setup.iter().map(|step| step.within + RETRY_PAUSE).sum()
+    pub fn setup_limit(&self, layout: &Layout) -> Duration {
+        let limit = |step: &Step| (step.within + RETRY_PAUSE) * step.targets(layout).len() as u32;
+        self.setup.iter().map(limit).sum()
     }
 }
 

@@ -9,7 +9,7 @@ use faultline_spec::workload::{Layout, ObjectKind};
 use serde_json::{Value, json};
 
 use super::super::requester::try_request;
-use super::super::{Secret, topology};
+use super::super::{Secret, keep, topology};
 use super::{Asked, ExistingNode, Leadership, ReadyRules, Request, SystemFile};
 
 /// Returns what is wrong, with the path of the key that it stands under.
@@ -23,7 +23,7 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     };
     let mut tried = Vec::new();
     for (path, node) in file.node_specs() {
-        let own = scope_of(file, path.get(1).copied());
+        let own = before_setup(&scope_of(file, path.get(1).copied()));
         let try_start = |bootstraps| node.try_out(&with_fields(&own, start(bootstraps)));
         tried.push((path, try_start(false).and_then(|()| try_start(true))));
     }
@@ -47,7 +47,8 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     if let Some(members) = &file.members {
         members.requests().for_each(|request| ask("members", request, &[], &scope));
     }
-    tried.extend(file.setup.iter().map(|step| (vec!["setup"], step.try_out(&scope))));
+    let of_steps = file.try_steps(&with_fields(&scope, json!({ "incarnation": 1 })));
+    tried.extend(of_steps.into_iter().map(|result| (vec!["setup"], result)));
     tried.extend(file.recover.iter().map(|rules| (vec!["recover"], rules.try_out(&scope))));
     tried.push((vec!["prepare"], file.try_prepare()));
     let status = file.status.iter().flat_map(|it| it.errors(&scope, !file.is_existing_cluster()));
@@ -84,7 +85,13 @@ pub(super) fn first_mistake(file: &SystemFile, kind: Option<ObjectKind>) -> Opti
 fn try_ready(ready: &Asked<ReadyRules>, scope: &Scope) -> Result<(), String> {
     let Asked { request, rules } = ready;
     let scope = with_fields(scope, json!({ "incarnation": 1 }));
-    try_asked(request, &[&rules.when, &rules.agree], &scope)
+    try_asked(request, &[&rules.when, &rules.agree], &scope)?;
+    try_request(request, &before_setup(&scope))
+        .map_err(|why| format!("{why}; the first probe precedes `setup`, so add `| default('')`"))
+}
+
+fn before_setup(scope: &Scope) -> Scope {
+    keep::made_up(scope, std::iter::empty())
 }
 
 fn try_asked(
@@ -129,7 +136,7 @@ fn scope_of(file: &SystemFile, role: Option<&str>) -> Scope {
     let folders = json!({ "data": "/data", "files": "/files" });
     let scope = if file.is_existing_cluster() { scope } else { with_fields(&scope, folders) };
     let (member, others) = (scope.value("node"), scope.value("peers"));
-    scope
+    keep::made_up(&scope, file.kept_names())
         .with("member", member)
         .with("others", others)
         .with("id", 2)

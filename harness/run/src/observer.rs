@@ -15,8 +15,10 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 const POLL_PAUSE: Duration = Duration::from_millis(100);
-/// How long to wait for an answer.
+/// How long to wait for an answer. The probes of a system file have their own timeouts.
 const POLL_LIMIT: Duration = Duration::from_millis(300);
+/// How long a search for the leader waits for all nodes: two such polls and the pause between them.
+const ALL_NODES_LIMIT: Duration = Duration::from_millis(750);
 
 /// How often to look for a new leader. Reading a counter costs nothing.
 const ELECTION_LOOK: Duration = Duration::from_millis(1);
@@ -57,6 +59,8 @@ pub(crate) struct Seen {
     asked: Duration,
     /// Since when it has claimed to lead, as far as its answers tell.
     leads_since: Option<Duration>,
+    /// When it was asked for the latest of these claims.
+    claimed: Option<Duration>,
     pub status: Option<Status>,
 }
 
@@ -142,6 +146,18 @@ impl Observer {
         leader(&self.bulletin.board())
     }
 
+    /// Returns all nodes whose latest status says that they lead, the newest last.
+    pub(crate) fn leaders(&self) -> Vec<Leader> {
+        let mut all = Vec::from_iter(leaders(&self.bulletin.board()));
+        all.sort_by_key(|leader| (leader.term, leader.since));
+        all
+    }
+
+    /// Returns when a node last claimed to lead, unless it has denied that since.
+    pub(crate) fn claimed(&self, node: &str) -> Option<Duration> {
+        self.bulletin.board().get(node)?.claimed
+    }
+
     /// Asks all nodes at once, for a user who waits.
     pub(crate) fn poll_now(&self) {
         self.bulletin.wanted.notify_waiters();
@@ -193,7 +209,13 @@ impl Observer {
             let fresh = board.values().filter(|seen| seen.asked >= since).count();
             leader(board).filter(|_| fresh == self.names.len())
         };
-        self.bulletin.find(limit, answered).await
+        let found = self.bulletin.find(limit.min(ALL_NODES_LIMIT), answered).await;
+        if found.is_some() || limit <= ALL_NODES_LIMIT {
+            return found;
+        }
+        // The probe of a paused node hangs until its timeout.
+        let confirmed = |board: &Board| leader(board).filter(|it| board[&it.node].asked >= since);
+        self.bulletin.find(limit.saturating_sub(ALL_NODES_LIMIT), confirmed).await
     }
 
     /// Waits until all members among `names` follow the same leader, which is one of them. Returns
@@ -231,7 +253,11 @@ fn agreed(board: &Board, names: &[String], since: Duration) -> Option<Leader> {
 }
 
 fn leader(board: &Board) -> Option<Leader> {
-    newest(board.iter().filter_map(|(name, seen)| seen.leader(name)))
+    newest(leaders(board))
+}
+
+fn leaders(board: &Board) -> impl Iterator<Item = Leader> {
+    board.iter().filter_map(|(name, seen)| seen.leader(name))
 }
 
 /// Returns the leader of the highest term, because a deposed leader may still claim to lead.
@@ -255,14 +281,16 @@ impl Poll {
             let (asked, wanted) = (self.recorder.now(), self.bulletin.wanted.notified());
             let status = self.monitor.status(POLL_LIMIT).await;
             self.bulletin.update(|board| {
-                let before = board.get(&self.node).and_then(|seen| seen.leads_since);
+                let (before, claimed) = board
+                    .get(&self.node)
+                    .map_or((None, None), |seen| (seen.leads_since, seen.claimed));
                 // A node that does not answer has not said that it leads no more.
-                let leads_since = match &status {
-                    Some(status) if !status.leads => None,
-                    Some(status) => status.leads_since.or(before).or(Some(asked)),
-                    None => before,
+                let (leads_since, claimed) = match &status {
+                    Some(status) if !status.leads => (None, None),
+                    Some(status) => (status.leads_since.or(before).or(Some(asked)), Some(asked)),
+                    None => (before, claimed),
                 };
-                board.insert(self.node.clone(), Seen { asked, leads_since, status });
+                board.insert(self.node.clone(), Seen { asked, leads_since, claimed, status });
                 self.note_leaders(board, &mut last_term);
             });
             let _ = tokio::time::timeout(POLL_PAUSE, wanted).await;

@@ -140,6 +140,16 @@ pub trait System: Debug + Send + Sync {
         true
     }
 
+    /// Returns the node that last logged that it leads, if only logs identify the leader.
+    fn last_logged_leader(&self) -> Option<String> {
+        None
+    }
+
+    /// Returns when the current process of a node was started, on the clock of the run, if known.
+    fn started(&self, _node: &str) -> Option<Duration> {
+        None
+    }
+
     /// Returns what nodes say when they are asked who leads, to explain why no leader is known.
     /// None if that explains nothing.
     async fn why_no_leader(&self) -> Option<String> {
@@ -186,7 +196,8 @@ pub trait System: Debug + Send + Sync {
 /// A connection that asks one node for its status.
 #[async_trait]
 pub trait Monitor: Send {
-    /// Returns the status of the node, or None if it does not answer within the limit.
+    /// Returns the status of the node, or None if it does not answer within the limit. The probes
+    /// of a system file may take longer.
     async fn status(&mut self, limit: Duration) -> Option<Status>;
 
     /// Returns a digest of the node's state, or why there is none.

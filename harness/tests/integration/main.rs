@@ -16,6 +16,7 @@ mod incidents;
 #[path = "../installed/mod.rs"]
 mod installed;
 mod invariants;
+mod leaders;
 mod left_behind;
 mod machines;
 mod maelstrom;

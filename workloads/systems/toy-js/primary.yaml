@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Clients ask the primary only, which is paused meanwhile. Expected verdict: pass.
 system: { file: system.yaml, nodes: 3 }
-clients: { count: 6, rate: 120/s, routing: leader, timeout: 10s } # No client fails over to a backup.
+clients: { count: 6, rate: 120/s, routing: leader }
 workload: { kind: register, keys: 2 }
 duration: 8s
 faults:

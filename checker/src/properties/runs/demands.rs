@@ -17,6 +17,9 @@ pub struct Demands {
     /// The operations of a custom object that change nothing.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub reads: BTreeSet<String>,
+    /// Whether clients use only the leader that the harness sees, instead of trying every node.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub routed: bool,
 }
 
 /// What counts as progress.

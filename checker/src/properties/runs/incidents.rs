@@ -165,6 +165,11 @@ impl<'a> Leaders<'a> {
         self.0[..self.0.partition_point(|(seen, _)| *seen <= time)].last().map(|(_, node)| *node)
     }
 
+    /// Returns when the next leader after a time was seen.
+    pub(super) fn next_change(&self, time: u64) -> Option<u64> {
+        self.0.get(self.0.partition_point(|(seen, _)| *seen <= time)).map(|(seen, _)| *seen)
+    }
+
     /// Lists the nodes that were seen to become the leader after a time.
     pub(super) fn after(&self, time: u64) -> impl Iterator<Item = &'a String> {
         self.0.iter().filter(move |(seen, _)| *seen > time).map(|(_, node)| *node)

@@ -7,7 +7,8 @@
 //!
 //! Only time in which clients asked counts: in the second half of it each node that may have led
 //! must have been asked. Clients of a node that cannot lead are refused for as long as they like.
-//! With roles, the nodes through which clients reach the voters take their place.
+//! With roles, the nodes through which clients reach the voters take their place. Clients that
+//! are routed to the leader need to ask only that.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -172,7 +173,11 @@ fn stalls<'a>(
     let asked = Asked::of(history, goal);
     // Silence begins when somebody asks, not with the last success.
     for stall in stalls.iter_mut().filter(|stall| stall.length() > within) {
-        stall.from = asked.since(periods, stall).clamp(stall.from, stall.to);
+        let mut since = asked.since(periods, stall);
+        if goal.0.routed {
+            since = since.min(stall.from + asked.time_to_reach_leaders(stall));
+        }
+        stall.from = since.clamp(stall.from, stall.to);
     }
     stalls.sort_by_key(|stall| (Reverse(stall.length()), stall.from));
     let mut reported: Vec<(u64, u64)> = Vec::new();
@@ -232,6 +237,22 @@ impl<'a> Asked<'a> {
         let leaders = periods[place].conditions.entry_points().into_iter();
         let asked = leaders.filter_map(|node| self.by_node.get(node.as_str()).and_then(first));
         first(&self.any).into_iter().chain(asked).max().unwrap_or(stall.from)
+    }
+
+    /// Sums how long each leader during a stall waited for its first request. An operation without
+    /// a node found no leader, and so counts as a request.
+    fn time_to_reach_leaders(&self, stall: &Stall<'_>) -> u64 {
+        let (mut from, mut waited) = (stall.from, 0);
+        while from < stall.to {
+            let to = self.leaders.next_change(from).unwrap_or(stall.to).min(stall.to);
+            let own = self.leaders.at(from).and_then(|node| self.by_node.get(node.as_str()));
+            let first =
+                |times: &Vec<u64>| times.get(times.partition_point(|it| *it < from)).copied();
+            waited +=
+                own.into_iter().chain([&self.any]).filter_map(first).fold(to, u64::min) - from;
+            from = to;
+        }
+        waited
     }
 
     /// Whether each node that may have led in the second half of a stall was asked then, or the one

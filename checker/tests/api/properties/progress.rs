@@ -129,6 +129,25 @@ fn leader_that_is_asked_and_commits_nothing_is_a_violation() {
 }
 
 #[test]
+fn routed_clients_show_a_late_election_but_not_their_own_delay() {
+    for (elected, verdict) in [(13.9, Verdict::Invalid), (6.0, Verdict::Valid)] {
+        let mut lines = killed();
+        lines.push((0.0, nemesis("workload", json!({ "routed": true }))));
+        for (time, node) in [(0.0, "n1"), (elected, "n2")] {
+            let mut leader = nemesis("leader", json!({}));
+            leader["node"] = json!(node);
+            lines.push((time, leader));
+        }
+        for (time, event_type) in [(14.0, "invoke"), (14.01, "ok")] {
+            let read = json!({ "process": 9, "type": event_type, "f": "read", "node": "n2" });
+            lines.push((time, read));
+        }
+        let run = judge_clients(&["n1"], &lines, MAJORITY, |_, time| !(5.0..15.0).contains(&time));
+        assert_eq!(progress(&run).unwrap().verdict, verdict, "{run:#?}");
+    }
+}
+
+#[test]
 fn a_slow_host_excuses_a_stall() {
     let mut lines = killed();
     let spread = |ms: u64| json!({ "p50_ns": 0, "p99_ns": 0, "max_ns": ms * 1_000_000 });

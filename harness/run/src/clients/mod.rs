@@ -13,11 +13,13 @@ mod memory;
 mod offset;
 mod pool;
 mod recent_writes;
+mod router;
 mod runner;
 mod worker;
 mod zeros;
 
 pub use pool::{ClientPool, Connect};
+pub(crate) use router::Router;
 
 #[cfg(test)]
 mod tests;

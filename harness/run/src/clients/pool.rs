@@ -9,6 +9,7 @@ use faultline_systems::Client;
 use super::acknowledged::Acknowledged;
 use super::drain_progress::DrainProgress;
 use super::recent_writes::RecentWrites;
+use super::router::Router;
 
 /// Opens the connections of a client process, given its number.
 pub type Connect = Box<dyn Fn(usize) -> Box<dyn Client> + Send + Sync>;
@@ -28,12 +29,23 @@ pub struct ClientPool {
     pub acknowledged: Arc<Acknowledged>,
     /// How far queues are drained after the heal.
     pub drain_progress: Arc<Mutex<DrainProgress>>,
+    /// Missing if clients look for the leader themselves.
+    pub(crate) router: Option<Router>,
 }
 
 impl ClientPool {
     pub fn new(recorder: Arc<Recorder>, connect: Connect, names: Vec<String>) -> Self {
         let (next_process, recent_writes, acknowledged, drain_progress) = Default::default();
-        Self { recorder, connect, names, next_process, recent_writes, acknowledged, drain_progress }
+        Self {
+            recorder,
+            connect,
+            names,
+            next_process,
+            recent_writes,
+            acknowledged,
+            drain_progress,
+            router: None,
+        }
     }
 
     /// Whether the workload's own operations of this name succeeded, and were served after the

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use checker::history::{EventType, Process};
+use checker::history::{Cause, EventType, Process};
 use faultline_base::random::{Random, stream};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::plan::{Action, Operation};
@@ -18,9 +18,12 @@ use super::leases::Leases;
 use super::memory::Memory;
 use super::pool::ClientPool;
 use super::recent_writes::RecentWrites;
+use super::router::Router;
 
 /// Pause before a retry. A cluster without a leader refuses at once.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
+/// The error of an operation for which the router has no node.
+const NO_LEADER: &str = "not sent: no node is the leader according to `leader` in the system file";
 
 /// A client process.
 pub struct ClientProcess {
@@ -36,6 +39,11 @@ pub struct ClientProcess {
     home: usize,
     /// Index of the node that led last, as far as the client knows.
     leader: usize,
+    router: Option<Router>,
+    /// Whether the leader served the last operation that it got.
+    is_served: bool,
+    /// Whether the router has no node for the next attempt.
+    lacks_leader: bool,
     /// The number of the client, which does not change.
     index: usize,
     /// The share of reads that go to what another client has just changed.
@@ -72,6 +80,9 @@ impl ClientProcess {
             target: index % nodes.len(),
             home: index % nodes.len(),
             leader: index % nodes.len(),
+            router: pool.router.clone(),
+            is_served: false,
+            lacks_leader: false,
             index,
             read_after_write: workload.clients.read_after_write,
             recent_writes: pool.recent_writes.clone(),
@@ -91,6 +102,9 @@ impl ClientProcess {
 
     /// Connects to the first node, where that takes long.
     pub(super) async fn connect(&mut self) {
+        if self.routing == Routing::Leader {
+            self.route();
+        }
         self.client.connect(&self.nodes[self.target]).await;
     }
 
@@ -145,7 +159,10 @@ impl ClientProcess {
             self.record(*process, operation, None);
         }
         let node = &self.nodes[target];
-        let outcomes = self.client.attempt_together(node, operations, self.timeout).await;
+        let outcomes = match self.lacks_leader {
+            true => operations.iter().map(unsent).collect(),
+            false => self.client.attempt_together(node, operations, self.timeout).await,
+        };
         for (place, (operation, outcome)) in operations.iter().zip(&outcomes).enumerate() {
             let process = self.side_processes[place];
             self.side_processes[place] = self.complete(process, operation, outcome);
@@ -176,14 +193,30 @@ impl ClientProcess {
 
     /// Chooses the node for an operation, and returns its index.
     fn choose_node(&mut self, operation: &Operation) -> usize {
+        self.lacks_leader = false;
         match self.routing {
             // Some brokers know a delivery on its own connection only.
             Routing::Any if matches!(operation.action, Action::Ack(_)) => {}
             Routing::Any => self.target = self.random.below(self.nodes.len() as u64) as usize,
-            Routing::Near => self.target = if is_read(operation) { self.home } else { self.leader },
-            Routing::Pinned | Routing::Leader => {}
+            Routing::Near if is_read(operation) => self.target = self.home,
+            Routing::Near => {
+                self.target = self.leader;
+                self.route();
+            }
+            Routing::Leader => self.route(),
+            Routing::Pinned => {}
         }
         self.target
+    }
+
+    /// Turns to the router's leader, unless the current node leads and serves.
+    fn route(&mut self) {
+        let Some(router) = &self.router else { return };
+        if !self.is_served || !router.still_leads(&self.nodes[self.target]) {
+            let leader = router.leader();
+            self.lacks_leader = leader.is_none();
+            self.turn_to(leader.as_deref());
+        }
     }
 
     /// Chooses where to go after an operation that began on the node `first`.
@@ -237,6 +270,7 @@ impl ClientProcess {
         self.next_number += 1;
         let mut may_take_effect = false;
         loop {
+            self.route();
             let outcome = self.attempt(operation, Some(number)).await;
             may_take_effect |= outcome.event_type == EventType::Info;
             match outcome.ending {
@@ -253,6 +287,9 @@ impl ClientProcess {
     }
 
     async fn attempt(&mut self, operation: &Operation, once: Option<u64>) -> Outcome {
+        if self.lacks_leader {
+            return unsent(operation);
+        }
         let node = &self.nodes[self.target];
         self.client.attempt(node, operation, once, self.timeout).await
     }
@@ -260,6 +297,7 @@ impl ClientProcess {
     /// Chooses the next node: the leader that was named, or else the next one if the store did not
     /// answer.
     fn follow(&mut self, outcome: &Outcome) {
+        self.is_served = outcome.ending == Ending::Answered;
         let named =
             outcome.leader.as_ref().and_then(|leader| self.nodes.iter().position(|n| n == leader));
         match (named, outcome.ending) {
@@ -277,13 +315,17 @@ impl ClientProcess {
             f: operation.f().to_string(),
             key: operation.key.clone(),
             value: outcome.map_or_else(|| operation.value(), |outcome| outcome.value.clone()),
-            node: Some(self.nodes[self.target].clone()),
+            node: (!self.lacks_leader).then(|| self.nodes[self.target].clone()),
             error: outcome.and_then(|outcome| outcome.error.clone()),
             cause: outcome.and_then(|outcome| outcome.cause),
             fault: None,
             stage: None,
         });
     }
+}
+
+fn unsent(operation: &Operation) -> Outcome {
+    Outcome::no_response(operation, Cause::NotSent, NO_LEADER)
 }
 
 fn is_read(operation: &Operation) -> bool {

@@ -12,7 +12,7 @@ use checker::properties::skipped_checks::Skipped;
 use faultline_base::run_directory::RunInfo;
 use faultline_os::processes::{Programs, fingerprint};
 use faultline_spec::workload::{
-    Check, FaultRule, Progress, StableLatency, SystemSection, Workload,
+    Check, FaultRule, Progress, Routing, StableLatency, SystemSection, Workload,
 };
 use faultline_systems::maelstrom::program_path;
 use faultline_systems::system_file::file::SystemFile;
@@ -165,7 +165,17 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         Progress::On { .. } => ProgressOf::Operations,
     };
     let reads = workload.workload.custom.iter().flat_map(|object| object.reads());
-    Demands { rate: workload.clients.rate, progress, reads: reads.map(String::from).collect() }
+    let (reads, routed) = (reads.map(String::from).collect(), is_routed(workload));
+    Demands { rate: workload.clients.rate, progress, reads, routed }
+}
+
+/// Whether clients go to the leader that the system file identifies. Behind a proxy they cannot.
+pub(super) fn is_routed(workload: &Workload) -> bool {
+    let Some(file) = SystemFile::of(&workload.system) else { return false };
+    matches!(workload.routing(), Routing::Leader | Routing::Near)
+        && workload.workload.suite().is_none()
+        && file.tells_leader()
+        && workload.system.layout().serving().iter().any(|node| file.may_lead(node))
 }
 
 fn skipped(workload: &Workload) -> Skipped {

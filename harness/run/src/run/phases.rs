@@ -226,9 +226,9 @@ impl TestBed {
                 let limit = (FINAL_READS_LIMIT, self.knows_timeouts);
                 let (system, recorder) = (&*self.system, &self.recorder);
                 record_log_positions(system, &members, &untouched, recorder, limit).await;
+                self.injector.note_reads().await;
             }
         }
-        self.injector.note_reads().await;
     }
 
     async fn read_every_object(&self, workload: &Workload, stop: &CancellationToken) {

@@ -32,10 +32,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::Options;
-use super::description::knows_election_timeout;
+use super::description::{is_routed, knows_election_timeout};
 use super::limits::election_timeout;
 use super::progress::{Progress, Snapshot};
-use crate::clients::ClientPool;
+use crate::clients::{ClientPool, Router};
 use crate::cluster::{Cluster, Platform};
 use crate::faults::{FaultInjector, OperatorActions, ScheduleLog, TestedSystem};
 use crate::observer::Observer;
@@ -104,11 +104,11 @@ impl TestBed {
         let observer = Arc::new(Observer::start(&*system, &names, recorder));
         let for_clients = system.clone();
         let connect = Box::new(move |number| for_clients.client(number));
-        let clients = Arc::new(ClientPool::new(
-            recorder.clone(),
-            connect,
-            workload.system.layout().serving(),
-        ));
+        let router = is_routed(workload)
+            .then(|| Router { observer: observer.clone(), system: system.clone() });
+        let clients =
+            ClientPool::new(recorder.clone(), connect, workload.system.layout().serving());
+        let clients = Arc::new(ClientPool { router, ..clients });
         let runner =
             |suite| SuiteRunner::new(suite, workload, &cluster, (directory, recorder), stop);
         let suite = system.suite().cloned().map(runner).transpose()?;

@@ -69,7 +69,7 @@ pub enum Routing {
     /// Always the same node, leader or not. Its rejections are recorded. This finds stale responses
     /// from deposed leaders.
     Pinned,
-    /// The leader, as far as the client knows it.
+    /// The leader, as far as the client knows it, or as `leader` in the system file says.
     Leader,
     /// A random node for each operation.
     Any,

@@ -193,6 +193,9 @@ pub(super) struct LeaderRules {
     pub(super) leads: Option<Expression>,
     /// Its term. In the log, the first group of the pattern.
     pub(super) term: Option<Expression>,
+    /// How long one probe may take; default 10s for a command, and 1s for other requests.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub(super) timeout: Option<Duration>,
 }
 
 /// How to read the state of a node from a response.

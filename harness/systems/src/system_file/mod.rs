@@ -348,6 +348,16 @@ impl System for SystemFromFile {
         self.file.tells_leader()
     }
 
+    fn last_logged_leader(&self) -> Option<String> {
+        let Leadership::Sources(sources) = &self.file.leader else { return None };
+        let are_logs = sources.iter().all(|source| matches!(source.request, Request::Log(_)));
+        self.output.last_leader().filter(|_| are_logs)
+    }
+
+    fn started(&self, node: &str) -> Option<Duration> {
+        self.output.started(node)
+    }
+
     async fn why_no_leader(&self) -> Option<String> {
         let Leadership::Sources(sources) = &self.file.leader else { return None };
         let mut words = Vec::new();
@@ -358,7 +368,9 @@ impl System for SystemFromFile {
             }
             for (node, scope) in self.context.scopes.iter().filter(|(it, _)| self.file.may_lead(it))
             {
-                let answer = self.requester().ask(&source.request, scope, ANSWER_LIMIT).await;
+                let limit =
+                    source.rules.timeout.unwrap_or_else(|| default_timeout(&source.request));
+                let answer = self.requester().ask(&source.request, scope, limit).await;
                 let answer = answer.map_or_else(|error| error.to_string(), |told| told.answer());
                 words.push(format!("{node} responded: {answer}"));
             }

@@ -11,7 +11,7 @@ use super::file::{Leadership, SystemFile};
 use super::output::Output;
 use super::request::Request;
 use super::requester::Requester;
-use super::response;
+use super::{default_timeout, response};
 use crate::{KnownLeader, Monitor, StateDigest, Status};
 
 /// Asks one node.
@@ -39,6 +39,8 @@ impl Monitor for SystemFileMonitor {
                 since = led.map(|led| led.at);
                 (led.is_some(), led.and_then(|led| led.term), "log")
             } else {
+                let default = default_timeout(&source.request).max(limit);
+                let limit = source.rules.timeout.unwrap_or(default);
                 // A truncated term would seem to have decreased.
                 let has_term = source.rules.term.is_some();
                 let answer =

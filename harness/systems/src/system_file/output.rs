@@ -23,6 +23,8 @@ pub(super) struct Output {
     nodes: watch::Sender<BTreeMap<String, NodeOutput>>,
     /// The leadership that was told last, by term. It outlives its node.
     newest: Arc<Mutex<Option<Led>>>,
+    /// The node that told of a leadership last, whatever its term.
+    last_leader: watch::Sender<Option<String>>,
 }
 
 /// What a node has printed since its last start.
@@ -47,8 +49,8 @@ pub(super) struct Led {
 
 impl Output {
     pub(super) fn new(file: &Arc<SystemFile>, recorder: Arc<Recorder>) -> Self {
-        let (nodes, newest) = (watch::Sender::default(), Arc::default());
-        Self { file: file.clone(), recorder, nodes, newest }
+        let (nodes, newest, last_leader) = Default::default();
+        Self { file: file.clone(), recorder, nodes, newest, last_leader }
     }
 
     /// Takes note of a line.
@@ -72,6 +74,7 @@ impl Output {
                 let mut newest = self.newest();
                 *newest = newest.max(Some(led));
                 drop(newest);
+                self.last_leader.send_replace(Some(node.into()));
                 let (mut is_news, mut started) = (false, None);
                 self.update(node, incarnation, |output| {
                     is_news = output.led.is_none_or(|before| before.term != led.term);
@@ -120,6 +123,15 @@ impl Output {
     pub(super) fn led(&self, node: &str) -> Option<Led> {
         let newest = *self.newest();
         self.nodes.borrow().get(node)?.led.filter(|led| Some(*led) >= newest)
+    }
+
+    pub(super) fn last_leader(&self) -> Option<String> {
+        self.last_leader.borrow().clone()
+    }
+
+    /// Returns a time before the running process of a node started.
+    pub(super) fn started(&self, node: &str) -> Option<Duration> {
+        self.nodes.borrow().get(node)?.started
     }
 
     fn newest(&self) -> MutexGuard<'_, Option<Led>> {

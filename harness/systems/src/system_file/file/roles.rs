@@ -81,7 +81,7 @@ impl SystemFile {
     }
 
     /// Whether `leader` applies to a node.
-    pub(in super::super) fn may_lead(&self, node: &str) -> bool {
+    pub fn may_lead(&self, node: &str) -> bool {
         self.role_of(node).is_none_or(RoleSpec::may_lead)
     }
 

@@ -1,0 +1,91 @@
+//! How clients and faults use the `leader` of a system file.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::installed::installed;
+use crate::support::Place;
+
+const SYSTEM: &str = r#"
+node: { program: python3, arguments: ["{{ here }}/primary.py", "{{ node.name }}"] }
+ready: { tcp: { port: 8000 } }
+hooks:
+  promote: { command: [cp, n2.leads, "{{ node.name }}.leads"] }
+  succeed: { command: [mv, n2.leads, "{{ node.name }}.leads"] }
+clients:
+  register:
+    read:
+      http: { url: "http://{{ node.address }}:8000/{{ key }}" }
+      ok: status == 200
+      value: text | int if text else none
+    write:
+      http: { method: PUT, url: "http://{{ node.address }}:8000/{{ key }}", text: "{{ value }}" }
+      ok: status == 200
+      fail: status == 403
+"#;
+const PROBE: &str = "leader: { leads: text == 'yes', \
+    http: { url: 'http://{{ node.address }}:8000/{{ node.name }}.leads' } }";
+
+/// Three nodes, of which n2 leads. A read on another node is stale.
+fn cluster(keys: &str) -> Option<Place> {
+    let place = installed("python3").then(Place::new)?;
+    place.file("primary.py", include_str!("../programs/primary.py"));
+    place.file("system.yaml", &format!("{SYSTEM}{keys}"));
+    place.file("n2.leads", "yes");
+    Some(place)
+}
+
+fn workload(routing: &str, mix: &str, faults: &str) -> String {
+    format!(
+        "system: {{ file: system.yaml, nodes: 3 }}\nduration: 4s\nfaults: {faults}\n\
+         clients: {{ count: 3, rate: 40/s, routing: {routing}, timeout: 20s }}\n\
+         workload: {{ kind: register, keys: 1, mix: {{ {mix} }} }}\n"
+    )
+}
+
+/// Runs a workload that passes. Returns the nodes that got writes, with `-` for none.
+fn written(place: &Place, workload: &str) -> String {
+    place.run(workload, 0, &[]);
+    let history = place.history();
+    let lines = history.lines().take_while(|line| !line.contains("final-reads"));
+    let lines = lines.map(|line| serde_json::from_str::<Value>(line).unwrap());
+    let writes = lines.filter(|line| line["f"] == "write");
+    let nodes = writes.map(|line| line["node"].as_str().unwrap_or("-").to_string());
+    Vec::from_iter(BTreeSet::from_iter(nodes)).join(" ")
+}
+
+#[test]
+fn operations_fail_unsent_until_a_killed_leader_has_a_successor() {
+    let Some(place) = cluster(PROBE) else { return };
+    let faults = "[{ at: 500ms, for: 2s, all_of: [kill: { node: leader }] }, \
+        { at: 2s, all_of: [hook: { name: succeed, node: n3 }] }]";
+    assert_eq!(written(&place, &workload("leader", "read: 1, write: 1", faults)), "- n2 n3");
+    assert!(place.history().contains("not sent: no node is the leader"));
+}
+
+#[test]
+fn clients_stay_with_a_deposed_leader_that_serves_them() {
+    let Some(place) = cluster(PROBE) else { return };
+    let faults = "[{ at: 2s, all_of: [hook: { name: promote, node: n3 }] }]";
+    assert_eq!(written(&place, &workload("leader", "read: 1, write: 1", faults)), "n2");
+}
+
+#[test]
+fn clients_stay_with_the_node_that_logged_its_leadership_last() {
+    let Some(place) = cluster("leader: { log: promoted }") else { return };
+    let faults = "[{ at: 1s, for: 1s, all_of: [kill: { node: leader }] }]";
+    assert_eq!(written(&place, &workload("leader", "read: 1, write: 1", faults)), "n2");
+}
+
+#[test]
+fn slow_command_finds_the_leader_for_writes_and_faults_while_another_hangs() {
+    let probe = "leader: { leads: exit == 0, timeout: 1m, command: [sh, -c, \
+        'sleep 0.4; while test -e k0 -a $0 = n1 -a ! -e n3.leads; do sleep 0.2; done; \
+        test -e $0.leads', '{{ node.name }}'] }";
+    let Some(place) = cluster(probe) else { return };
+    let faults = "[{ at: 1s, sequence: [{ for: 200ms, all_of: [pause: { node: leader }] }, \
+        { all_of: [hook: { name: promote, node: n3 }] }] }]";
+    let workload = workload("near", "write: 1", faults).replace("4s", "6s");
+    assert_eq!(written(&place, &workload), "n2");
+}

@@ -59,7 +59,7 @@ fn written(place: &Place, workload: &str) -> String {
 fn operations_fail_unsent_until_a_killed_leader_has_a_successor() {
     let Some(place) = cluster(PROBE) else { return };
     let faults = "[{ at: 500ms, for: 2s, all_of: [kill: { node: leader }] }, \
-        { at: 2s, all_of: [hook: { name: succeed, node: n3 }] }]";
+        { at: 2s, for: 1ms, all_of: [hook: { name: succeed, node: n3 }] }]";
     assert_eq!(written(&place, &workload("leader", "read: 1, write: 1", faults)), "- n2 n3");
     assert!(place.history().contains("not sent: no node is the leader"));
 }
@@ -67,7 +67,7 @@ fn operations_fail_unsent_until_a_killed_leader_has_a_successor() {
 #[test]
 fn clients_stay_with_a_deposed_leader_that_serves_them() {
     let Some(place) = cluster(PROBE) else { return };
-    let faults = "[{ at: 2s, all_of: [hook: { name: promote, node: n3 }] }]";
+    let faults = "[{ at: 2s, for: 1ms, all_of: [hook: { name: promote, node: n3 }] }]";
     assert_eq!(written(&place, &workload("leader", "read: 1, write: 1", faults)), "n2");
 }
 
@@ -85,7 +85,7 @@ fn slow_command_finds_the_leader_for_writes_and_faults_while_another_hangs() {
         test -e $0.leads', '{{ node.name }}'] }";
     let Some(place) = cluster(probe) else { return };
     let faults = "[{ at: 1s, sequence: [{ for: 200ms, all_of: [pause: { node: leader }] }, \
-        { all_of: [hook: { name: promote, node: n3 }] }] }]";
+        { for: 1ms, all_of: [hook: { name: promote, node: n3 }] }] }]";
     let workload = workload("near", "write: 1", faults).replace("4s", "6s");
     assert_eq!(written(&place, &workload), "n2");
 }

@@ -20,7 +20,7 @@ pub(crate) fn seconds(nanoseconds: u64) -> String {
 pub(crate) fn operation_report(operation: View<'_>) -> OperationReport {
     OperationReport {
         process: operation.process(),
-        node: operation.node().map(name),
+        node: operation.last_node().map(name),
         operation: describe_operation(operation),
         outcome: operation.outcome().name().into(),
         invoked: operation.invoked_time(),
@@ -72,7 +72,7 @@ fn has_result(f: &str, value: &Value) -> bool {
 
 /// Names the process of an operation and its node: `process 3 on n2`.
 pub(crate) fn describe_process(operation: View<'_>) -> String {
-    match operation.node() {
+    match operation.last_node() {
         _ if operation.is_initial() => "the initial state".into(),
         Some(node) => format!("process {} on {}", operation.process(), name(node)),
         None => format!("process {}", operation.process()),

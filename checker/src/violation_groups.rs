@@ -91,7 +91,7 @@ impl ViolationGroup {
     /// Counts the violation of an operation. Returns whether it is the earliest so far.
     pub(crate) fn add_operation(&mut self, operation: View<'_>) -> bool {
         let time = operation.completed_time().unwrap_or_else(|| operation.invoked_time());
-        self.add(Some(time), operation.node())
+        self.add(Some(time), operation.last_node())
     }
 
     /// The same for a violation with its proof.

@@ -122,6 +122,8 @@ pub struct History {
     pub(super) fields: Vec<(u32, ValueId)>,
     /// The recorded cause of each operation, up to the last that has one.
     pub(super) causes: Vec<Option<Cause>>,
+    /// The node that completed each operation if another got it, up to the last such operation.
+    pub(super) last_nodes: Vec<Option<u8>>,
     /// The value that explanations show for each operation, if it is checked by another.
     pub(super) shown: Vec<ValueId>,
     /// The operations as the file has them, until a model has read their outputs.
@@ -354,6 +356,14 @@ impl<'a> View<'a> {
     /// The node that got the request.
     pub fn node(&self) -> Option<&'a str> {
         self.history.nodes.name(self.operation.node)
+    }
+
+    /// The node that got it last, after redirects and retries.
+    #[doc(hidden)]
+    pub fn last_node(&self) -> Option<&'a str> {
+        let place = self.history.operations.element_offset(self.operation);
+        let other = place.and_then(|place| *self.history.last_nodes.get(place)?);
+        self.history.nodes.name(other.unwrap_or(self.operation.node))
     }
 
     /// `read`, `write`, `cas`, …

@@ -119,6 +119,10 @@ impl Pairing {
             ));
         }
         operation.error = event.error;
+        if event.node != operation.node && event.node != NONE {
+            self.history.last_nodes.resize(self.history.recorded.len(), None);
+            self.history.last_nodes[place as usize] = Some(event.node);
+        }
         self.history.recorded[place as usize].response = event.value;
         operation.value = match (event.event_type, event.value) {
             (EventType::Ok, ValueId::NIL) => self.history.values.without_reads(operation.value),

@@ -132,6 +132,7 @@ impl History {
             .for_each(|(place, event)| (*place, *event) = (*place + count, later(*event)));
         self.fields.iter_mut().for_each(|(place, _)| *place += count);
         self.causes.splice(0..0, earlier.iter().map(|_| None));
+        self.last_nodes.splice(0..0, earlier.iter().map(|_| None));
         self.shift_events(events);
         Ok(())
     }

@@ -56,7 +56,7 @@ impl Picture {
         let places = || found.cycle.iter().map(|edge| edge.from);
         let title = |(number, place): (usize, u32)| {
             let view = transactions.history.view(place as usize);
-            let node = view.node().map_or_else(String::new, |node| format!(" · {node}"));
+            let node = view.last_node().map_or_else(String::new, |node| format!(" · {node}"));
             format!("T{} · process {}{node} · line {}", number + 1, view.process(), view.line())
         };
         Self {

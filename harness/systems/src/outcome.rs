@@ -25,6 +25,8 @@ pub struct Outcome {
     pub cause: Option<Cause>,
     /// The leader that the node named, if any.
     pub leader: Option<String>,
+    /// The node that got the request last, if the client followed a redirect.
+    pub node: Option<String>,
     pub ending: Ending,
 }
 
@@ -43,7 +45,7 @@ impl Outcome {
     /// Creates the outcome of a success.
     pub fn ok(value: Value) -> Self {
         let (event_type, ending) = (EventType::Ok, Ending::Answered);
-        Self { event_type, value, error: None, cause: None, leader: None, ending }
+        Self { event_type, value, error: None, cause: None, leader: None, node: None, ending }
     }
 
     /// Creates the outcome of an operation that the system refused, which certainly had no effect.
@@ -76,7 +78,15 @@ impl Outcome {
         let is_reserved = error.trim_start() == MISMATCH || error.starts_with(UNFRAMED);
         let error = Some(if is_reserved { format!("\"{error}\"") } else { error });
         let (value, cause) = (operation.value(), Some(Cause::Error));
-        Self { event_type, value, error, cause, leader: None, ending: Ending::Unanswered }
+        Self {
+            event_type,
+            value,
+            error,
+            cause,
+            leader: None,
+            node: None,
+            ending: Ending::Unanswered,
+        }
     }
 
     /// Creates the outcome of a response that is no error, and no result either. Nobody knows what

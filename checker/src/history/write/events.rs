@@ -133,7 +133,7 @@ fn of_client(history: &History, operation: View<'_>, position: usize, recorded: 
         f: operation.f().into(),
         key: (!key.is_null()).then_some(key),
         value,
-        node: operation.node().map(str::to_string),
+        node: if begins { operation.node() } else { operation.last_node() }.map(str::to_string),
         error: operation.error().filter(|_| !begins).map(str::to_string),
         fault: None,
         stage: None,

@@ -213,7 +213,7 @@ impl ClientProcess {
     fn route(&mut self) {
         let Some(router) = &self.router else { return };
         if !self.is_served || !router.still_leads(&self.nodes[self.target]) {
-            let leader = router.leader();
+            let leader = router.leader(&self.nodes, self.target);
             self.lacks_leader = leader.is_none();
             self.turn_to(leader.as_deref());
         }
@@ -309,13 +309,14 @@ impl ClientProcess {
 
     /// Records the completion of an operation, or without an outcome its invocation.
     fn record(&self, process: u64, operation: &Operation, outcome: Option<&Outcome>) {
+        let asked = || (!self.lacks_leader).then(|| self.nodes[self.target].clone());
         self.recorder.record(Line {
             process: Process::Client(process),
             event_type: outcome.map_or(EventType::Invoke, |outcome| outcome.event_type),
             f: operation.f().to_string(),
             key: operation.key.clone(),
             value: outcome.map_or_else(|| operation.value(), |outcome| outcome.value.clone()),
-            node: (!self.lacks_leader).then(|| self.nodes[self.target].clone()),
+            node: outcome.and_then(|outcome| outcome.node.clone()).or_else(asked),
             error: outcome.and_then(|outcome| outcome.error.clone()),
             cause: outcome.and_then(|outcome| outcome.cause),
             fault: None,

@@ -110,7 +110,7 @@ impl<'a> Excuses<'a> {
         // Test commands do not say which node they asked.
         let (node, is_alone) = (symptom.process().0, has_one_voter(self.history));
         completed_between(self.history, since, symptom.time)
-            .filter(move |operation| operation.node().map_or(is_alone, |asked| asked == node))
+            .filter(move |operation| operation.last_node().map_or(is_alone, |asked| asked == node))
     }
 }
 

@@ -97,7 +97,7 @@ fn operations(recording: &Recording, shown: Range<usize>, columns: &mut Columns)
         let row = [
             view.operation().process,
             functions.number(view.f(), || name(view.f())),
-            view.node().map_or(0, |node| nodes.number(node, || name(node))),
+            view.last_node().map_or(0, |node| nodes.number(node, || name(node))),
             view.error().map_or(0, |error| errors.number(error, || name(error))),
             view.key().map_or(0, |text| keys.number(key, || name(&text))),
             outcome(view.outcome()),

@@ -72,6 +72,22 @@ impl AdapterClient {
         Self { spec, name: format!("c{number}"), context: context.clone(), open, starting }
     }
 
+    /// Classifies a response, which may name the node that served the request.
+    fn outcome(&self, operation: &Operation, answer: &Value) -> Outcome {
+        let named = &answer["served_by"];
+        let mut nodes = named.as_str().into_iter().flat_map(|host| self.context.nodes_at(host));
+        match (nodes.next(), nodes.next()) {
+            (Some((node, _)), None) => {
+                Outcome { node: Some(node.clone()), ..classify(operation, answer) }
+            }
+            _ if named.is_null() => classify(operation, answer),
+            _ => {
+                let why = format!("`served_by` is {named}, not the name or address of one node");
+                Outcome::not_understood(operation, why)
+            }
+        }
+    }
+
     /// Takes the adapter to a node, and starts one if there is none.
     async fn adapter(&mut self, node: &str) -> Result<Adapter, String> {
         if let Some(adapter) = self.open.remove(node).filter(|adapter| !adapter.program.has_ended())
@@ -128,7 +144,7 @@ impl Client for AdapterClient {
         match timeout_at(deadline, adapter.call(request(operation))).await {
             Ok(Ok(answer)) => {
                 self.open.insert(node.to_string(), adapter);
-                classify(operation, &answer)
+                self.outcome(operation, &answer)
             }
             Ok(Err(error)) => unanswered(Cause::Disconnected, error),
             Err(_) => unanswered(Cause::Timeout, "timed out".into()),

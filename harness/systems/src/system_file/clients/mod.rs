@@ -35,13 +35,13 @@ use serde_json::{Map, json};
 use self::adapter::{AdapterClient, AdapterSpec};
 use self::mysql::{MysqlSession, MysqlSpec};
 use self::postgres::{PostgresSession, PostgresSpec};
-use self::redis::{RedisSession, RedisSpec};
+use self::redis::{RedisClient, RedisSpec};
 use self::requests::{RequestClient, Rules, example_scope, try_example};
 use self::session::SessionClient;
 use self::unframed::ValueBounds;
 use super::program::Launcher;
 use super::request::{Asked, Request};
-use super::requester::shown;
+use super::requester::{NODE_ADDRESS, shown};
 use crate::Client;
 
 /// The requests of operations, by name.
@@ -72,6 +72,15 @@ pub struct ClientContext {
     /// The start of the run on the monotonic clock.
     pub epoch: u64,
     pub bounds: ValueBounds,
+}
+
+impl ClientContext {
+    /// Lists the nodes that have this name or address.
+    fn nodes_at(&self, host: &str) -> impl Iterator<Item = (&String, &Scope)> {
+        self.scopes.iter().filter(move |(name, scope)| {
+            *name == host || NODE_ADDRESS.render(scope).is_ok_and(|address| address == host)
+        })
+    }
 }
 
 /// The keys of a [`ClientSpec`]: the adapters, and the operations by their names in histories.
@@ -244,9 +253,7 @@ impl ClientSpec {
                 Box::new(RequestClient::new(operations.clone(), number, context))
             }
             Self::Adapter(spec) => Box::new(AdapterClient::new(spec.clone(), number, context)),
-            Self::Redis(spec) => {
-                Box::new(SessionClient::<RedisSession>::new(spec.clone(), context))
-            }
+            Self::Redis(spec) => Box::new(RedisClient::new(spec.clone(), context)),
             Self::Postgres(spec) => {
                 let spec = Arc::new((spec.clone(), context.kind));
                 Box::new(SessionClient::<PostgresSession>::new(spec, context))

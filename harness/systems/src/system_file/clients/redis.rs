@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+mod redirects;
 mod resp;
 
 use async_trait::async_trait;
@@ -15,6 +16,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
+pub(super) use self::redirects::RedisClient;
 use self::resp::{Command, Parser, Reply};
 use super::super::request::{TlsSpec, port};
 use super::super::requester::NODE_ADDRESS;
@@ -129,6 +131,8 @@ const POLL_MAX: u32 = 100;
 pub(super) struct RedisSession {
     wire: Wire,
     wait: u32,
+    /// Whether the next operation follows an `ASK`.
+    is_asking: bool,
 }
 
 #[async_trait]
@@ -141,7 +145,7 @@ impl Session for RedisSession {
         if let Some(tls) = Tls::to_node(spec.tls.as_deref(), scope)? {
             wire = wire.start_tls(&tls).await?;
         }
-        let mut session = Self { wire, wait };
+        let mut session = Self { wire, wait, is_asking: false };
         let Some(login) = spec.login(scope)? else { return Ok(session) };
         match session.call(&login).await? {
             Reply::Okay => Ok(session),
@@ -163,6 +167,10 @@ impl Session for RedisSession {
         operation: &Operation,
         deadline: Instant,
     ) -> Result<Outcome, String> {
+        if std::mem::take(&mut self.is_asking) {
+            // If the node refuses this, it redirects the operation.
+            self.call(&Command::new("ASKING")).await?;
+        }
         let outcome = classify(operation, self.call(&command(operation)).await?);
         if self.wait == 0 || outcome.event_type != EventType::Ok || !is_change(operation) {
             return Ok(outcome);

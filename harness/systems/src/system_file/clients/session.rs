@@ -48,6 +48,36 @@ impl<S: Session> SessionClient<S> {
         Self { spec, scopes: context.scopes.clone(), open: BTreeMap::new() }
     }
 
+    /// Makes one attempt, in a session that `adjust` has changed.
+    pub(super) async fn attempt_with(
+        &mut self,
+        node: &str,
+        operation: &Operation,
+        deadline: Instant,
+        adjust: impl FnOnce(&mut S),
+    ) -> Outcome {
+        let not_sent =
+            |error| Outcome::no_response(operation, Cause::NotSent, format!("not sent: {error}"));
+        let mut session = match timeout_at(deadline, self.session(node)).await {
+            Ok(Ok(session)) => session,
+            Ok(Err(error)) => return not_sent(error),
+            Err(_) => return not_sent("no connection in time".into()),
+        };
+        adjust(&mut session);
+        let performed = timeout_at(deadline, session.perform(operation, deadline)).await;
+        let cause = if Instant::now() < deadline { Cause::Disconnected } else { Cause::Timeout };
+        let error = match performed.unwrap_or_else(|_| Err("timed out".into())) {
+            Ok(outcome) => {
+                self.open.insert(node.to_string(), session);
+                return outcome;
+            }
+            Err(error) => error,
+        };
+        // The session is dropped here, so that a late answer meets nobody.
+        let event_type = if session.may_take_effect() { EventType::Info } else { EventType::Fail };
+        Outcome::unanswered(event_type, operation, error).because(cause)
+    }
+
     /// Takes the session with a node, or opens one.
     async fn session(&mut self, node: &str) -> Result<S, String> {
         match self.open.remove(node).filter(Session::is_usable) {
@@ -70,25 +100,6 @@ impl<S: Session> Client for SessionClient<S> {
         _once: Option<u64>,
         limit: Duration,
     ) -> Outcome {
-        let deadline = Instant::now() + limit;
-        let not_sent =
-            |error| Outcome::no_response(operation, Cause::NotSent, format!("not sent: {error}"));
-        let mut session = match timeout_at(deadline, self.session(node)).await {
-            Ok(Ok(session)) => session,
-            Ok(Err(error)) => return not_sent(error),
-            Err(_) => return not_sent("no connection in time".into()),
-        };
-        let performed = timeout_at(deadline, session.perform(operation, deadline)).await;
-        let cause = if Instant::now() < deadline { Cause::Disconnected } else { Cause::Timeout };
-        let error = match performed.unwrap_or_else(|_| Err("timed out".into())) {
-            Ok(outcome) => {
-                self.open.insert(node.to_string(), session);
-                return outcome;
-            }
-            Err(error) => error,
-        };
-        // The session is dropped here, so that a late answer meets nobody.
-        let event_type = if session.may_take_effect() { EventType::Info } else { EventType::Fail };
-        Outcome::unanswered(event_type, operation, error).because(cause)
+        self.attempt_with(node, operation, Instant::now() + limit, |_| ()).await
     }
 }

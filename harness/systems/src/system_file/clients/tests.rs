@@ -46,12 +46,19 @@ impl Bed {
     }
 
     fn open(kind: ObjectKind, spec: &ClientSpec, scope: Scope) -> Self {
+        Self::of_nodes(kind, spec, BTreeMap::from([("n1".to_string(), scope)]))
+    }
+
+    pub(super) fn of_nodes(
+        kind: ObjectKind,
+        spec: &ClientSpec,
+        scopes: BTreeMap<String, Scope>,
+    ) -> Self {
         let (launcher, directory) = Launcher::without_guard();
         std::fs::create_dir(directory.path().join("logs")).unwrap();
-        let scopes = Arc::new(BTreeMap::from([("n1".to_string(), scope)]));
         let context = ClientContext {
             kind,
-            scopes,
+            scopes: Arc::new(scopes),
             launcher,
             logs: directory.path().join("logs"),
             epoch: 0,

@@ -1,6 +1,7 @@
 //! Performs operations on real Redis servers, and provokes their errors.
 
 mod errors;
+mod redirects;
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -75,3 +75,16 @@ async fn missing_stream_of_nats_is_no_missing_key() {
         assert_eq!((outcome.event_type, outcome.value), (expected, Value::Null), "{code}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn adapter_names_the_node_that_served() {
+    let script = r#"read _; echo '{"body":{"type":"init_ok","in_reply_to":1} }'; read _
+        echo '{"body":{"type":"write_ok","in_reply_to":2,"served_by":"'$0'"} }'"#;
+    for (named, expected) in
+        [("n1", (Success, Some("n1"))), ("127.0.0.1", (Success, Some("n1"))), ("n9", (Info, None))]
+    {
+        let spec = json!({ "stdio": { "program": "sh", "arguments": ["-c", script, named] } });
+        let outcome = Bed::new(&spec.to_string(), 1).perform(Action::Write(1), LONG).await;
+        assert_eq!((outcome.event_type, outcome.node.as_deref()), expected, "{outcome:?}");
+    }
+}

@@ -138,7 +138,8 @@ impl Host {
     pub(super) fn explains(&self, history: &History, operation: &View<'_>) -> bool {
         let invoked = operation.invoked_time();
         let is_timeout = operation.cause() == Some(Cause::Timeout);
-        let has_leaders = || history.nemesis().iter().any(|event| event.f == "leader");
+        let has_leaders =
+            || history.nemesis().iter().any(|it| matches!(&*it.f, "leader" | "leaders"));
         self.slow(invoked.saturating_sub(AROUND), invoked.saturating_add(AROUND)) > 0
             && (is_timeout || has_leaders() && !is_served(operation))
     }

@@ -38,5 +38,5 @@ pub(crate) use self::runs::writes::Writes;
 pub use self::runs::{
     availability, commands, convergence, demands, durable_copies, evidence, faults_effective,
     final_reads, incidents, invariants, messages_per_operation, node_logs, nodes_alive, operations,
-    progress, recovery, run_complete, skipped_checks, state_digests, warnings,
+    progress, recovery, run_complete, shard_leaders, skipped_checks, state_digests, warnings,
 };

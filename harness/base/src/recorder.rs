@@ -25,7 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::feed::Feed;
 use self::service::Nodes;
-pub use self::service::{Service, Shortfall};
+pub use self::service::{Leaders, Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
 pub use self::writes::WriteCount;
 use crate::sabotage::Sabotage;

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use checker::properties::shard_leaders::ShardLeaders;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_systems::{KnownLeader, Monitor, Status, System};
 use serde_json::json;
@@ -83,11 +84,16 @@ struct Bulletin {
     changed: Notify,
     /// Cuts the pause between two polls short.
     wanted: Notify,
+    is_sharded: bool,
 }
 
 impl Bulletin {
     fn board(&self) -> MutexGuard<'_, Board> {
         self.board.lock().expect("no thread panics while it holds the board")
+    }
+
+    fn shard_leaders(&self, board: &Board) -> Option<Vec<String>> {
+        self.is_sharded.then(|| leaders(board).map(|leader| leader.node).collect())
     }
 
     fn update(&self, update: impl FnOnce(&mut Board)) {
@@ -124,7 +130,8 @@ pub(crate) struct Observer {
 impl Observer {
     /// Starts polling.
     pub(crate) fn start(system: &dyn System, names: &[String], recorder: &Arc<Recorder>) -> Self {
-        let bulletin = Arc::new(Bulletin::default());
+        let bulletin =
+            Arc::new(Bulletin { is_sharded: system.is_sharded(), ..Bulletin::default() });
         let elections = Arc::new(Elections::default());
         let mut polls = JoinSet::new();
         for name in names {
@@ -151,6 +158,11 @@ impl Observer {
         let mut all = Vec::from_iter(leaders(&self.bulletin.board()));
         all.sort_by_key(|leader| (leader.term, leader.since));
         all
+    }
+
+    /// Returns the names of all leaders, if the cluster is sharded.
+    pub(crate) fn shard_leaders(&self) -> Option<Vec<String>> {
+        self.bulletin.shard_leaders(&self.bulletin.board())
     }
 
     /// Returns when a node last claimed to lead, unless it has denied that since.
@@ -290,7 +302,13 @@ impl Poll {
                     Some(status) => (status.leads_since.or(before).or(Some(asked)), Some(asked)),
                     None => (before, claimed),
                 };
+                let earlier = self.bulletin.shard_leaders(board);
                 board.insert(self.node.clone(), Seen { asked, leads_since, claimed, status });
+                if let Some(nodes) = self.bulletin.shard_leaders(board)
+                    && Some(&nodes) != earlier.as_ref()
+                {
+                    self.recorder.record(Line::nemesis(ShardLeaders::F, json!(nodes)));
+                }
                 self.note_leaders(board, &mut last_term);
             });
             let _ = tokio::time::timeout(POLL_PAUSE, wanted).await;
@@ -302,6 +320,7 @@ impl Poll {
         // What a log says is recorded when it is printed.
         let source = board[&self.node].status.as_ref().and_then(|status| status.source);
         if let Some(own) = board[&self.node].leader(&self.node)
+            && !self.bulletin.is_sharded
             && source != Some("log")
             && (self.elections.is_first_sight(&own) || own.term.is_some() && own.term < *last_term)
         {

@@ -140,6 +140,11 @@ pub trait System: Debug + Send + Sync {
         true
     }
 
+    /// Whether several nodes lead at once, each for a part of the data.
+    fn is_sharded(&self) -> bool {
+        false
+    }
+
     /// Returns the node that last logged that it leads, if only logs identify the leader.
     fn last_logged_leader(&self) -> Option<String> {
         None

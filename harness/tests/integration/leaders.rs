@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::installed::installed;
-use crate::support::Place;
+use crate::support::{Place, check};
 
 const SYSTEM: &str = r#"
 node: { program: python3, arguments: ["{{ here }}/primary.py", "{{ node.name }}"] }
@@ -88,4 +88,37 @@ fn slow_command_finds_the_leader_for_writes_and_faults_while_another_hangs() {
         { for: 1ms, all_of: [hook: { name: promote, node: n3 }] }] }]";
     let workload = workload("near", "write: 1", faults).replace("4s", "6s");
     assert_eq!(written(&place, &workload), "n2");
+}
+
+#[test]
+fn sharded_cluster_has_several_leaders_and_replicas_that_refuse() {
+    let Some(place) = cluster(&format!("{PROBE}\nsharded: true")) else { return };
+    place.file("n3.leads", "yes");
+    let faults = "[{ at: 1s, for: 300ms, all_of: [pause: { node: followers }] }, \
+        { at: 2s, for: 300ms, all_of: [pause: { node: leader }] }]";
+    place.run(&workload("pinned", "write: 1", faults), 0, &["no other node ever took over"]);
+    for part in [r#""f":"leaders","value":["n2","n3"]"#, r#""pause n1""#, "pause leader n"] {
+        assert!(place.history().contains(part), "{part}");
+    }
+    assert_eq!(written(&place, &workload("leader", "read: 1, write: 1", "none")), "n2 n3");
+}
+
+#[test]
+fn sharded_cluster_cannot_have_keys_that_assume_one_group() {
+    let keys = "sharded: true\nleader: { log: 'term (.*)' }\nlinks: { read: etcd-raft }\n\
+        digest: { command: [echo], value: output }";
+    let Some(place) = cluster(keys) else { return };
+    let words = ["use a request", "omit the term", "omit `digest`", "omit `read`"];
+    check(&place, &["validate", "system.yaml"], 2, &words);
+}
+
+#[test]
+fn violation_names_the_node_that_served() {
+    let place = Place::new();
+    let history = r#"{"process":0,"type":"invoke","f":"write","value":1,"node":"n1"}
+        {"process":0,"type":"ok","f":"write","value":1,"node":"n1"}
+        {"process":1,"type":"invoke","f":"read","value":null,"node":"n1"}
+        {"process":1,"type":"ok","f":"read","value":2,"node":"n5"}"#;
+    place.file("history.jsonl", history);
+    check(&place, &["check", "history.jsonl", "--model", "register"], 1, &["n5"]);
 }

@@ -56,6 +56,9 @@ pub(super) struct Conditions {
     clients_impaired: BTreeSet<String>,
     /// What the nodes do, in a system with roles.
     roles: Option<Roles>,
+    /// Whether the cluster is sharded. Any two voters may then be all that a shard has.
+    #[serde(default)]
+    sharded: bool,
     #[serde(skip)]
     outage: Outage,
 }
@@ -205,6 +208,7 @@ impl LastTouched {
             impaired: after(&self.impaired, first),
             clients_impaired: after(&self.clients_impaired, first),
             roles: period.roles.clone(),
+            sharded: period.sharded,
             outage: Outage::default(),
         }
     }
@@ -353,7 +357,8 @@ impl Conditions {
     fn is_majority(&self, has: impl Fn(&String) -> bool) -> bool {
         self.voters.as_ref().is_some_and(|sets| {
             let is_majority = |set: &BTreeSet<String>| {
-                2 * set.iter().filter(|node| has(node)).count() > set.len()
+                let count = set.iter().filter(|node| has(node)).count();
+                2 * count > set.len() && (!self.sharded || count + 1 >= set.len())
             };
             !sets.is_empty() && sets.iter().all(is_majority)
         })

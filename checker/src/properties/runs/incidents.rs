@@ -13,6 +13,7 @@ use super::commands::Outline;
 use super::demands::Demands;
 use super::faults_effective::{by_fault, faults};
 use super::gaps::{self, Gap};
+use super::shard_leaders::ShardLeaders;
 use super::symptoms::Processes;
 use crate::history::{History, Outcome, Stage, View};
 use crate::properties::answers::is_served;
@@ -62,6 +63,7 @@ pub fn incidents(history: &History) -> Vec<Incident> {
         return incidents;
     }
     let (demands, leaders) = (Demands::of(history), Leaders::of(history));
+    let shards = ShardLeaders::of(history);
     let has_clients = !is_test(history);
     let [writes, reads] = [true, false].map(|writes| {
         gaps::among(
@@ -74,8 +76,9 @@ pub fn incidents(history: &History) -> Vec<Incident> {
     let total = gaps::among(history, |_| true, is_served);
     let mut next = u64::MAX;
     for incident in incidents.iter_mut().rev() {
-        incident.leader_before = leaders.at(incident.began).cloned();
-        incident.leader_after = leaders.at(next).cloned();
+        let began = incident.began;
+        incident.leader_before = leaders.at(began).cloned().or_else(|| shards.only_at(began, next));
+        incident.leader_after = leaders.at(next).cloned().or_else(|| shards.only_at(next, began));
         [incident.write_gap_ns, incident.read_gap_ns] = [&writes, &reads].map(|own| {
             incident
                 .longest(own, next)

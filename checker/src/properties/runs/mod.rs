@@ -18,6 +18,7 @@ pub mod operations;
 pub mod progress;
 pub mod recovery;
 pub mod run_complete;
+pub mod shard_leaders;
 pub mod skipped_checks;
 pub mod state_digests;
 pub mod warnings;

@@ -20,6 +20,7 @@ use super::conditions::{HealthyStretch, Period, Premise, healthy_stretches, peri
 use super::demands::{Demands, ProgressOf};
 use super::incidents::Leaders;
 use super::operator;
+use super::shard_leaders::ShardLeaders;
 use crate::history::{History, View};
 use crate::properties::answers::is_served;
 use crate::properties::findings::evidence;
@@ -212,12 +213,13 @@ struct Asked<'a> {
     /// By operations that do not name a node.
     any: Vec<u64>,
     leaders: Leaders<'a>,
+    shards: ShardLeaders<'a>,
 }
 
 impl<'a> Asked<'a> {
     fn of(history: &'a History, goal: &Goal) -> Self {
-        let leaders = Leaders::of(history);
-        let mut asked = Self { by_node: BTreeMap::new(), any: Vec::new(), leaders };
+        let (leaders, shards) = (Leaders::of(history), ShardLeaders::of(history));
+        let mut asked = Self { by_node: BTreeMap::new(), any: Vec::new(), leaders, shards };
         for operation in history.views().filter(|it| goal.includes(it)) {
             let times = match operation.node() {
                 Some(node) => asked.by_node.entry(node).or_default(),
@@ -239,17 +241,20 @@ impl<'a> Asked<'a> {
         first(&self.any).into_iter().chain(asked).max().unwrap_or(stall.from)
     }
 
+    fn leaders_at(&self, time: u64) -> Vec<&'a str> {
+        self.shards.at(time).into_iter().chain(self.leaders.at(time).map(String::as_str)).collect()
+    }
+
     /// Sums how long each leader during a stall waited for its first request. An operation without
     /// a node found no leader, and so counts as a request.
     fn time_to_reach_leaders(&self, stall: &Stall<'_>) -> u64 {
         let (mut from, mut waited) = (stall.from, 0);
         while from < stall.to {
             let to = self.leaders.next_change(from).unwrap_or(stall.to).min(stall.to);
-            let own = self.leaders.at(from).and_then(|node| self.by_node.get(node.as_str()));
+            let own = self.leaders_at(from).into_iter().filter_map(|node| self.by_node.get(node));
             let first =
                 |times: &Vec<u64>| times.get(times.partition_point(|it| *it < from)).copied();
-            waited +=
-                own.into_iter().chain([&self.any]).filter_map(first).fold(to, u64::min) - from;
+            waited += own.chain([&self.any]).filter_map(first).fold(to, u64::min) - from;
             from = to;
         }
         waited
@@ -266,9 +271,9 @@ impl<'a> Asked<'a> {
         };
         let first = periods.partition_point(|period| period.from <= from).saturating_sub(1);
         let mut during = periods[first..].iter().take_while(|period| period.from < stall.to);
-        let leader = self.leaders.at(stall.to - 1);
-        let is_leader_asked =
-            leader.is_some_and(|node| self.by_node.get(node.as_str()).is_some_and(is_asked));
+        let leaders = self.leaders_at(stall.to - 1);
+        let is_leader_asked = !leaders.is_empty()
+            && leaders.iter().all(|node| self.by_node.get(node).is_some_and(is_asked));
         is_asked(&self.any)
             || is_leader_asked
             || during.all(|period| {

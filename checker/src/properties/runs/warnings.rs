@@ -10,6 +10,7 @@ use super::demands::{Demands, ProgressOf};
 use super::faults_effective::faults;
 use super::gaps;
 use super::incidents::Leaders;
+use super::shard_leaders::ShardLeaders;
 use crate::history::{History, Outcome, View};
 use crate::nemesis::FaultLine;
 use crate::properties::answers::is_served;
@@ -94,15 +95,29 @@ fn weak_faults(history: &History) -> impl Iterator<Item = Warning> {
 }
 
 fn no_failover(history: &History, periods: &[Period]) -> Option<Warning> {
+    let leader = unreplaced_leader(history, periods)
+        .or_else(|| unreplaced_shard_leader(history, periods))?;
+    Some(Warning::no_failover(format!(
+        "the leader {} was down or isolated, but no other node ever took over",
+        name(&leader)
+    )))
+}
+
+fn unreplaced_leader(history: &History, periods: &[Period]) -> Option<String> {
     let leaders = Leaders::of(history);
     let (time, leader) = periods.iter().find_map(|Period { from, conditions }| {
         Some((*from, leaders.at(*from).filter(|leader| conditions.call_for_failover(leader))?))
     })?;
-    let message = format!(
-        "the leader {} was down or isolated, but no other node ever took over",
-        name(leader)
-    );
-    leaders.after(time).all(|node| node == leader).then(|| Warning::no_failover(message))
+    leaders.after(time).all(|node| node == leader).then(|| leader.clone())
+}
+
+fn unreplaced_shard_leader(history: &History, periods: &[Period]) -> Option<String> {
+    let began = history.nemesis().iter().find(|line| line.fault.is_some())?.time;
+    let leaders = ShardLeaders::of(history);
+    let first = leaders.at(began);
+    let has_failed = |node: &String| periods.iter().any(|it| it.conditions.call_for_failover(node));
+    let leader = first.iter().map(ToString::to_string).find(has_failed)?;
+    leaders.0.iter().all(|(time, nodes)| *time < began || nodes.is_subset(&first)).then_some(leader)
 }
 
 fn write_outage(

@@ -148,6 +148,22 @@ fn routed_clients_show_a_late_election_but_not_their_own_delay() {
 }
 
 #[test]
+fn sharded_cluster_must_survive_only_the_loss_of_one_node() {
+    for (down, verdict) in [(&["n4"][..], Some(Verdict::Invalid)), (&["n4", "n5"], None)] {
+        let voters = [["n1", "n2", "n3", "n4", "n5"]];
+        let nodes = Vec::from_iter(down.iter().map(|node| json!({ "node": node })));
+        let lines = [
+            nemesis("leaders", json!(["n1", "n2"])),
+            nemesis("conditions", json!({ "voters": voters, "down": down, "sharded": true })),
+            fault("plan", "kill", json!({ "kill": { "node": down } })),
+            fault("done", "kill", json!({ "nodes": nodes })),
+        ];
+        let run = judge_run(&lines.map(|line| (0.0, line)), MAJORITY, |_, time| time < 1.0);
+        assert_eq!(progress(&run).map(|it| it.verdict), verdict, "{run:#?}");
+    }
+}
+
+#[test]
 fn a_slow_host_excuses_a_stall() {
     let mut lines = killed();
     let spread = |ms: u64| json!({ "p50_ns": 0, "p99_ns": 0, "max_ns": ms * 1_000_000 });

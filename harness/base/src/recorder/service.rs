@@ -36,6 +36,17 @@ pub struct Shortfall {
     pub failures: u64,
 }
 
+/// How many nodes of a system lead at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Leaders {
+    /// A node cannot lose the right to serve.
+    None,
+    /// What several nodes serve in turns needs no leader.
+    One,
+    /// Any node may be a replica that refuses everything, however many others serve.
+    PerShard,
+}
+
 /// What all nodes did for clients so far.
 #[derive(Debug, Default)]
 pub(super) struct Nodes {
@@ -126,28 +137,22 @@ impl Recorder {
         self.lock().nodes.nodes.get(node).is_some_and(Node::has_served_since_heal)
     }
 
-    /// Returns what a node still owes the clients that have asked it in the time `recently`. In a
-    /// system that `is_leaderless`, a node cannot lose the right to serve.
-    pub fn shortfall(
-        &self,
-        node: &str,
-        is_leaderless: bool,
-        recently: Duration,
-    ) -> Option<Shortfall> {
+    /// Returns what a node still owes the clients that have asked it in the time `recently`.
+    pub fn shortfall(&self, node: &str, leaders: Leaders, recently: Duration) -> Option<Shortfall> {
         let state = self.lock();
         let known = state.nodes.nodes.get(node)?;
         let is_waiting = state.open.values().any(|open| open.node.as_deref() == Some(node));
         let is_recent = |kind: &Kind| self.now() < Duration::from_nanos(kind.ended) + recently;
+        let is_shared = |f: &String| leaders != Leaders::PerShard && state.nodes.needs_no_leader(f);
         if known.has_served_since_heal() {
-            let is_owed = |(f, kind): &(&String, &Kind)| {
-                kind.is_overdue() && state.nodes.needs_no_leader(f) && is_recent(kind)
-            };
+            let is_owed =
+                |(f, kind): &(&String, &Kind)| kind.is_overdue() && is_shared(f) && is_recent(kind);
             let (f, kind) = known.kinds.iter().find(is_owed)?;
             let what = format!("served no {f}");
             return Some(Shortfall { what, failures: kind.ended_since_heal });
         }
-        let must_serve = state.nodes.turns.keys().any(|f| state.nodes.needs_no_leader(f))
-            || is_leaderless && (known.served.is_some() || known.has_unclear_errors);
+        let must_serve = state.nodes.turns.keys().any(is_shared)
+            || leaders == Leaders::None && (known.served.is_some() || known.has_unclear_errors);
         let what = match must_serve {
             true => "served no request",
             false if known.listens && !known.has_responded_since_heal => "responded to no request",
@@ -241,7 +246,7 @@ mod tests {
 
     /// Plays operations such as `n1 read ok`, with `|` for a fault and the heal. Returns what n3
     /// owes.
-    fn owed(script: &str, is_leaderless: bool) -> Option<String> {
+    fn owed(script: &str, leaders: Leaders) -> Option<String> {
         let file = tempfile::NamedTempFile::new().unwrap();
         let recorder = Recorder::create(file.path()).unwrap();
         for step in script.split(',') {
@@ -262,7 +267,7 @@ mod tests {
             recorder.record(Line { event_type: EventType::Invoke, ..line.clone() });
             recorder.record(Line { event_type, cause, ..line });
         }
-        recorder.shortfall("n3", is_leaderless, Duration::from_secs(3600)).map(|it| it.what)
+        recorder.shortfall("n3", leaders, Duration::from_secs(3600)).map(|it| it.what)
     }
 
     #[test]
@@ -270,31 +275,35 @@ mod tests {
         let shared = "n1 read ok, n2 read ok,".repeat(4);
         for outcome in ["refused", "closed", "error"] {
             let end = format!("n3 read {outcome}, |, n3 read {outcome}");
-            assert_eq!(owed(&format!("n1 read ok, n2 read ok, {end}"), false), None);
-            assert_eq!(owed(&format!("{shared} {end}"), false).unwrap(), "served no request");
+            assert_eq!(owed(&format!("n1 read ok, n2 read ok, {end}"), Leaders::One), None);
+            assert_eq!(
+                owed(&format!("{shared} {end}"), Leaders::One).unwrap(),
+                "served no request"
+            );
+            assert_eq!(owed(&format!("{shared} {end}"), Leaders::PerShard), None);
         }
-        assert_eq!(owed("n3 read ok, |, n1 read ok, n3 read refused", false), None);
+        assert_eq!(owed("n3 read ok, |, n1 read ok, n3 read refused", Leaders::One), None);
     }
 
     #[test]
     fn node_that_never_responds_is_owing() {
-        let owed = owed("n1 read ok, n3 read hangs, |, n3 read hangs", false);
+        let owed = owed("n1 read ok, n3 read hangs, |, n3 read hangs", Leaders::One);
         assert_eq!(owed.unwrap(), "responded to no request");
     }
 
     #[test]
     fn node_without_leaders_may_only_refuse_definitely_and_from_the_start() {
-        assert_eq!(owed("n3 read refused, |, n3 read refused", true), None);
-        assert!(owed("n3 read error, |, n3 read error", true).is_some());
-        assert!(owed("n3 read ok, |, n3 read refused", true).is_some());
+        assert_eq!(owed("n3 read refused, |, n3 read refused", Leaders::None), None);
+        assert!(owed("n3 read error, |, n3 read error", Leaders::None).is_some());
+        assert!(owed("n3 read ok, |, n3 read refused", Leaders::None).is_some());
     }
 
     #[test]
     fn node_serves_each_kind_again_that_it_served_beside_others() {
         let end = "|, n3 read ok, n3 add error";
         let shared = "n1 add ok, n3 add ok,".repeat(4);
-        assert_eq!(owed(&format!("{shared} {end}"), false).unwrap(), "served no add");
-        assert_eq!(owed(&format!("{shared} {end}, n3 add ok, n3 add error"), false), None);
-        assert_eq!(owed(&format!("n3 add ok, {end}"), false), None, "it was the leader");
+        assert_eq!(owed(&format!("{shared} {end}"), Leaders::One).unwrap(), "served no add");
+        assert_eq!(owed(&format!("{shared} {end}, n3 add ok, n3 add error"), Leaders::One), None);
+        assert_eq!(owed(&format!("n3 add ok, {end}"), Leaders::One), None, "it was the leader");
     }
 }

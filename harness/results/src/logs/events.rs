@@ -59,6 +59,7 @@ fn of_observation(event: &history::Event) -> Option<Line> {
             let term = event.value["term"].as_u64().map(|term| format!(" of term {term}"));
             ("leader", format!("{node} is the leader{}", term.unwrap_or_default()))
         }
+        "leaders" => ("leader", format!("the leaders are {}", event.value)),
         _ if Note::NodeDied.is(event) || Note::NodeExited.is(event) => (
             "exit",
             format!("{node} exited ({})", NodeLine::of(event).status().unwrap_or_default()),

@@ -21,8 +21,13 @@ impl Router {
         self.observer.claimed(node).is_some_and(|at| Some(at) >= self.system.started(node))
     }
 
-    /// Returns the newest leader, if any node leads.
-    pub(super) fn leader(&self) -> Option<String> {
+    /// Returns the newest leader, if any node leads. Those of shards take turns, from the node at
+    /// the index `first` on.
+    pub(super) fn leader(&self, nodes: &[String], first: usize) -> Option<String> {
+        if let Some(leaders) = self.observer.shard_leaders() {
+            let mut in_turn = nodes[first..].iter().chain(nodes);
+            return in_turn.find(|node| leaders.contains(node) && self.still_leads(node)).cloned();
+        }
         let mut leaders = self.observer.leaders().into_iter().map(|leader| leader.node);
         leaders.rfind(|node| self.still_leads(node)).or_else(|| self.system.last_logged_leader())
     }

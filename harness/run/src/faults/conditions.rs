@@ -35,6 +35,7 @@ impl FaultInjector {
         let is_missed = |node: &String| !layout.serves(node) && !nodes.contains(node);
         if self.active.iter().any(|active| matches!(active.planned.fault.harm(), Harm::Unknown))
             || self.system.system.has_leaders() && left * 2 <= voters
+            || self.system.system.is_sharded() && left + 1 < voters
             || layout.non_voters().iter().any(is_missed)
         {
             return Vec::new();
@@ -125,6 +126,9 @@ impl FaultInjector {
         if !layout.roles.is_empty() {
             value["roles"] =
                 json!({ "non_voters": layout.non_voters(), "serving": layout.serving() });
+        }
+        if self.system.system.is_sharded() {
+            value["sharded"] = true.into();
         }
         if value != self.conditions {
             self.system.recorder.record(Line::nemesis("conditions", value.clone()));

@@ -135,7 +135,7 @@ impl Events {
         }
         let mut roles = Roles { names: self.names.clone(), ..Roles::default() };
         if faults.iter().any(|planned| planned.fault.needs_leader()) {
-            roles.leader = self.observer.find_leader(TARGET_LIMIT).await;
+            roles = roles.led_by(self.observer.find_leader(TARGET_LIMIT).await, &self.observer);
         }
         if faults.iter().any(|planned| planned.fault.needs_candidate()) {
             roles.candidates = self.observer.find_candidates(TARGET_LIMIT).await;
@@ -149,7 +149,7 @@ impl Events {
         loop {
             let mut roles = Roles::default();
             if target.depends_on_leader() {
-                roles.leader = self.observer.find_leader(TARGET_LIMIT).await;
+                roles = roles.led_by(self.observer.find_leader(TARGET_LIMIT).await, &self.observer);
             }
             roles.candidates = self.observer.candidates();
             roles.running =
@@ -202,7 +202,8 @@ impl Events {
         }
         let leader = self.observer.leader();
         let struck = |running: Vec<String>, target: &Target| {
-            let roles = Roles { running, leader: leader.clone(), ..Roles::default() };
+            let roles =
+                Roles { running, ..Roles::default() }.led_by(leader.clone(), &self.observer);
             let nodes = plan::targets(target, &roles.view(&self.layout, planned.seed));
             nodes.map_or(0, |nodes| nodes.len())
         };
@@ -231,8 +232,8 @@ impl Events {
     fn view<T>(&self, seed: u64, resolve: impl FnOnce(&ClusterView<'_>) -> T) -> T {
         let (leader, candidates) = (self.observer.leader(), self.observer.candidates());
         let (running, names) = (self.layout.nodes.clone(), self.names.clone());
-        let roles = Roles { running, leader, candidates, names };
-        resolve(&roles.view(&self.layout, seed))
+        let roles = Roles { running, candidates, names, ..Roles::default() };
+        resolve(&roles.led_by(leader, &self.observer).view(&self.layout, seed))
     }
 
     pub(super) async fn behind(&self, behind: &Behind, seed: u64) {

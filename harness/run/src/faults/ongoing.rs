@@ -32,8 +32,8 @@ impl FaultInjector {
     pub(super) fn follow_roles(&mut self) {
         self.followed = self.system.observer.terms_led();
         let leader = self.system.observer.leader();
-        let mut roles =
-            Roles { running: self.system.cluster.running(), leader, ..Roles::default() };
+        let mut roles = Roles { running: self.system.cluster.running(), ..Roles::default() }
+            .led_by(leader, &self.system.observer);
         for active in &mut self.active {
             let ActiveFault { planned, injected, action, damage, names, .. } = active;
             if !planned.fault.follows_leader() {

@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use checker::nemesis::{NodeLine, Note};
-use faultline_base::recorder::{Line, Shortfall};
+use faultline_base::recorder::{Leaders, Line, Shortfall};
 use faultline_spec::workload::{Workload, duration_words};
 use faultline_systems::system_file::file::SystemFile;
 use tokio::time::Instant;
@@ -29,8 +29,12 @@ impl TestBed {
     pub(super) async fn await_responses(&self, workload: &Workload, stop: &CancellationToken) {
         let limit = self.readiness_limit(workload).max(catch_up_limit(workload));
         let limit = limit.min(workload.expect.stall_limit.unwrap_or(limit));
-        let is_leaderless = SystemFile::of(&workload.system).is_some_and(|it| it.has_no_leaders());
-        let shortfall = |node: &String| self.recorder.shortfall(node, is_leaderless, IDLE_MAX);
+        let leaders = match SystemFile::of(&workload.system) {
+            Some(file) if file.sharded => Leaders::PerShard,
+            Some(file) if file.has_no_leaders() => Leaders::None,
+            _ => Leaders::One,
+        };
+        let shortfall = |node: &String| self.recorder.shortfall(node, leaders, IDLE_MAX);
         let (mut silent, began) = (self.injector.expected_nodes(), Instant::now());
         let running = self.injector.cluster().running();
         silent.retain(|node| running.contains(node));

@@ -38,7 +38,7 @@ use super::progress::{Progress, Snapshot};
 use crate::clients::{ClientPool, Router};
 use crate::cluster::{Cluster, Platform};
 use crate::faults::{FaultInjector, OperatorActions, ScheduleLog, TestedSystem};
-use crate::observer::Observer;
+use crate::observer::{Leader, Observer};
 use crate::on_demand::Server;
 use crate::simulation::{Simulation, SimulationSetup};
 use crate::suite::SuiteRunner;
@@ -407,7 +407,11 @@ fn snapshot(
     *last = (elapsed, operations);
     // Healing and the final reads take as long as they need.
     let total = Duration::from_secs_f64(planned.max(elapsed).as_secs_f64().ceil());
-    let (phase, leader) = (recorder.phase(), observer.leader().map(|leader| leader.to_string()));
+    let describe = |newest: Leader| match observer.shard_leaders() {
+        Some(all) => format!("leaders {}", all.join(", ")),
+        None => newest.to_string(),
+    };
+    let (phase, leader) = (recorder.phase(), observer.leader().map(describe));
     let draining = None;
     Snapshot { elapsed, total, phase, draining, operations, rate, ok, fail, info, leader, faults }
 }

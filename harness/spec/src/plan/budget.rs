@@ -200,6 +200,7 @@ mod tests {
             roles: &[],
             running: &nodes,
             leader: Some("n2"),
+            shard_leaders: &[],
             candidates: &[],
             names: &[],
             seed: 1,

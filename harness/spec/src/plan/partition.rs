@@ -75,7 +75,7 @@ fn between(cut: &Cut, view: &ClusterView<'_>) -> Result<Between, TargetError> {
         Cut::Isolate(node) => Ok(Between::Isolated(targets(node, view)?.swap_remove(0))),
         Cut::Grudge(grudge) => grudges(grudge, view).map(Between::Grudge),
         Cut::Shape(Shape::LeaderWithFollower) => {
-            let leader = view.leader.ok_or(TargetError::NoLeader)?.to_string();
+            let leader = view.one_leader()?;
             let mut group = targets(&Target::Follower, view)?;
             group.push(leader);
             let mut rest = view.voters(view.nodes);
@@ -225,6 +225,7 @@ mod tests {
             roles: &[],
             running: &nodes,
             leader: Some("n2"),
+            shard_leaders: &[],
             candidates: &[],
             names: &[],
             seed,
@@ -362,6 +363,7 @@ mod tests {
             roles: &[],
             running: &all,
             leader: None,
+            shard_leaders: &[],
             candidates: &[],
             names: &[],
             seed: 1,

@@ -16,6 +16,8 @@ pub struct ClusterView<'a> {
     pub running: &'a [String],
     /// The leader, if one was found.
     pub leader: Option<&'a str>,
+    /// The leaders that were found in a sharded cluster, which has no `leader`.
+    pub shard_leaders: &'a [String],
     /// The candidates for leadership that were found.
     pub candidates: &'a [String],
     /// The names that a sequence has given, each with its node.
@@ -28,6 +30,29 @@ impl ClusterView<'_> {
     /// Returns the voters among some nodes.
     pub(super) fn voters(&self, nodes: &[String]) -> Vec<String> {
         nodes.iter().filter(|node| votes(self.roles, node)).cloned().collect()
+    }
+
+    /// Returns the leader, or that of a random shard. The choice does not depend on the number of
+    /// leaders, which changes during a failover.
+    pub(super) fn one_leader(&self) -> Result<String, TargetError> {
+        let of_shard = || {
+            let mut nodes = self.nodes.to_vec();
+            stream(self.seed, "shard").shuffle(&mut nodes);
+            nodes
+                .into_iter()
+                .find(|it| self.shard_leaders.contains(it) && self.running.contains(it))
+        };
+        self.leader.map(String::from).or_else(of_shard).ok_or(TargetError::NoLeader)
+    }
+
+    /// Returns the running voters that lead nothing, at least one.
+    fn followers(&self) -> Result<Vec<String>, TargetError> {
+        if self.leader.is_none() && self.shard_leaders.is_empty() {
+            return Err(TargetError::NoLeader);
+        }
+        let mut nodes = self.voters(self.running);
+        nodes.retain(|it| Some(it.as_str()) != self.leader && !self.shard_leaders.contains(it));
+        if nodes.is_empty() { Err(TargetError::NoNode) } else { Ok(nodes) }
     }
 
     /// Returns all nodes of a role.
@@ -61,19 +86,9 @@ pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, T
         random.pick(nodes).map(|node| vec![node.clone()]).ok_or(TargetError::NoNode)
     };
     match target {
-        Target::Leader => {
-            view.leader.map(|leader| vec![leader.to_string()]).ok_or(TargetError::NoLeader)
-        }
-        Target::Follower => {
-            let leader = view.leader.ok_or(TargetError::NoLeader)?;
-            let others: Vec<_> = running_voters.into_iter().filter(|node| node != leader).collect();
-            any_of(&others, &mut random)
-        }
-        Target::Followers => {
-            let leader = view.leader.ok_or(TargetError::NoLeader)?;
-            let others: Vec<_> = running_voters.into_iter().filter(|node| node != leader).collect();
-            if others.is_empty() { Err(TargetError::NoNode) } else { Ok(others) }
-        }
+        Target::Leader => Ok(vec![view.one_leader()?]),
+        Target::Follower => any_of(&view.followers()?, &mut random),
+        Target::Followers => view.followers(),
         Target::Candidate => random
             .pick(view.candidates)
             .map(|node| vec![node.clone()])
@@ -189,6 +204,19 @@ mod tests {
     fn moment<'a>(nodes: &'a [String], leader: Option<&'a str>, seed: u64) -> ClusterView<'a> {
         let candidates = &nodes[2..];
         ClusterView { nodes, running: nodes, leader, candidates, seed, ..ClusterView::default() }
+    }
+
+    #[test]
+    fn sharded_cluster_has_a_random_running_leader_and_followers_that_lead_nothing() {
+        let all = nodes(6);
+        let view = |seed| ClusterView {
+            shard_leaders: &all[..3],
+            running: &all[1..],
+            ..moment(&all, None, seed)
+        };
+        let leaders = (0..30).flat_map(|seed| targets(&Target::Leader, &view(seed)).unwrap());
+        assert_eq!(Vec::from_iter(BTreeSet::from_iter(leaders)), all[1..3]);
+        assert_eq!(targets(&Target::Followers, &view(1)).unwrap(), all[3..]);
     }
 
     #[test]

@@ -84,6 +84,9 @@ pub struct SystemFile {
     /// How to find the leader.
     #[serde(default)]
     pub(super) leader: Leadership,
+    /// Whether several nodes lead at once, each for a part of the data.
+    #[serde(default)]
+    pub sharded: bool,
     pub(super) digest: Option<Asked<DigestRules>>,
     pub(super) status: Option<Asked<StatusRules>>,
     /// Actions on a node, by name.

@@ -348,6 +348,10 @@ impl System for SystemFromFile {
         self.file.tells_leader()
     }
 
+    fn is_sharded(&self) -> bool {
+        self.file.sharded
+    }
+
     fn last_logged_leader(&self) -> Option<String> {
         let Leadership::Sources(sources) = &self.file.leader else { return None };
         let are_logs = sources.iter().all(|source| matches!(source.request, Request::Log(_)));

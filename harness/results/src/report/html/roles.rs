@@ -1,7 +1,10 @@
 //! What each node was over time: leader, candidate or follower.
 
+use std::collections::BTreeMap;
+
 use checker::history::{History, Stage};
 use checker::nemesis::{FaultKind, FaultLine, Note};
+use checker::properties::shard_leaders::ShardLeaders;
 use checker::trace::{Event, Trace};
 
 /// A node and its roles, in order.
@@ -64,18 +67,23 @@ pub(super) fn traced(traces: &[Trace], history: &History, end: u64) -> Vec<Lane>
 pub(super) fn told(history: &History, end: u64) -> Vec<Lane> {
     let told = history.nemesis().iter().filter(|event| event.f == "leader");
     let leaders: Vec<_> = told.filter_map(|event| Some((event.node.clone()?, event))).collect();
-    let mut lanes: Vec<Lane> = Vec::new();
+    let mut lanes: BTreeMap<&str, Vec<Segment>> = BTreeMap::new();
     for (place, (node, event)) in leaders.iter().enumerate() {
         let to = leaders.get(place + 1).map_or(end, |(_, next)| next.time);
         let term = event.value["term"].as_u64().unwrap_or(0);
         let segment = Segment { from: event.time, to, role: Role::Leader, term };
-        match lanes.iter_mut().find(|lane| lane.node == *node) {
-            Some(lane) => lane.segments.push(segment),
-            None => lanes.push(Lane { node: node.clone(), segments: vec![segment] }),
+        lanes.entry(node).or_default().push(segment);
+    }
+    let ShardLeaders(changes) = ShardLeaders::of(history);
+    for (place, (time, nodes)) in changes.iter().enumerate() {
+        let to = changes.get(place + 1).map_or(end, |(next, _)| *next);
+        for node in nodes {
+            let lane = lanes.entry(node).or_default();
+            let from = lane.pop_if(|last| last.to == *time).map_or(*time, |last| last.from);
+            lane.push(Segment { from, to, role: Role::Leader, term: 0 });
         }
     }
-    lanes.sort_by(|a, b| a.node.cmp(&b.node));
-    lanes
+    lanes.into_iter().map(|(node, segments)| Lane { node: node.into(), segments }).collect()
 }
 
 /// When which node was killed, or died.

@@ -36,7 +36,7 @@ impl SystemFile {
             problems.extend(self.search_errors().into_iter().map(placed));
         }
         let rest = self.objections_to_nodes().into_iter().chain(self.objection_to_leader());
-        problems.extend(rest.map(placed));
+        problems.extend(rest.chain(self.objections_to_shards()).map(placed));
         problems
     }
 
@@ -76,6 +76,20 @@ impl SystemFile {
             }
         }
         found
+    }
+
+    /// Finds keys that assume one replicated group.
+    fn objections_to_shards(&self) -> Objections<'_> {
+        let has_log = matches!(&self.leader, Leadership::Sources(sources)
+            if sources.iter().any(|source| matches!(source.request, Request::Log(_))));
+        let all = [
+            (has_log, "leader", "use a request: a log does not say which leader was replaced"),
+            (self.tells_terms(), "leader", "omit the term: each shard has its own"),
+            (self.tells_digests(), "digest", "omit `digest`: each shard has its own data"),
+            (self.links.read.is_some(), "links", "omit `read`: it decodes only one Raft group"),
+        ];
+        let found = all.into_iter().filter(|(applies, ..)| self.sharded && *applies);
+        found.map(|(_, key, advice)| (vec![key], format!("with `sharded`, {advice}"))).collect()
     }
 
     fn objection_to_leader(&self) -> Option<(Vec<&str>, String)> {

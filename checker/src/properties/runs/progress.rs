@@ -7,7 +7,8 @@
 //!
 //! Only time in which clients asked counts: in the second half of it each node that may have led
 //! must have been asked. Clients of a node that cannot lead are refused for as long as they like.
-//! With roles, the nodes through which clients reach the voters take their place.
+//! With roles, the nodes through which clients reach the voters take their place. Clients that
+//! are routed to the leader need to ask only that.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -19,6 +20,7 @@ use super::conditions::{HealthyStretch, Period, Premise, healthy_stretches, peri
 use super::demands::{Demands, ProgressOf};
 use super::incidents::Leaders;
 use super::operator;
+use super::shard_leaders::ShardLeaders;
 use crate::history::{History, View};
 use crate::properties::answers::is_served;
 use crate::properties::findings::evidence;
@@ -172,7 +174,11 @@ fn stalls<'a>(
     let asked = Asked::of(history, goal);
     // Silence begins when somebody asks, not with the last success.
     for stall in stalls.iter_mut().filter(|stall| stall.length() > within) {
-        stall.from = asked.since(periods, stall).clamp(stall.from, stall.to);
+        let mut since = asked.since(periods, stall);
+        if goal.0.routed {
+            since = since.min(stall.from + asked.time_to_reach_leaders(stall));
+        }
+        stall.from = since.clamp(stall.from, stall.to);
     }
     stalls.sort_by_key(|stall| (Reverse(stall.length()), stall.from));
     let mut reported: Vec<(u64, u64)> = Vec::new();
@@ -207,12 +213,13 @@ struct Asked<'a> {
     /// By operations that do not name a node.
     any: Vec<u64>,
     leaders: Leaders<'a>,
+    shards: ShardLeaders<'a>,
 }
 
 impl<'a> Asked<'a> {
     fn of(history: &'a History, goal: &Goal) -> Self {
-        let leaders = Leaders::of(history);
-        let mut asked = Self { by_node: BTreeMap::new(), any: Vec::new(), leaders };
+        let (leaders, shards) = (Leaders::of(history), ShardLeaders::of(history));
+        let mut asked = Self { by_node: BTreeMap::new(), any: Vec::new(), leaders, shards };
         for operation in history.views().filter(|it| goal.includes(it)) {
             let times = match operation.node() {
                 Some(node) => asked.by_node.entry(node).or_default(),
@@ -234,6 +241,25 @@ impl<'a> Asked<'a> {
         first(&self.any).into_iter().chain(asked).max().unwrap_or(stall.from)
     }
 
+    fn leaders_at(&self, time: u64) -> Vec<&'a str> {
+        self.shards.at(time).into_iter().chain(self.leaders.at(time).map(String::as_str)).collect()
+    }
+
+    /// Sums how long each leader during a stall waited for its first request. An operation without
+    /// a node found no leader, and so counts as a request.
+    fn time_to_reach_leaders(&self, stall: &Stall<'_>) -> u64 {
+        let (mut from, mut waited) = (stall.from, 0);
+        while from < stall.to {
+            let to = self.leaders.next_change(from).unwrap_or(stall.to).min(stall.to);
+            let own = self.leaders_at(from).into_iter().filter_map(|node| self.by_node.get(node));
+            let first =
+                |times: &Vec<u64>| times.get(times.partition_point(|it| *it < from)).copied();
+            waited += own.chain([&self.any]).filter_map(first).fold(to, u64::min) - from;
+            from = to;
+        }
+        waited
+    }
+
     /// Whether each node that may have led in the second half of a stall was asked then, or the one
     /// that did.
     fn all(&self, periods: &[Period], stall: &Stall<'_>) -> bool {
@@ -245,9 +271,9 @@ impl<'a> Asked<'a> {
         };
         let first = periods.partition_point(|period| period.from <= from).saturating_sub(1);
         let mut during = periods[first..].iter().take_while(|period| period.from < stall.to);
-        let leader = self.leaders.at(stall.to - 1);
-        let is_leader_asked =
-            leader.is_some_and(|node| self.by_node.get(node.as_str()).is_some_and(is_asked));
+        let leaders = self.leaders_at(stall.to - 1);
+        let is_leader_asked = !leaders.is_empty()
+            && leaders.iter().all(|node| self.by_node.get(node).is_some_and(is_asked));
         is_asked(&self.any)
             || is_leader_asked
             || during.all(|period| {

@@ -84,6 +84,9 @@ pub struct SystemFile {
     /// How to find the leader.
     #[serde(default)]
     pub(super) leader: Leadership,
+    /// Whether several nodes lead at once, each for a part of the data.
+    #[serde(default)]
+    pub sharded: bool,
     pub(super) digest: Option<Asked<DigestRules>>,
     pub(super) status: Option<Asked<StatusRules>>,
     /// Actions on a node, by name.
@@ -193,6 +196,9 @@ pub(super) struct LeaderRules {
     pub(super) leads: Option<Expression>,
     /// Its term. In the log, the first group of the pattern.
     pub(super) term: Option<Expression>,
+    /// How long one probe may take; default 10s for a command, and 1s for other requests.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub(super) timeout: Option<Duration>,
 }
 
 /// How to read the state of a node from a response.

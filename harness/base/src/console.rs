@@ -3,6 +3,8 @@
 //! A closed pipe (`| head`) or a full disk does not end a run, as it would with `println!`, which
 //! panics. What could not be written is remembered, and [`exit_code`] tells of it.
 
+mod spelling;
+
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::os::fd::AsFd;
 use std::sync::LazyLock;
@@ -12,6 +14,8 @@ use checker::verdict::ExitCode;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::sanitize;
+
+pub use self::spelling::{nearest, suggest};
 
 /// Whether standard output failed in another way than by a closed pipe.
 static OUTPUT_LOST: AtomicBool = AtomicBool::new(false);

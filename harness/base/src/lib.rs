@@ -14,3 +14,24 @@ pub mod run_directory;
 pub mod sabotage;
 pub mod sanitize;
 pub mod script_files;
+
+/// Gives a type that reads itself from YAML the schema of what it accepts.
+#[macro_export]
+macro_rules! schema {
+    ($type:ty, $schema:expr) => {
+        impl schemars::JsonSchema for $type {
+            fn inline_schema() -> bool {
+                true
+            }
+
+            fn schema_name() -> std::borrow::Cow<'static, str> {
+                stringify!($type).into()
+            }
+
+            fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+                let schema: fn(&mut schemars::SchemaGenerator) -> schemars::Schema = $schema;
+                schema(generator)
+            }
+        }
+    };
+}

@@ -7,9 +7,11 @@
 pub mod capability;
 mod check;
 mod kind;
+pub mod map_file;
 pub mod objects;
 pub mod plan;
 pub mod shipped;
-pub mod template;
 pub mod workload;
 pub mod yaml;
+
+pub use faultline_template as template;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use checker::history::{FieldMap, ReadOptions};
 use checker::input::InputLimits;
 use clap::Args;
-use faultline_spec::template::map_file;
+use faultline_spec::map_file;
 
 /// Says which field has which meaning.
 #[derive(Clone, Debug, Args)]

@@ -12,42 +12,21 @@ pub mod units;
 use std::path::Path;
 
 use faultline_base::bounded_file::read_text;
+pub use faultline_base::console::{nearest, suggest};
+pub use faultline_base::schema;
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use serde_path_to_error::Segment as PathSegment;
 
-pub use self::diagnostics::{Diagnostic, Diagnostics, nearest, suggest};
+pub use self::diagnostics::{Diagnostic, Diagnostics};
 pub use self::draw::{Drawn, allow_draws, words};
 pub use self::kind::FileKind;
 pub use self::setting::Setting;
 pub(crate) use self::spans::Problem;
 pub use self::spans::{Node, Place, Segment};
 use crate::shipped;
-
-/// Gives a type that reads itself from YAML the schema of what it accepts.
-#[macro_export]
-macro_rules! schema {
-    ($type:ty, $schema:expr) => {
-        impl schemars::JsonSchema for $type {
-            fn inline_schema() -> bool {
-                true
-            }
-
-            fn schema_name() -> std::borrow::Cow<'static, str> {
-                stringify!($type).into()
-            }
-
-            fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-                let schema: fn(&mut schemars::SchemaGenerator) -> schemars::Schema = $schema;
-                schema(generator)
-            }
-        }
-    };
-}
-
-pub use crate::schema;
 
 /// The maximum size of a file. The copy in a run directory, which has the settings in it, is longer
 /// than what people write.

@@ -1,13 +1,12 @@
 //! Requests as system files write them: by HTTP, by a command, or over bare TCP.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
-use faultline_spec::template::{Expression, JsonTemplate, Scope, Template};
+use faultline_http::HttpRequest;
+use faultline_spec::template::{Expression, Scope, Template};
 use faultline_spec::yaml::schema;
-use hyper::Method;
 use regex::{Regex, RegexBuilder};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::StringDeserializer;
@@ -84,48 +83,6 @@ impl<'de> Deserialize<'de> for Pattern {
 
 /// The most memory that a compiled pattern may take.
 const PATTERN_BYTES_MAX: usize = 1024 * 1024;
-
-/// A request by HTTP/1.1, with at most one of the three kinds of body.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct HttpRequest {
-    #[serde(default, deserialize_with = "method")]
-    #[schemars(with = "String")]
-    pub(super) method: Method,
-    pub(super) url: Template,
-    #[serde(default)]
-    pub(super) headers: BTreeMap<String, Template>,
-    pub(super) json: Option<JsonTemplate>,
-    pub(super) form: Option<BTreeMap<String, Template>>,
-    pub(super) text: Option<Template>,
-    pub(super) tls: Option<TlsSpec>,
-    pub(super) auth: Option<BasicAuth>,
-}
-
-/// The settings for TLS. Files are in PEM format, and relative to the system file.
-#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct TlsSpec {
-    /// The certificate authorities to trust. Default: those of the host.
-    pub(super) ca: Option<Template>,
-    /// The client's certificate, followed by any intermediate ones.
-    pub(super) certificate: Option<Template>,
-    /// The private key of `certificate`.
-    pub(super) key: Option<Template>,
-    /// The name that the server's certificate must have. Default: the host that is contacted.
-    pub(super) server_name: Option<Template>,
-    /// `false` accepts any certificate of the server.
-    pub(super) verify: Option<bool>,
-}
-
-/// Basic authentication.
-#[derive(Clone, Debug, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub(super) struct BasicAuth {
-    pub(super) user: Template,
-    /// Default empty.
-    pub(super) password: Option<Template>,
-}
 
 /// A connection to a port of the node.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -210,7 +167,7 @@ impl HookRules {
 const REQUESTS: [&str; 5] = ["http", "command", "exec", "tcp", "log"];
 
 /// A part of a request that can be well-formed and still make no sense.
-pub(super) trait Check: Sized {
+trait Check: Sized {
     fn check(self) -> Result<Self, &'static str>;
 }
 
@@ -225,28 +182,7 @@ impl<'de, T: Check + Deserialize<'de>> Deserialize<'de> for Checked<T> {
 
 impl Check for HttpRequest {
     fn check(self) -> Result<Self, &'static str> {
-        let bodies = [self.json.is_some(), self.form.is_some(), self.text.is_some()];
-        if bodies.into_iter().filter(|is_there| *is_there).count() > 1 {
-            return Err("a request has one body: json, form or text");
-        }
-        let is_authorization = |name: &String| name.eq_ignore_ascii_case("authorization");
-        if self.auth.is_some() && self.headers.keys().any(is_authorization) {
-            return Err("use either `auth` or the header Authorization");
-        }
-        let tls = self.tls.map(Check::check).transpose()?;
-        Ok(Self { tls, ..self })
-    }
-}
-
-impl Check for TlsSpec {
-    fn check(self) -> Result<Self, &'static str> {
-        if self.certificate.is_some() != self.key.is_some() {
-            return Err("in `tls`, `certificate` and `key` need each other");
-        }
-        if self.ca.is_some() && self.verify == Some(false) {
-            return Err("in `tls`, use either `ca` or `verify: false`");
-        }
-        Ok(self)
+        self.validate().map(|()| self)
     }
 }
 
@@ -254,11 +190,6 @@ impl Check for Vec<Template> {
     fn check(self) -> Result<Self, &'static str> {
         if self.is_empty() { Err("the command is empty") } else { Ok(self) }
     }
-}
-
-fn method<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Method, D::Error> {
-    let name = String::deserialize(deserializer)?;
-    Method::from_bytes(name.as_bytes()).map_err(|_| D::Error::custom("not an HTTP method"))
 }
 
 impl<'de> Deserialize<'de> for Request {

@@ -1,84 +1,23 @@
 //! Sends requests to a system, and tells apart those that were never sent from those without an
 //! answer.
 
-mod http;
-pub(super) mod tls;
-
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use checker::history::Cause;
+use faultline_http::Unanswered::{NoAnswer, NotSent, TimedOut};
+use faultline_http::{self as http, HttpClient, within};
+pub(crate) use faultline_http::{ANSWER_BYTES_MAX, Received, Unanswered};
 use faultline_os::container::ENTER_FAILED;
-use faultline_spec::template::{Scope, Template, arguments};
-use serde_json::Value;
-use thiserror::Error;
+pub(super) use faultline_spec::template::NODE_ADDRESS;
+use faultline_spec::template::{Scope, arguments};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 
-use self::http::HttpClient;
 use super::program::{Launcher, Running};
 use super::request::{Request, TcpRequest, port};
 
-/// The most bytes that are read of an answer. In a set of etcd each element takes some 100.
-pub(super) const ANSWER_BYTES_MAX: usize = 64 * 1024 * 1024;
-
 /// How often a poll is repeated if its unframed response has changed.
 const REPETITIONS_MAX: usize = 4;
-
-/// The address of the node that is asked.
-pub(super) static NODE_ADDRESS: LazyLock<Template> =
-    LazyLock::new(|| Template::parse("{{ node.address }}").expect("it is well-formed"));
-
-/// Why a request has no answer.
-#[derive(Clone, Debug, Error, PartialEq, Eq)]
-pub(crate) enum Unanswered {
-    /// Nothing of the request left, so it certainly has no effect.
-    #[error("not sent: {0}")]
-    NotSent(String),
-    /// The request may have an effect, now or later.
-    #[error("{0}")]
-    NoAnswer(String),
-    /// The same, because the time was up.
-    #[error("timed out")]
-    TimedOut,
-}
-
-impl Unanswered {
-    pub(crate) fn cause(&self) -> Cause {
-        match self {
-            NotSent(_) => Cause::NotSent,
-            NoAnswer(_) => Cause::Disconnected,
-            TimedOut => Cause::Timeout,
-        }
-    }
-}
-
-use Unanswered::{NoAnswer, NotSent, TimedOut};
-
-/// A response.
-pub(crate) struct Received {
-    /// The variables of the request and the response.
-    pub(crate) scope: Scope,
-    /// The body, if only the end of the connection marks its end, as for a truncated one.
-    pub(crate) unframed: Option<String>,
-    /// Such a body if it is a whole JSON value. It may still be the first of several.
-    pub(crate) first_value: Option<String>,
-}
-
-impl Received {
-    fn complete(scope: Scope) -> Self {
-        Self { scope, unframed: None, first_value: None }
-    }
-
-    /// All JSON values but numbers show their own end.
-    fn without_length(scope: Scope, body: String) -> Self {
-        match serde_json::from_str::<Value>(&body).is_ok_and(|it| !it.is_number()) {
-            true => Self { scope, unframed: None, first_value: Some(body) },
-            false => Self { scope, unframed: Some(body), first_value: None },
-        }
-    }
-}
 
 /// Sends requests one after the other.
 #[derive(Debug)]
@@ -194,11 +133,6 @@ pub(super) fn try_request(request: &Request, scope: &Scope) -> Result<(), String
         }
         Request::Log(_) => Ok(()),
     }
-}
-
-/// Waits for something that happens before a request is sent.
-async fn within<T>(deadline: Instant, future: impl Future<Output = T>) -> Result<T, Unanswered> {
-    timeout_at(deadline, future).await.map_err(|_| NotSent("no connection in time".into()))
 }
 
 /// Returns a request as people write it: `PUT /k0 {"value":1}`.

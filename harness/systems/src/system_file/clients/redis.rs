@@ -9,6 +9,7 @@ mod resp;
 use async_trait::async_trait;
 use bytes::BytesMut;
 use checker::history::EventType;
+use faultline_http::{Tls, TlsSpec};
 use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
 use faultline_spec::template::{Scope, Template, arguments};
 use schemars::JsonSchema;
@@ -18,9 +19,8 @@ use tokio::time::Instant;
 
 pub(super) use self::redirects::RedisClient;
 use self::resp::{Command, Parser, Reply};
-use super::super::request::{TlsSpec, port};
+use super::super::request::port;
 use super::super::requester::NODE_ADDRESS;
-use super::super::requester::tls::Tls;
 use super::answer::{forbidden, succeeded};
 use super::session::Session;
 use super::wire::Wire;

@@ -1,13 +1,13 @@
 //! A TCP connection over which a client asks one thing at a time.
 
 use bytes::BytesMut;
+use faultline_http::{Connector, Tls};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
 use super::super::requester::ANSWER_BYTES_MAX;
-use super::super::requester::tls::{Connector, Tls};
 
 /// A connection, and what was received over it and not yet parsed.
 #[derive(Debug)]

@@ -1,24 +1,19 @@
 //! Writes what changes in the `status` of a node to `logs/status-NODE.log`.
 
-use std::collections::BTreeMap;
-
 use faultline_base::run_directory::logs::LogWriter;
-use faultline_base::sanitize::secrets::{looks_secret, without_literals};
+use faultline_base::sanitize::secrets::without_literals;
 use faultline_base::sanitize::shortened;
 use faultline_spec::template::Scope;
-use serde_json::Value;
+use faultline_spec::template::changes::Changes;
 
 use super::super::clients::ClientContext;
 
 const LOG_BYTES_MAX: u64 = 8 * 1024 * 1024;
 const LINE_CHARS_MAX: usize = 400;
 
-/// The fields of a response by their paths. A line of text is a field without a value.
-type Fields = BTreeMap<String, Option<Value>>;
-
 pub(super) struct StatusLog {
     file: Option<LogWriter>,
-    last: Fields,
+    changes: Changes,
     is_silent: bool,
 }
 
@@ -26,14 +21,13 @@ impl StatusLog {
     pub(super) fn create(context: &ClientContext, node: &str) -> Self {
         let path = context.logs.join(format!("status-{node}.log"));
         let file = LogWriter::create(&path, context.epoch, LOG_BYTES_MAX).ok();
-        Self { file, last: Fields::new(), is_silent: false }
+        Self { file, changes: Changes::default(), is_silent: false }
     }
 
     pub(super) fn responded(&mut self, response: &Scope) {
-        let now = fields(response);
+        let changes = self.changes.to(response);
         let is_back = std::mem::take(&mut self.is_silent).then(|| "responds again".into());
-        self.write(is_back.into_iter().chain(changes(&self.last, &now)));
-        self.last = now;
+        self.write(is_back.into_iter().chain(changes));
     }
 
     pub(super) fn failed(&mut self, error: &str) {
@@ -47,82 +41,5 @@ impl StatusLog {
             lines.into_iter().map(|it| shortened(&without_literals(&it), LINE_CHARS_MAX) + "\n"),
         );
         self.file.iter_mut().filter(|_| !text.is_empty()).for_each(|it| it.write(text.as_bytes()));
-    }
-}
-
-fn fields(response: &Scope) -> Fields {
-    let mut fields = Fields::new();
-    let text = response.text("text").or_else(|| response.text("output")).unwrap_or_default();
-    match serde_json::from_str(text) {
-        Ok(body @ (Value::Object(_) | Value::Array(_))) => {
-            flatten("body".into(), body, &mut fields)
-        }
-        _ => fields.extend(text.lines().map(|line| (line.trim().into(), None))),
-    }
-    for name in ["status", "exit"] {
-        fields.extend(response.value(name).map(|code| (name.into(), Some(code))));
-    }
-    fields
-}
-
-fn flatten(path: String, value: Value, fields: &mut Fields) {
-    match value {
-        Value::Object(all) => {
-            all.into_iter().for_each(|(name, it)| flatten(format!("{path}.{name}"), it, fields))
-        }
-        Value::Array(all) => {
-            (0..).zip(all).for_each(|(index, it)| flatten(format!("{path}[{index}]"), it, fields))
-        }
-        value => drop(fields.insert(path, Some(value))),
-    }
-}
-
-fn changes(before: &Fields, now: &Fields) -> Vec<String> {
-    let changed = now.iter().filter(|(path, value)| before.get(*path) != Some(value));
-    let changed = changed.map(|(path, value)| match (before.get(path), value) {
-        (_, None) => path.clone(),
-        (old, Some(new))
-            if old.into_iter().flatten().chain([new]).any(|it| is_secret(path, it)) =>
-        {
-            format!("{path} has a new value")
-        }
-        // The word keeps it from being folded with the increases.
-        (Some(Some(old)), Some(new)) if new.is_number() && new.as_f64() < old.as_f64() => {
-            format!("{path}: {old} -> {new} (decreased)")
-        }
-        (Some(Some(old)), Some(new)) => format!("{path}: {old} -> {new}"),
-        (_, Some(new)) => format!("{path}: {new}"),
-    });
-    let gone = before.iter().filter(|(path, value)| value.is_some() && !now.contains_key(*path));
-    changed.chain(gone.map(|(path, _)| format!("{path} is gone"))).collect()
-}
-
-/// A status may include the configuration of its node.
-fn is_secret(path: &str, value: &Value) -> bool {
-    value.as_str().is_some_and(|text| looks_secret(path, text))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn between(responses: [&str; 2]) -> Vec<String> {
-        let [before, now] = responses.map(|text| fields(&Scope::default().with("text", text)));
-        changes(&before, &now)
-    }
-
-    #[test]
-    fn only_what_changed_is_logged() {
-        let secrets = [r#"{"db":{"password":"old-made-up"}}"#, r#"{"db":{"password":null}}"#];
-        assert_eq!(between(secrets), ["body.db.password has a new value"]);
-        let json = [r#"{"id":1,"log":[9],"term":2,"vote":3}"#, r#"{"id":1,"log":[7],"term":3}"#];
-        assert_eq!(
-            between(json),
-            ["body.log[0]: 9 -> 7 (decreased)", "body.term: 2 -> 3", "body.vote is gone"]
-        );
-        assert_eq!(
-            between(["Term: 2\nRole: leader", "Term: 2\nRole: follower"]),
-            ["Role: follower"]
-        );
     }
 }

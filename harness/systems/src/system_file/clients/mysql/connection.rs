@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use bytes::BytesMut;
+use faultline_http::Tls;
 use mysql_common::constants::{CapabilityFlags, Command, StatusFlags};
 use mysql_common::io::ParseBuf;
 use mysql_common::packets::{
@@ -11,7 +12,6 @@ use mysql_common::packets::{
 use mysql_common::proto::codec::PacketCodec;
 
 use super::super::super::requester::ANSWER_BYTES_MAX;
-use super::super::super::requester::tls::Tls;
 use super::super::sql::{Failure, Row};
 use super::super::wire::Wire;
 

@@ -1,5 +1,6 @@
 //! The handshake and authentication of MySQL.
 
+use faultline_http::Tls;
 use mysql_common::auth::plugins::{AuthProc, ChallengeResponsePlugin, Context, Response};
 use mysql_common::constants::CapabilityFlags;
 use mysql_common::io::ParseBuf;
@@ -7,7 +8,6 @@ use mysql_common::packets::{AuthPlugin, AuthSwitchRequest, HandshakePacket, Hand
 use mysql_common::proto::MySerialize;
 
 use super::super::super::requester::ANSWER_BYTES_MAX;
-use super::super::super::requester::tls::Tls;
 use super::super::sql::Failure;
 use super::connection::{CAPABILITIES, Connection, OK, malformed};
 

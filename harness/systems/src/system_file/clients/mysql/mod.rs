@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use checker::history::EventType;
+use faultline_http::{Tls, TlsSpec};
 use faultline_spec::plan::Operation;
 use faultline_spec::template::{Scope, Template, arguments};
 use faultline_spec::workload::ObjectKind;
@@ -24,9 +25,8 @@ use tokio::time::Instant;
 
 use self::connection::Connection;
 use self::login::{Account, log_in};
-use super::super::request::{TlsSpec, port};
+use super::super::request::port;
 use super::super::requester::NODE_ADDRESS;
-use super::super::requester::tls::Tls;
 use super::answer::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::{self, Done, Failure, Transaction};

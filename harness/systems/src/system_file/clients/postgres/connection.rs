@@ -5,11 +5,11 @@
 
 use bytes::BytesMut;
 use fallible_iterator::FallibleIterator;
+use faultline_http::Tls;
 use postgres_protocol::message::backend::{DataRowBody, ErrorFields, Header, Message};
 use postgres_protocol::message::frontend;
 
 use super::super::super::requester::ANSWER_BYTES_MAX;
-use super::super::super::requester::tls::Tls;
 use super::super::sql::{Failure, Row};
 use super::super::wire::Wire;
 

@@ -1,11 +1,11 @@
 //! The startup and authentication of PostgreSQL.
 
+use faultline_http::Tls;
 use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
 use postgres_protocol::message::backend::Message;
 use postgres_protocol::message::frontend;
 
-use super::super::super::requester::tls::Tls;
 use super::super::sql::Failure;
 use super::connection::Connection;
 

@@ -12,6 +12,7 @@ mod tests;
 
 use async_trait::async_trait;
 use checker::history::EventType;
+use faultline_http::{Tls, TlsSpec};
 use faultline_spec::plan::Operation;
 use faultline_spec::template::{Scope, Template, arguments};
 use faultline_spec::workload::ObjectKind;
@@ -22,9 +23,8 @@ use tokio::time::Instant;
 
 use self::connection::{Answer, Connection};
 use self::login::{Account, log_in};
-use super::super::request::{TlsSpec, port};
+use super::super::request::port;
 use super::super::requester::NODE_ADDRESS;
-use super::super::requester::tls::Tls;
 use super::answer::{forbidden, succeeded};
 use super::session::Session;
 use super::sql::Done::{self, Forbidden, Returned};

@@ -44,7 +44,7 @@ pub(super) static DATA_ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::n
 type Order = fn(&State<'_, '_>, Item, Kwargs) -> Result<Item, Error>;
 
 /// Converts JSON to a value of the language.
-pub(crate) fn to_item(value: &Value) -> Item {
+pub fn to_item(value: &Value) -> Item {
     match value {
         Value::Array(items) => Item::from(items.iter().map(to_item).collect::<Vec<_>>()),
         Value::Object(fields) => {
@@ -57,7 +57,7 @@ pub(crate) fn to_item(value: &Value) -> Item {
 }
 
 /// Converts a value of the language to JSON.
-pub(crate) fn to_json(item: &Item) -> serde_json::Result<Value> {
+pub fn to_json(item: &Item) -> serde_json::Result<Value> {
     // `[[0] * 9999] * 9999` takes no work before somebody reads it.
     serde_json::to_writer(Room(JSON_BYTES_MAX), item)?;
     serde_json::to_value(item).map(plain)
@@ -76,7 +76,7 @@ pub fn plain(value: Value) -> Value {
 }
 
 /// Returns a key as JSON has it. A state is JSON, so the key 1 comes back from it as `"1"`.
-pub(crate) fn key_of(key: &Item) -> Option<String> {
+pub fn key_of(key: &Item) -> Option<String> {
     match key.kind() {
         ValueKind::String => key.as_str().map(String::from),
         ValueKind::Number | ValueKind::Bool => to_json(key).ok().map(|key| key.to_string()),

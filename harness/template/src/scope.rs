@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use faultline_base::console::suggest;
 use minijinja::value::{Serde, Value as Item};
 use serde::Serialize;
 use serde_json::Value;
 
 use super::Kept;
 use super::language::text_of;
-use crate::yaml::suggest;
 
 /// Every name that templates and expressions can use somewhere, so that a misspelt one is an error
 /// of the file.
@@ -79,16 +79,20 @@ pub struct Scope(#[serde(serialize_with = "names")] Arc<BTreeMap<&'static str, I
 
 impl Scope {
     /// Adds a name, or gives it another value.
-    pub fn with(mut self, name: &'static str, value: impl Serialize) -> Self {
+    pub fn with(self, name: &'static str, value: impl Serialize) -> Self {
+        self.with_item(name, Item::from(Serde(value)))
+    }
+
+    /// Not generic, so that it is optimised for every caller.
+    fn with_item(mut self, name: &'static str, item: Item) -> Self {
         debug_assert!(NAMES.contains(&name), "the file cannot use `{name}`");
-        Arc::make_mut(&mut self.0).insert(name, Item::from(Serde(value)));
+        Arc::make_mut(&mut self.0).insert(name, item);
         self
     }
 
     /// Adds `kept`, including the values that are set later.
-    pub fn with_kept(mut self, kept: &Arc<Kept>) -> Self {
-        Arc::make_mut(&mut self.0).insert("kept", Item::from_dyn_object(kept.clone()));
-        self
+    pub fn with_kept(self, kept: &Arc<Kept>) -> Self {
+        self.with_item("kept", Item::from_dyn_object(kept.clone()))
     }
 
     /// Returns the value of a name that is a text.

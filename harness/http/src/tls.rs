@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use faultline_base::bounded_file::read_bytes;
-use faultline_spec::template::{Scope, Template};
+use faultline_template::{NODE_ADDRESS, Scope, Template};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::pem::PemObject;
@@ -21,8 +21,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::super::request::{Check, TlsSpec};
-use super::NODE_ADDRESS;
+use super::request::TlsSpec;
 
 /// The largest file of certificates. Those of all public CAs take a quarter of a MiB.
 const FILE_MIB_MAX: u64 = 4;
@@ -40,7 +39,7 @@ static HOST_ROOTS: LazyLock<Arc<RootCertStore>> = LazyLock::new(|| {
 
 /// A [`TlsSpec`] with its values filled in.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in super::super) struct Tls {
+pub struct Tls {
     /// The name or address that the server's certificate must have.
     server_name: String,
     trust: Trust,
@@ -58,7 +57,7 @@ enum Trust {
 
 /// Makes handshakes, and keeps what it has read from files.
 #[derive(Debug, Default)]
-pub(in super::super) struct Connector {
+pub struct Connector {
     configs: BTreeMap<Tls, Arc<ClientConfig>>,
 }
 
@@ -84,12 +83,10 @@ impl Tls {
     }
 
     /// Fills in the values for a connection to the node of a scope, if it uses TLS.
-    pub(in super::super) fn to_node(
-        spec: Option<&TlsSpec>,
-        scope: &Scope,
-    ) -> Result<Option<Self>, String> {
+    pub fn to_node(spec: Option<&TlsSpec>, scope: &Scope) -> Result<Option<Self>, String> {
         let Some(spec) = spec else { return Ok(None) };
-        Self::new(&spec.clone().check()?, &NODE_ADDRESS.render(scope)?, scope).map(Some)
+        spec.validate()?;
+        Self::new(spec, &NODE_ADDRESS.render(scope)?, scope).map(Some)
     }
 
     fn name(&self) -> Result<ServerName<'static>, String> {
@@ -117,7 +114,7 @@ impl Tls {
 }
 
 impl Connector {
-    pub(in super::super) async fn handshake(
+    pub async fn handshake(
         &mut self,
         stream: TcpStream,
         tls: &Tls,

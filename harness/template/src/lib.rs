@@ -3,20 +3,24 @@
 //! Both are compiled when the file is read, so a mistake in one is an error of the file. They see
 //! nothing but their [`Scope`], and a limit ends those that would never end.
 
+// The crate is internal, so it is documented with its private items.
+#![allow(rustdoc::private_intra_doc_links)]
+
+pub mod changes;
 mod data;
 mod depth;
 mod equality;
 mod kept;
 mod language;
-pub mod map_file;
 mod scope;
-mod term;
+pub mod term;
 mod tokens;
 
 use std::collections::{BTreeSet, HashSet};
 use std::fmt;
 use std::sync::{Arc, LazyLock};
 
+use faultline_base::schema;
 use minijinja::value::{Value as Item, ValueKind};
 use minijinja::{Environment, ErrorKind, context};
 use regex::Regex;
@@ -27,12 +31,15 @@ use serde_json::Value;
 
 pub use self::data::plain;
 use self::data::{DATA_ENVIRONMENT, FUNCTIONS};
-pub(crate) use self::data::{key_of, to_item, to_json};
+pub use self::data::{key_of, to_item, to_json};
 pub use self::kept::Kept;
 use self::language::{ENVIRONMENT, invalid};
 use self::scope::NAMES;
 pub use self::scope::Scope;
-use crate::yaml::schema;
+
+/// The address of the node that is asked.
+pub static NODE_ADDRESS: LazyLock<Template> =
+    LazyLock::new(|| Template::parse("{{ node.address }}").expect("it is well-formed"));
 
 /// The only name in an environment of one template.
 const ONLY: &str = "template";
@@ -173,7 +180,7 @@ impl Expression {
     }
 
     /// Compiles an expression over the state of an object, which treats values as JSON.
-    pub(crate) fn parse_of_data(source: &str, names: &[&str]) -> Result<Self, String> {
+    pub fn parse_of_data(source: &str, names: &[&str]) -> Result<Self, String> {
         let as_written = Self::compile(&DATA_ENVIRONMENT, source, &[names, &FUNCTIONS].concat())?;
         let compiled = DATA_ENVIRONMENT.compile_expression_owned(equality::rewritten(source));
         let compiled = compiled.map_err(|error| as_written.describe(&error))?;
@@ -195,7 +202,7 @@ impl Expression {
     }
 
     /// Returns the tokens outside of brackets, and the opening bracket of each pair.
-    pub(crate) fn outer_tokens(&self) -> Vec<&str> {
+    pub fn outer_tokens(&self) -> Vec<&str> {
         let mut open = 0;
         let outer = tokens::tokens(&self.source).filter(|token| {
             let is_outer = open == 0;
@@ -207,7 +214,7 @@ impl Expression {
 
     /// Returns the part of a name that the expression is, as a JSON pointer: `/balance` for
     /// `state.balance`. Returns nothing if the expression computes anything.
-    pub(crate) fn pointer_into(&self, name: &str) -> Option<String> {
+    pub fn pointer_into(&self, name: &str) -> Option<String> {
         let texts = tokens::tokens(&self.source).map(|token| token.text);
         match texts.filter(|text| !matches!(*text, "(" | ")")).collect::<Vec<_>>()[..] {
             [whole] if whole == name => Some(String::new()),
@@ -227,7 +234,7 @@ impl Expression {
     }
 
     /// Returns the fields of a name that the expression uses: `balance` for `state.balance`.
-    pub(crate) fn fields_of(&self, name: &str) -> BTreeSet<String> {
+    pub fn fields_of(&self, name: &str) -> BTreeSet<String> {
         let used = self.compiled.undeclared_variables(true);
         let field = |path: &String| {
             let (first, rest) = path.split_once('.')?;
@@ -387,7 +394,8 @@ fn check_filters(environment: &Environment<'_>, source: &str, code: &str) -> Res
     Ok(())
 }
 
-fn hint(name: &str, names: &[&str]) -> String {
+/// Suggests the name that was probably meant, if there is one.
+pub fn hint(name: &str, names: &[&str]) -> String {
     let distance = |known: &&&str| strsim::damerau_levenshtein(known, name);
     let near = names.iter().min_by_key(distance).filter(|known| distance(known) <= 2);
     near.map_or_else(String::new, |near| format!("; did you mean `{near}`?"))

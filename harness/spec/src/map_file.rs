@@ -9,7 +9,7 @@ use serde::de::{Error, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
-use super::{hint, term};
+use crate::template::{hint, term};
 use crate::yaml;
 
 /// The keys that are no expressions.

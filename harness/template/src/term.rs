@@ -35,7 +35,7 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
 });
 
 /// Compiles an expression, and registers its fields in the mapping.
-pub(super) fn compile(source: &str, mapping: &mut Mapping) -> Result<Term, String> {
+pub fn compile(source: &str, mapping: &mut Mapping) -> Result<Term, String> {
     depth::check_expression(source).map_err(|reason| about("expression", source, &reason))?;
     let names = parse(source, source.into())?.compiled.undeclared_variables(false);
     check_filters(&ENVIRONMENT, source, source)?;
@@ -44,7 +44,7 @@ pub(super) fn compile(source: &str, mapping: &mut Mapping) -> Result<Term, Strin
 }
 
 /// Returns the path that an expression is; nothing if it computes anything.
-pub(super) fn whole_path(source: &str) -> Option<Vec<String>> {
+pub fn whole_path(source: &str) -> Option<Vec<String>> {
     let tokens: Vec<_> = tokens(source).collect();
     path(&tokens).filter(|(_, rest)| rest.is_empty()).map(|(path, _)| path)
 }

@@ -1,9 +1,10 @@
 //! Requests by HTTP/1.1, with or without TLS.
 
 use std::collections::BTreeMap;
+use std::pin::Pin;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use faultline_spec::template::{Scope, Template};
+use faultline_template::{Scope, Template};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Body, Bytes, Incoming};
 use hyper::client::conn::TrySendError;
@@ -21,8 +22,8 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::super::request::{BasicAuth, HttpRequest, TlsSpec};
 use super::Unanswered::{self, NoAnswer, NotSent, TimedOut};
+use super::request::{BasicAuth, HttpRequest, TlsSpec};
 use super::tls::{Connector, Tls, rejection};
 use super::{ANSWER_BYTES_MAX, Received, within};
 
@@ -35,7 +36,7 @@ const NO_CLOSE_NOTIFY: &str = "the response may be truncated: the server must se
 
 /// Keeps one connection open to each server.
 #[derive(Debug, Default)]
-pub(super) struct HttpClient {
+pub struct HttpClient {
     /// Open connections without a request in flight.
     idle: BTreeMap<Server, HttpConnection>,
     connector: Connector,
@@ -57,11 +58,22 @@ struct HttpConnection {
 }
 
 impl HttpClient {
-    pub(super) fn disconnect(&mut self) {
+    pub fn disconnect(&mut self) {
         self.idle.clear();
     }
 
-    pub(super) async fn ask(
+    /// Sends a request once. A future that is not boxed would be compiled in its caller's crate.
+    pub fn ask<'a>(
+        &'a mut self,
+        request: &'a HttpRequest,
+        scope: &'a Scope,
+        deadline: Instant,
+        needs_body: bool,
+    ) -> Pin<Box<dyn Future<Output = Result<Received, Unanswered>> + Send + 'a>> {
+        Box::pin(self.exchange(request, scope, deadline, needs_body))
+    }
+
+    async fn exchange(
         &mut self,
         request: &HttpRequest,
         scope: &Scope,
@@ -171,12 +183,12 @@ impl HttpConnection {
 }
 
 /// Fills in the values of a request without sending it.
-pub(super) fn try_request(request: &HttpRequest, scope: &Scope) -> Result<(), String> {
+pub fn try_request(request: &HttpRequest, scope: &Scope) -> Result<(), String> {
     rendered(request, scope).map(drop)
 }
 
 /// Returns a request as people write it: `PUT /k0 {"value":1}`.
-pub(super) fn shown(request: &HttpRequest, scope: &Scope) -> Option<String> {
+pub fn shown(request: &HttpRequest, scope: &Scope) -> Option<String> {
     let (_, message) = rendered(request, scope).ok()?;
     let (body, _) = body(request, scope).ok()?;
     Some(format!("{} {} {body}", message.method(), message.uri()).trim_end().into())

@@ -1,0 +1,14 @@
+//! Sends the HTTP requests of system files, and makes TLS connections for the built-in clients.
+//!
+//! This is most of the harness's work for an operation. It is a crate of its own so that the
+//! profile `release` can optimise it alone.
+
+mod client;
+mod request;
+mod response;
+mod tls;
+
+pub use client::{HttpClient, shown, try_request};
+pub use request::{BasicAuth, HttpRequest, TlsSpec};
+pub use response::{ANSWER_BYTES_MAX, Received, Unanswered, within};
+pub use tls::{Connector, Tls};

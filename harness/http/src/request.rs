@@ -1,0 +1,84 @@
+//! HTTP requests as system files write them.
+
+use std::collections::BTreeMap;
+
+use faultline_template::{JsonTemplate, Template};
+use hyper::Method;
+use schemars::JsonSchema;
+use serde::de::Error;
+use serde::{Deserialize, Deserializer};
+
+/// A request by HTTP/1.1, with at most one of the three kinds of body.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HttpRequest {
+    #[serde(default, deserialize_with = "method")]
+    #[schemars(with = "String")]
+    pub method: Method,
+    pub url: Template,
+    #[serde(default)]
+    pub headers: BTreeMap<String, Template>,
+    pub json: Option<JsonTemplate>,
+    pub form: Option<BTreeMap<String, Template>>,
+    pub text: Option<Template>,
+    pub tls: Option<TlsSpec>,
+    pub auth: Option<BasicAuth>,
+}
+
+/// The settings for TLS. Files are in PEM format, and relative to the system file.
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct TlsSpec {
+    /// The certificate authorities to trust. Default: those of the host.
+    pub ca: Option<Template>,
+    /// The client's certificate, followed by any intermediate ones.
+    pub certificate: Option<Template>,
+    /// The private key of `certificate`.
+    pub key: Option<Template>,
+    /// The name that the server's certificate must have. Default: the host that is contacted.
+    pub server_name: Option<Template>,
+    /// `false` accepts any certificate of the server.
+    pub verify: Option<bool>,
+}
+
+/// Basic authentication.
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BasicAuth {
+    pub user: Template,
+    /// Default empty.
+    pub password: Option<Template>,
+}
+
+impl HttpRequest {
+    /// Refuses keys that contradict each other.
+    pub fn validate(&self) -> Result<(), &'static str> {
+        let bodies = [self.json.is_some(), self.form.is_some(), self.text.is_some()];
+        if bodies.into_iter().filter(|is_there| *is_there).count() > 1 {
+            return Err("a request has one body: json, form or text");
+        }
+        let is_authorization = |name: &String| name.eq_ignore_ascii_case("authorization");
+        if self.auth.is_some() && self.headers.keys().any(is_authorization) {
+            return Err("use either `auth` or the header Authorization");
+        }
+        self.tls.iter().try_for_each(TlsSpec::validate)
+    }
+}
+
+impl TlsSpec {
+    /// Refuses keys that contradict each other.
+    pub fn validate(&self) -> Result<(), &'static str> {
+        if self.certificate.is_some() != self.key.is_some() {
+            return Err("in `tls`, `certificate` and `key` need each other");
+        }
+        if self.ca.is_some() && self.verify == Some(false) {
+            return Err("in `tls`, use either `ca` or `verify: false`");
+        }
+        Ok(())
+    }
+}
+
+fn method<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Method, D::Error> {
+    let name = String::deserialize(deserializer)?;
+    Method::from_bytes(name.as_bytes()).map_err(|_| D::Error::custom("not an HTTP method"))
+}

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use checker::history::{Access, Event, EventType, operation_kind};
+use tokio::sync::Notify;
 
 use super::{Recorder, State};
 
@@ -15,11 +16,19 @@ pub struct WriteCount {
     /// The node whose acknowledgements do not count.
     without: Option<String>,
     count: AtomicU64,
+    grown: Notify,
 }
 
 impl WriteCount {
     pub fn get(&self) -> u64 {
         self.count.load(Ordering::Relaxed)
+    }
+
+    /// Waits until there are so many. Only one task may wait.
+    pub async fn reaches(&self, goal: u64) {
+        while self.get() < goal {
+            self.grown.notified().await;
+        }
     }
 }
 
@@ -27,7 +36,8 @@ impl Recorder {
     /// Counts the writes that begin from now on, until the count is dropped.
     pub fn count_writes(&self, without: Option<String>) -> Arc<WriteCount> {
         let since = self.now().as_nanos() as u64;
-        let count = Arc::new(WriteCount { since, without, count: AtomicU64::new(0) });
+        let count =
+            Arc::new(WriteCount { since, without, count: AtomicU64::new(0), grown: Notify::new() });
         let mut state = self.state.lock().expect("no thread panics while it records");
         state.write_counts.retain(|count| count.strong_count() > 0);
         state.write_counts.push(Arc::downgrade(&count));
@@ -44,6 +54,7 @@ impl State {
         for count in self.write_counts.iter().filter_map(|count| count.upgrade()) {
             if invoked >= count.since && (count.without.is_none() || count.without != end.node) {
                 count.count.fetch_add(1, Ordering::Relaxed);
+                count.grown.notify_one();
             }
         }
     }

@@ -126,7 +126,10 @@ impl EventStream {
             self.probe = self.probe.take().or_else(|| self.new_probe());
             match self.probe.clone() {
                 Some(Probe::Writes(writes, each)) => {
-                    return self.count(each, |_| writes.get()).await;
+                    let goal = self.counted.saturating_add(each);
+                    let was_pending = writes.get() >= goal;
+                    writes.reaches(goal).await;
+                    return Arrival { was_pending, ..self.count(each, |_| writes.get()).await };
                 }
                 Some(Probe::Log(lines)) => return self.count(1, |_| lines.count()).await,
                 Some(Probe::File(breakpoint)) if breakpoint.is_hit() => {

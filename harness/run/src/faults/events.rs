@@ -22,6 +22,8 @@ use crate::observer::{Board, Observer};
 
 /// How often it is looked whether something has come that nobody tells of.
 pub(super) const LOOK: Duration = Duration::from_millis(1);
+/// The same for the start of a node, which takes long.
+const START_PAUSE: Duration = Duration::from_millis(10);
 /// The pause between two probes of a node that is not ready.
 const PROBE_PAUSE: Duration = Duration::from_millis(50);
 /// How long a fault waits for whom it strikes.
@@ -178,7 +180,7 @@ impl Events {
             if !nodes.is_empty() && nodes.iter().all(is_ready) {
                 return nodes;
             }
-            tokio::time::sleep(LOOK).await;
+            tokio::time::sleep(START_PAUSE).await;
         }
     }
 

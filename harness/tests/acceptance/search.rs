@@ -110,3 +110,17 @@ fn system_that_does_not_start_or_serve_gets_the_reason() {
     check(&place, &["search", "system.yaml"], 2, &["system.yaml:9:", "did you mean `power_loss`"]);
     check(&place, &["search", "etdc"], 2, &["neither a system file nor a built-in system"]);
 }
+
+#[test]
+fn outage_of_a_healthy_majority_is_a_finding_and_pointless_faults_are_skipped() {
+    let Some(place) = store() else { return };
+    place.file("system.yaml", include_str!("majority_outage/system.yaml"));
+    place.file("server.py", include_str!("majority_outage/server.py"));
+    let limits = "--set=expect={ recovers_within: 14s, stall_limit: 14s }";
+    let outage = "progress: a healthy majority does not serve";
+    search_until(&place, limits, Signal::INT, |log| {
+        log.lines().any(|it| it.contains(r#""purpose":"confirm""#) && it.contains(outage))
+    });
+    let words = [&format!("Finding 1: {outage}"), "`partition` faults: they had no effect"];
+    check(&place, &["merge", "search", "--out", "whole"], 1, &words);
+}

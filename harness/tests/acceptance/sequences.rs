@@ -104,3 +104,13 @@ fn name_keeps_its_node_when_the_leader_changes() {
     let order = [time(1, "began"), time(0, "ended"), time(1, "ended"), time(2, "began")];
     assert!(order.is_sorted(), "{faults}");
 }
+
+#[test]
+fn rule_after_start_waits_for_no_write() {
+    let Some(place) = store() else { return };
+    place.run(&after_restart("safe", &[]).replace("after: recovery", "after: start"), 0, &[]);
+    let history = place.read("runs/latest/history.jsonl");
+    let [rule, write] =
+        [r#""rule-started""#, r#""type":"ok","f":"add""#].map(|it| history.find(it).unwrap());
+    assert!(rule < write, "{history}");
+}

@@ -1,10 +1,8 @@
 #!/bin/bash
 # Installs the systems of the search benchmark, each as DIRECTORY/NAME/system.yaml. Needs Debian 12.
-# RAFTOS is a clone of https://github.com/zhebrak/raftos; without it, raftos-head is left out.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
-directory=$(realpath -m "${1:?usage: install.sh DIRECTORY [RAFTOS]}")
-raftos=${2:-}
+directory=$(realpath -m "${1:?usage: install.sh DIRECTORY}")
 
 # add SYSTEM VERSION [PYTHON_PACKAGE...]
 add() {
@@ -20,12 +18,6 @@ for version in 0.3.11 0.3.12 0.3.17; do
 done
 
 add raftos 0.2.6 raftos==0.2.6 msgpack==1.1.0
-if [ -n "$raftos" ]; then
-  add raftos head msgpack==1.1.0
-  git -C "$raftos" archive c51e144 raftos | tar -xC "$lib"
-else
-  echo "skipped raftos-head: no clone was given" >&2
-fi
 
 add ovsdb 3.1.0
 packages=$(mktemp -d)

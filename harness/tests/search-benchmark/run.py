@@ -57,7 +57,7 @@ def main() -> None:
 
     def run(job: tuple[str, str]) -> dict | None:
         name, seed = job
-        command = [options.faultline, "search", files.get(name, name), "--jobs=1"]
+        command = [options.faultline, "search", files.get(name, name)]
         command += [f"--time={options.time}", f"--seed={seed}"]
         return search(command, options.out / f"{name}-seed{seed}")
 

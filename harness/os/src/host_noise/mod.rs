@@ -21,7 +21,7 @@ use faultline_base::recorder::{Line, Recorder, SlowTime};
 use serde_json::{Value, json};
 
 use self::processors::Waits;
-pub use self::usage::Usage;
+pub use self::usage::{Meter, Usage};
 
 /// Duration of each sleep.
 const NAP: Duration = Duration::from_millis(5);

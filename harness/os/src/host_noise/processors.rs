@@ -26,9 +26,9 @@ pub(super) struct Waits {
     harness: Threads,
     /// A node can starve while the harness, which mostly sleeps, is scheduled at once.
     descendants: Threads,
-    pids: BTreeSet<u32>,
+    pub(super) pids: BTreeSet<u32>,
     /// The seconds for which the CPUs of this process have been idle, and their number.
-    idle: Option<(f64, f64)>,
+    pub(super) idle: Option<(f64, f64)>,
 }
 
 impl Waits {
@@ -43,6 +43,12 @@ impl Waits {
             next.descendants.extend(threads);
         }
         next
+    }
+
+    /// Returns the seconds that the threads of all descendants have waited since an earlier reading.
+    pub(super) fn waited_since(&self, earlier: &Self) -> f64 {
+        let before = |thread| earlier.descendants.get(thread).map_or(0.0, |it: &Times| it.waited);
+        self.descendants.iter().map(|(thread, now)| (now.waited - before(thread)).max(0.0)).sum()
     }
 
     /// Returns `processors` of a `host-noise` line, for the interval since an earlier reading.
@@ -78,8 +84,7 @@ impl Waits {
     }
 }
 
-/// Returns the seconds for which the CPUs of this process have been idle, and their number.
-pub(super) fn idle_time() -> Option<(f64, f64)> {
+fn idle_time() -> Option<(f64, f64)> {
     let (stat, allowed) =
         (std::fs::read_to_string("/proc/stat").ok()?, sched_getaffinity(None).ok()?);
     let ticks = idle_ticks(&stat, |cpu| cpu < CpuSet::MAX_CPU && allowed.is_set(cpu));

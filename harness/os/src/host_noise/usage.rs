@@ -3,8 +3,8 @@
 use std::fs::read_to_string;
 use std::path::Path;
 
-use super::processors::idle_time;
-use crate::processes::kernel::{cpu_time_with_children, trees};
+use super::processors::Waits;
+use crate::processes::kernel::cpu_time_with_children;
 
 /// For cgroup v2 and v1: the controller, the files with limit and usage, and the line of
 /// `memory.stat` with the cache that the kernel reclaims first.
@@ -13,26 +13,45 @@ const CGROUPS: [[&str; 4]; 2] = [
     ["memory", "memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"],
 ];
 
-/// A reading of the host. What cannot be read counts as plentiful.
+/// The use of the host between two readings. What cannot be read counts as plentiful.
 #[derive(Clone, Copy, Debug)]
 pub struct Usage {
-    /// The CPU seconds of this process and its descendants so far.
+    /// The CPU seconds of this process and its descendants.
     pub cpu: f64,
-    /// The seconds for which its CPUs have been idle.
-    pub idle: Option<f64>,
-    /// The free bytes of memory and of disk.
+    /// The seconds that the threads of the descendants waited for a CPU.
+    pub waited: f64,
+    /// The seconds for which its CPUs were idle.
+    pub idle: f64,
+    /// The bytes of memory and of disk that are free now.
     pub free: [u64; 2],
 }
 
-impl Usage {
+/// The last reading of the host.
+#[derive(Debug, Default)]
+pub struct Meter {
+    waits: Waits,
+    cpu: f64,
+}
+
+impl Meter {
     /// Reads the host, and the disk that has a directory.
-    pub fn read(directory: &Path) -> Self {
-        let times = trees(vec![std::process::id()]).into_iter().filter_map(cpu_time_with_children);
-        let disk = rustix::fs::statvfs(directory).map(|it| it.f_bavail.saturating_mul(it.f_frsize));
-        Self {
-            cpu: times.map(|time| time.as_secs_f64()).sum(),
-            idle: idle_time().map(|(seconds, _)| seconds),
-            free: [free_memory(), disk.ok()].map(|free| free.unwrap_or(u64::MAX)),
+    pub fn read(&mut self, directory: &Path) -> Usage {
+        let waits = self.waits.next();
+        let pids = waits.pids.iter().copied().chain([std::process::id()]);
+        let cpu = pids.filter_map(cpu_time_with_children).map(|time| time.as_secs_f64()).sum();
+        let last = std::mem::replace(self, Self { waits, cpu });
+        let disk = rustix::fs::statvfs(directory).ok().filter(|it| it.f_blocks > 0);
+        let disk = disk.map(|it| it.f_bavail.saturating_mul(it.f_frsize));
+        Usage {
+            // The time of a process that nobody reaps vanishes with it.
+            cpu: (cpu - last.cpu).max(0.0),
+            waited: self.waits.waited_since(&last.waits),
+            idle: self
+                .waits
+                .idle
+                .zip(last.waits.idle)
+                .map_or(f64::MAX, |(now, then)| now.0 - then.0),
+            free: [free_memory(), disk].map(|free| free.unwrap_or(u64::MAX)),
         }
     }
 }
@@ -80,6 +99,6 @@ mod tests {
         }
         assert_eq!(free_in_cgroup(root.path(), "0::/ci/job"), Some(500));
         assert_eq!(free_in_cgroup(root.path(), "0::/other"), None);
-        assert!(Usage::read(root.path()).free.iter().all(|free| *free < u64::MAX));
+        assert!(Meter::default().read(root.path()).free.iter().all(|free| *free < u64::MAX));
     }
 }

@@ -3,21 +3,24 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use faultline_os::host_noise::Usage;
+use faultline_os::host_noise::{Meter, Usage};
 
 use super::cpus;
 
 /// How often the host is measured.
-pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(2);
 /// The share of the CPUs that stays idle, for the bursts of starts and elections.
 const SPARE: f64 = 0.15;
-/// The share of the CPUs that the runs may take however busy other programs are.
+/// The share of the CPUs that the runs may take even if other programs want it.
 const OWN_MIN: f64 = 0.3;
+/// The host is slow if more threads of a run than this wait for a CPU, on average.
+const WAITING_MAX: f64 = 1.0;
 /// The seconds after which a measurement counts half.
 const HALF_LIFE: f64 = 8.0;
 
 pub(super) struct Capacity {
     directory: PathBuf,
+    meter: Meter,
     measured: Instant,
     estimate: Estimate,
 }
@@ -25,8 +28,9 @@ pub(super) struct Capacity {
 impl Capacity {
     /// `directory` is where the runs keep their data.
     pub(super) fn new(directory: &Path) -> Self {
-        let estimate = Estimate::new(cpus(), Usage::read(directory));
-        Self { directory: directory.into(), measured: Instant::now(), estimate }
+        let mut meter = Meter::default();
+        let estimate = Estimate::new(cpus(), meter.read(directory).free);
+        Self { directory: directory.into(), meter, measured: Instant::now(), estimate }
     }
 
     /// Returns how many runs fit, while so many are in progress.
@@ -34,55 +38,66 @@ impl Capacity {
         let elapsed = self.measured.elapsed();
         if elapsed >= INTERVAL {
             self.measured = Instant::now();
-            self.estimate.add(Usage::read(&self.directory), elapsed.as_secs_f64(), running);
+            self.estimate.add(self.meter.read(&self.directory), elapsed.as_secs_f64(), running);
         }
         self.estimate.fitting
     }
 }
 
+/// Moving averages of the measurements.
+#[derive(Default)]
 struct Estimate {
     cpus: usize,
-    first: Usage,
-    last: Usage,
-    /// Recent seconds: those that passed, those of all runs, of their CPU time, and of idle CPUs.
-    sums: [f64; 4],
+    /// The bytes of memory and of disk that were free before the first run.
+    free: [u64; 2],
+    runs: f64,
+    /// The CPUs that the runs keep busy, and those that are idle.
+    busy: f64,
+    idle: f64,
+    /// The threads that wait for a CPU.
+    waiting: f64,
+    /// How much all earlier measurements still count.
+    weight: f64,
     fitting: usize,
 }
 
 impl Estimate {
-    fn new(cpus: usize, first: Usage) -> Self {
-        Self { cpus, first, last: first, sums: [0.0; 4], fitting: cpus }
+    fn new(cpus: usize, free: [u64; 2]) -> Self {
+        Self { cpus, free, fitting: cpus, ..Self::default() }
     }
 
-    fn add(&mut self, now: Usage, seconds: f64, running: usize) {
-        let all = seconds * self.cpus as f64;
-        // The time of a process that nobody reaps vanishes with it.
-        let own = (now.cpu - self.last.cpu).clamp(0.0, all);
-        let idle = now.idle.zip(self.last.idle).map_or(all, |(now, last)| now - last);
+    fn add(&mut self, usage: Usage, seconds: f64, running: usize) {
+        self.weight = self.weight * 0.5_f64.powf(seconds / HALF_LIFE) + seconds;
+        let (share, cpus) = (seconds / self.weight, self.cpus as f64);
+        let busy = (usage.cpu / seconds).min(cpus);
+        self.runs += share * (running.max(1) as f64 - self.runs);
+        self.busy += share * (busy - self.busy);
         // With a quota, not every idle CPU is ours.
-        let new = [seconds, seconds * running.max(1) as f64, own, idle.min(all - own)];
-        for (sum, new) in self.sums.iter_mut().zip(new) {
-            *sum = *sum * 0.5_f64.powf(seconds / HALF_LIFE) + new;
-        }
-        self.last = now;
+        self.idle += share * ((usage.idle / seconds).min(cpus - busy) - self.idle);
+        self.waiting += share * (usage.waited / seconds - self.waiting);
         // The cost of a new run shows only after a while.
-        let gradual = running + self.cpus.div_ceil(2);
-        self.fitting = self.by_cpu().min(gradual).max(self.cpus).min(self.by_space()).max(1);
+        let by_cpu = self.by_cpu().clamp(self.cpus, running + self.cpus);
+        self.fitting = by_cpu.min(self.by_space(usage.free)).max(1);
     }
 
+    /// Runs that starve use little CPU time, and must not be taken for cheap ones.
     fn by_cpu(&self) -> usize {
-        let ([seconds, runs, own, idle], cpus) = (self.sums, self.cpus as f64);
-        let available = ((own + idle) / seconds - SPARE * cpus).max(OWN_MIN * cpus);
-        (available / (own / runs)).round() as usize
+        let cpus = self.cpus as f64;
+        let available = (self.busy + self.idle - SPARE * cpus).max(OWN_MIN * cpus);
+        self.scaled(available, self.busy).min(self.scaled(WAITING_MAX * self.runs, self.waiting))
     }
 
     /// The runs may take half of the memory and of the disk that was free, because they grow.
-    fn by_space(&self) -> usize {
-        let runs = self.sums[1] / self.sums[0];
+    fn by_space(&self, free: [u64; 2]) -> usize {
         let fitting = |(first, now): (&u64, u64)| {
-            (runs * *first as f64 / 2.0 / first.saturating_sub(now) as f64).round() as usize
+            self.scaled(*first as f64 / 2.0, first.saturating_sub(now) as f64)
         };
-        self.first.free.iter().zip(self.last.free).map(fitting).min().unwrap_or(usize::MAX)
+        self.free.iter().zip(free).map(fitting).min().unwrap_or(usize::MAX)
+    }
+
+    /// Returns how many runs would use up what is available of a resource.
+    fn scaled(&self, available: f64, used: f64) -> usize {
+        (self.runs * available / used).round() as usize
     }
 }
 
@@ -93,14 +108,17 @@ mod tests {
     /// Returns the number of runs on two CPUs after some minutes. Each run takes a share of a CPU
     /// and some of 100 bytes. Other programs start after the first minute.
     fn settled(cpu: f64, bytes: [u64; 2], others: f64) -> usize {
-        let mut usage = Usage { cpu: 0.0, idle: Some(0.0), free: [100; 2] };
-        let mut estimate = Estimate::new(2, usage);
+        let mut estimate = Estimate::new(2, [100; 2]);
         for second in 0..180 {
             let (running, others) = (estimate.fitting, if second < 60 { 0.0 } else { others });
-            let own = (cpu * running as f64).min(2.0);
-            usage.cpu += own;
-            usage.idle = usage.idle.map(|idle| idle + (2.0 - own - others).max(0.0));
-            usage.free = bytes.map(|bytes| 100 - bytes * running as u64);
+            let wanted = cpu * running as f64;
+            let slowdown = ((wanted + others) / 2.0).max(1.0);
+            let usage = Usage {
+                cpu: wanted / slowdown,
+                waited: wanted * (slowdown - 1.0),
+                idle: (2.0 - wanted - others).max(0.0),
+                free: bytes.map(|bytes| 100_u64.saturating_sub(bytes * running as u64)),
+            };
             estimate.add(usage, 1.0, running);
         }
         estimate.fitting
@@ -108,7 +126,10 @@ mod tests {
 
     #[test]
     fn runs_fill_the_cpus_and_yield_to_other_programs() {
-        assert_eq!([0.0, 0.5, 2.0].map(|others| settled(0.15, [0, 0], others)), [11, 8, 4]);
+        assert_eq!(
+            [0.0, 0.5, 1.4, 50.0].map(|others| settled(0.15, [0, 0], others)),
+            [11, 8, 4, 2]
+        );
         assert_eq!(settled(1.5, [0, 0], 0.0), 2);
     }
 

@@ -17,7 +17,7 @@ mod progress;
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::mpsc::{Receiver, channel};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use faultline_base::console::err;
 use tokio_util::sync::CancellationToken;
@@ -132,7 +132,7 @@ impl Runner {
             );
             stop.cancel();
         }
-        outputs.recv_timeout(capacity::INTERVAL).ok()
+        outputs.recv_timeout(Duration::from_secs(1)).ok()
     }
 }
 

@@ -112,10 +112,12 @@ impl Jobs<'_> {
         }
     }
 
-    /// The reference node has a limit for progress in every run, and so may the user.
+    /// The reference node has a limit for progress in every run, and so may the user. A system
+    /// with `recover` has declared that a majority is not always enough.
     fn expects_failover(&self) -> bool {
         self.state.timing.ever_fails_over()
             && self.subject.file.is_some()
+            && !self.subject.has_operator()
             && self.subject.overrides["expect"]["progress"].is_null()
     }
 }

@@ -43,10 +43,12 @@ impl Jobs<'_> {
     fn open_failovers(&self) -> impl Iterator<Item = &'static str> {
         let (state, timing) = (self.state, &self.state.timing);
         let has_tries = state.spent(Purpose::Failover).runs < TRIES * ABSENCES.len() as u64;
-        let tries = if timing.ever_fails_over() { TRIES } else { 1 };
+        let holds_up_search = self.running.is_empty() && 2.0 * self.left > self.time.as_secs_f64();
+        let tries = if timing.ever_fails_over() && !holds_up_search { TRIES } else { 1 };
         let faults = ABSENCES.into_iter().filter(move |_| has_tries && self.writer().voters() > 1);
         faults.filter(move |fault| {
             self.subject.allows(fault)
+                && self.may_affect(fault)
                 && !timing.fails_over(fault)
                 && state.measured.get(*fault) < Some(&tries)
         })

@@ -150,7 +150,11 @@ impl Observed<'_> {
             Purpose::Explore(_) | Purpose::Confirm => record.violations.extend(self.stall()),
             // A system need not fail over, but it has to recover.
             Purpose::Failover => {
-                record.violations.extend(self.final_stall().and_then(|_| self.stall()))
+                record.violations.extend(self.final_stall().and_then(|_| self.stall()));
+                // Another node may just have had nothing to do.
+                if self.job.scenarios.iter().all(|it| it.choices.contains("leader")) {
+                    record.pointless = self.pointless();
+                }
             }
             Purpose::Effects => record.pointless = self.pointless(),
             Purpose::Baseline => {}

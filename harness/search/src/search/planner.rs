@@ -139,7 +139,9 @@ impl Planner for SearchPlanner<'_> {
             // Its load may be what slows the host.
             Purpose::Baseline => matches!(observe(job, run, 0.0).outcome, Outcome::Failed(_)),
             Purpose::Explore(_) => !self.jobs().has_finding(),
-            Purpose::Failover | Purpose::Files | Purpose::Effects | Purpose::Confirm => true,
+            // Their measurements need no verdict.
+            Purpose::Failover | Purpose::Effects => false,
+            Purpose::Files | Purpose::Confirm => true,
         })
     }
 

@@ -239,6 +239,10 @@ impl<'a> Writer<'a> {
         await_event(json!({ "ready": VICTIM }), self.subject.stall_limit(self.timing))
     }
 
+    pub(super) fn all_ready(&self) -> Vec<Value> {
+        await_event(json!({ "ready": "all" }), self.subject.stall_limit(self.timing))
+    }
+
     /// Lets the cluster serve for a moment, if it can. A node with a disk error need not.
     pub(super) fn run_on(&self) -> Vec<Value> {
         let mut step = self.wait(2.0);
@@ -266,8 +270,7 @@ impl<'a> Writer<'a> {
         if !self.subject.allows("kill") {
             return Vec::new();
         }
-        let whole = await_event(json!({ "ready": "all" }), self.subject.stall_limit(self.timing));
-        [self.restart(), whole, inject("kill", "$other"), self.depend()].concat()
+        [self.restart(), self.all_ready(), inject("kill", "$other"), self.depend()].concat()
     }
 
     /// Kills another node, so that a majority needs the victim.

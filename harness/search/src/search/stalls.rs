@@ -47,7 +47,7 @@ impl Stall {
     /// Returns a workload that tells a slow recovery from none.
     pub(super) fn confirming(self, workload: Value) -> Value {
         match self {
-            Self::Majority => with_progress_limit(patient(workload)),
+            Self::Majority => with_progress_limit(workload),
             Self::Outage | Self::Node => patient(workload),
             Self::Other => workload,
         }
@@ -64,8 +64,9 @@ pub(super) fn patient(mut workload: Value) -> Value {
 
 /// Waits for writes as long as for a recovery, and lets the check `progress` allow half of that
 /// time. That check knows which nodes were healthy, and whether the host was slow.
-pub(super) fn with_progress_limit(mut workload: Value) -> Value {
-    let limits = time(&workload["expect"]["recovers_within"]).zip(time(&workload["duration"]));
+pub(super) fn with_progress_limit(workload: Value) -> Value {
+    let mut workload = patient(workload);
+    let limits = time(&workload["expect"]["stall_limit"]).zip(time(&workload["duration"]));
     let Some((wait, duration)) = limits.filter(|_| !has_progress_limit(&workload)) else {
         return workload;
     };

@@ -238,6 +238,7 @@ impl State {
             self.unsupported
                 .extend(record.unsupported.iter().map(|it| (it.clone(), client.into())));
         }
+        self.pointless.extend(record.pointless.clone());
         match (record.purpose, &record.outcome) {
             (Purpose::Baseline, Outcome::Failed(why)) => self.failure = Some(why.clone()),
             (Purpose::Baseline, _) => {
@@ -250,7 +251,7 @@ impl State {
                     self.timing.failover.insert(fault.clone(), *seconds);
                 }
             }
-            (Purpose::Effects, _) => self.pointless.clone_from(&record.pointless),
+
             (Purpose::Files, Outcome::Checked | Outcome::Unknown(_)) => {
                 (self.points, self.copies) = (Some(record.points.clone()), record.copies);
             }

@@ -134,12 +134,15 @@ impl Subject {
     /// Returns how long to wait for a healed cluster before taking a new one. An operator needs
     /// time to notice an outage, and a user's limit has to be checked.
     pub(super) fn stall_limit(&self, timing: &Timing) -> Duration {
-        let has_operator = self.file.as_ref().is_some_and(|file| file.recover_limit(1).is_some());
         let required = self.overrides["expect"]["recovers_within"].as_str();
         match required.and_then(|text| humantime::parse_duration(text).ok()) {
-            None if !has_operator => timing.patience(),
+            None if !self.has_operator() => timing.patience(),
             required => self.recovery(timing).max(required.unwrap_or_default()),
         }
+    }
+
+    pub(super) fn has_operator(&self) -> bool {
+        self.file.as_ref().is_some_and(|file| file.recover_limit(1).is_some())
     }
 
     pub(super) fn allows(&self, name: &str) -> bool {

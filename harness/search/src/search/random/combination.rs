@@ -11,8 +11,7 @@ use serde_json::{Value, json};
 use super::pool::{Effect, Entry, Pool};
 use crate::search::job::Jobs;
 use crate::search::scenario::{
-    Family, INSTANT, Scenario, VICTIM, Writer, await_event, heal, inject, inject_fault, name,
-    timed, wait,
+    Family, INSTANT, Scenario, VICTIM, Writer, heal, inject, inject_fault, name, timed, wait,
 };
 
 /// The names of the voters. The first one leads when the scenario begins.
@@ -164,32 +163,42 @@ impl<'a> Combination<'a> {
         self.add(format!("wait for {words}"), steps);
     }
 
-    /// Heals the cluster, and takes one node away, which may be the only one with the right data.
     fn finish(mut self, is_first: bool, random: &mut Random) -> Option<Scenario> {
         self.used.first()?;
         let writer = self.writer;
         let is_last =
             self.used.iter().any(|it| it.effect == Effect::Erases || !it.setup.0.is_empty());
-        self.steps.extend(if self.active.is_empty() { vec![] } else { heal("all") });
         if writer.voters() > 2 && writer.subject.allows("kill") {
-            let ready =
-                await_event(json!({ "ready": "all" }), writer.subject.stall_limit(writer.timing));
-            let [before, after] = if is_last {
-                [writer.wait(1.0), writer.wait(2.0)]
-            } else {
-                [ready, writer.depend()]
-            };
-            let node = random.pick(self.nodes)?;
-            self.add(
-                format!("heal all; kill {node}"),
-                [before, inject("kill", node), after].concat(),
-            );
+            self.heal_and_kill(is_last, random);
+            self.steps.extend(if is_last { writer.wait(2.0) } else { writer.depend() });
         }
         let start = if is_first { ", from the start" } else { "" };
         let name = format!("{} nodes{start}: {}", writer.nodes, self.words.join("; "));
         let mut scenario = writer.scenario(Family::Random, name, vec![self.steps]);
         scenario.setup.0.extend(self.used.iter().flat_map(|it| it.setup.0.clone()));
         Some(Scenario { is_first, is_last, ..scenario })
+    }
+
+    /// Takes one node away, which may be the only one with the right data. The others return before
+    /// or after that.
+    fn heal_and_kill(&mut self, may_stay_down: bool, random: &mut Random) {
+        let is_faulty = |node: &&str| self.active.iter().any(|(other, _)| other == node);
+        let (faulty, healthy): (Vec<_>, Vec<_>) = self.nodes.iter().copied().partition(is_faulty);
+        let heals = Vec::from_iter(faulty.iter().flat_map(|node| heal(node)));
+        if let Some(node) =
+            random.pick(&healthy).filter(|_| !heals.is_empty() && random.chance(0.5))
+        {
+            self.add(
+                format!("kill {node}; heal the others"),
+                [inject("kill", node), heals].concat(),
+            );
+        } else if let Some(node) = random.pick(self.nodes) {
+            let ready = if may_stay_down { self.writer.wait(1.0) } else { self.writer.all_ready() };
+            self.add(
+                format!("heal all; kill {node}"),
+                [heals, ready, inject("kill", node)].concat(),
+            );
+        }
     }
 
     fn add(&mut self, words: String, steps: Vec<Value>) {

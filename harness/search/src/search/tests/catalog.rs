@@ -18,11 +18,14 @@ use crate::search::state::State;
 use crate::search::subject::Subject;
 
 fn catalog(subject: &Subject) -> Vec<Scenario> {
+    scenarios(subject, &timing(), Some(&points()))
+}
+
+pub(super) fn points() -> Vec<CrashPoint> {
     let phases = ["recovery", "catch-up", "an election", "hook defragment", "load"];
     let point =
         |phase| json!({ "phase": phase, "on": "fsync", "files": "*.wal", "count": 3, "total": 9 });
-    let points: Vec<CrashPoint> = serde_json::from_value(phases.map(point).into()).unwrap();
-    scenarios(subject, &timing(), Some(&points))
+    serde_json::from_value(phases.map(point).into()).unwrap()
 }
 
 pub(super) fn jobs<'a>(subject: &'a Subject, state: &'a State) -> Jobs<'a> {

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::{record, workload};
 use crate::campaign::Known;
+use crate::search::data_loss::{DATA_LOSS, STALE_READ};
 use crate::search::needs::Needs;
 use crate::search::record::{Line, Outcome, Played, Purpose};
 use crate::search::scenario::Family;
@@ -168,9 +169,9 @@ fn stall_counts_only_if_it_repeats() {
         };
         exit_code(&search(&[workload(&[&["kill"]])], system), "")
     };
-    let stalls = [Stall::Outage, Stall::Node, Stall::Other];
-    assert_eq!(stalls.map(|stall| code(stall, 1)), [ExitCode::Valid; 3]);
-    let repeated = [ExitCode::Violation, ExitCode::Undecided, ExitCode::Valid];
+    let stalls = [Stall::Outage, Stall::Majority, Stall::Node, Stall::Other];
+    assert_eq!(stalls.map(|stall| code(stall, 1)), [ExitCode::Valid; 4]);
+    let repeated = [ExitCode::Violation, ExitCode::Violation, ExitCode::Undecided, ExitCode::Valid];
     assert_eq!(stalls.map(|stall| code(stall, 9)), repeated);
 }
 
@@ -227,4 +228,19 @@ fn limit_of_the_user_that_a_slow_host_excused_is_a_possible_violation() {
     late.figures.insert(checker::properties::host::EXCUSED.into(), 1.into());
     assert_eq!(withheld(&late, true).unwrap(), "possible violation: recovery: late");
     assert_eq!(withheld(&late, false), None);
+}
+
+#[test]
+fn variants_are_one_finding_but_stale_reads_without_faults_hide_no_loss() {
+    let conclusion = |state: &State| {
+        conclude(state, &state.findings.merged(&Known::default()), &Known::default()).1
+    };
+    assert!(conclusion(&easy_and_hard_loss()).starts_with("1 finding "));
+    let state = search(&[workload(&[&["kill"]]), workload(&[&["kill", "power_loss"]])], |needs| {
+        needs.contains("power_loss").then_some(DATA_LOSS).into_iter().chain([STALE_READ]).collect()
+    });
+    assert!(conclusion(&state).starts_with("2 findings "));
+    assert_eq!(findings(&state)[1], format!("{DATA_LOSS}; power_loss; 3 of 3 runs; seen 1"));
+    assert_eq!(exit_code(&state, &format!("{STALE_READ}; needs: no fault")), ExitCode::Violation);
+    assert_eq!(exit_code(&state, STALE_READ), ExitCode::Valid);
 }

@@ -2,7 +2,9 @@
 
 mod archive;
 mod catalog;
+mod data_loss;
 mod findings;
+mod random;
 mod settings;
 mod time;
 

@@ -89,3 +89,43 @@ fn haste_shortens_the_first_look_at_a_stall_but_not_its_confirmation() {
     };
     assert_eq!([false, true].map(limits), [[45, 90], [10, 90]]);
 }
+
+#[test]
+fn clients_send_more_where_followers_refuse() {
+    let subject = subject("etcd");
+    let timing = Timing { writes: Some(200.0), accepting: Some(0.25), ..timing() };
+    let rate = |routing: &str| {
+        let setup = subject.default_setup().with("clients.routing", routing);
+        subject.load_of(&setup, &timing, 0, true)["rate"].take()
+    };
+    assert_eq!(["leader", "pinned"].map(rate), ["80/s", "320/s"]);
+}
+
+#[test]
+fn learning_runs_start_together() {
+    let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    state.timing.failover.clear();
+    let mut started = Vec::new();
+    while let Some(job) =
+        (Jobs { running: started.iter().collect(), ..jobs(&subject, &state) }).learning()
+    {
+        started.push(job);
+    }
+    let labels = Vec::from_iter(started.iter().map(|job| job.purpose.label()));
+    assert_eq!(labels, ["failover", "failover", "failover", "files", "effects"]);
+}
+
+#[test]
+fn failover_that_failed_after_only_one_fault_is_measured_again() {
+    let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let mut run = record(Purpose::Failover, &Value::Null, &[]);
+    run.timing.failover = [("pause".into(), None)].into();
+    for next in [Purpose::Failover, Purpose::Files] {
+        state.add(&line(run.clone()));
+        assert!(jobs(&subject, &state).knows_timing());
+        assert_eq!(
+            Jobs { left: 600.0, ..jobs(&subject, &state) }.learning().unwrap().purpose,
+            next
+        );
+    }
+}

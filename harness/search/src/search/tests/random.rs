@@ -1,0 +1,113 @@
+//! Random combinations of faults.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::catalog::{explore, jobs, points};
+use super::{record, subject, timing};
+use crate::search::job::Jobs;
+use crate::search::random::{Pool, scenarios};
+use crate::search::record::{Line, Played, Purpose, Record};
+use crate::search::scenario::{Family, Scenario};
+use crate::search::situations::keep_new;
+use crate::search::smaller::smaller;
+use crate::search::state::State;
+use crate::search::subject::Subject;
+
+const RANDOM: Purpose = Purpose::Explore(Family::Random);
+
+fn learned(pointless: &[&str]) -> State {
+    let mut state = State { timing: timing(), points: Some(points()), ..State::default() };
+    let pointless = pointless.iter().map(ToString::to_string).collect();
+    state.add(&Line::Run(Box::new(Record {
+        pointless,
+        ..record(Purpose::Effects, &Value::Null, &[])
+    })));
+    state
+}
+
+fn drawn(subject: &Subject, state: &State) -> Vec<Scenario> {
+    let pool = Pool::of(subject);
+    (0..150)
+        .flat_map(|seed| scenarios(&Jobs { seed, ..jobs(subject, state) }, &pool, 1, |_| true))
+        .collect()
+}
+
+fn kinds(subject: &Subject, state: &State) -> String {
+    let all = drawn(subject, state);
+    Vec::from_iter(BTreeSet::from_iter(all.iter().flat_map(|it| it.needs.kinds()))).join(" ")
+}
+
+#[test]
+fn combinations_are_valid_workloads_and_stay_so_when_shrunk() {
+    for name in ["raft", "etcd", "galera", "postgres"] {
+        let (subject, state) = (subject(name), learned(&[]));
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for scenario in drawn(&subject, &state) {
+            let key = (Vec::from_iter(scenario.setup.choices()), scenario.needs.losses());
+            groups.entry(key).or_default().push(scenario);
+        }
+        for group in groups.into_values() {
+            let workload = |all: &[Scenario]| {
+                jobs(&subject, &state)
+                    .of_scenarios(RANDOM, all[0].setup.clone(), all.into())
+                    .workload
+            };
+            let mut shrunk = smaller(&workload(&group[..1]), 9.0);
+            shrunk.retain(|it| it["system"]["nodes"] == group[0].setup.0["system.nodes"]);
+            for workload in shrunk.into_iter().chain([workload(&group)]) {
+                subject.validate(&workload).unwrap_or_else(|error| panic!("{name}: {error}"));
+            }
+        }
+    }
+}
+
+#[test]
+fn combinations_have_every_fault_that_is_supported_and_not_pointless() {
+    let mut subject = subject("etcd");
+    assert_eq!(
+        kinds(&subject, &learned(&[])),
+        "clock connections damage disk hook kill limit messages packets partition pause \
+         power_loss replace restart starve terminate"
+    );
+    subject
+        .omitted
+        .extend(["kill", "pause", "disk", "defragment"].map(|it| (it.into(), it.into())));
+    assert_eq!(
+        kinds(&subject, &learned(&["clock", "connections"])),
+        "damage messages packets partition power_loss replace terminate"
+    );
+}
+
+#[test]
+fn fault_that_corrupts_a_node_is_the_only_one_that_loses_data() {
+    for Scenario { name, .. } in drawn(&subject("etcd"), &learned(&[])) {
+        let corrupting =
+            ["error:", "damage", "replace", "open_files"].map(|it| name.matches(it).count());
+        assert!(
+            corrupting.iter().sum::<usize>() + usize::from(name.contains("power_loss")) <= 1,
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn only_a_combination_that_reached_a_new_situation_is_varied() {
+    let (mut state, mut run) = (learned(&[]), record(RANDOM, &Value::Null, &[]));
+    let played =
+        |seed| Played { seeds: vec![seed; 3], situations: [7].into(), ..Played::default() };
+    run.scenarios = vec![played(1), played(2)];
+    keep_new(&mut run.scenarios, &state.situations);
+    state.add(&Line::Run(Box::new(run)));
+    let all = drawn(&subject("raft"), &state);
+    let [new, known] = [1, 2].map(|seed| all.iter().filter(|it| it.seeds.contains(&seed)).count());
+    assert!((30..90).contains(&new) && known == 0, "{new}, {known}");
+}
+
+#[test]
+fn combinations_get_about_half_of_the_time() {
+    let jobs = explore(&subject("raft"), 100, |_| false);
+    let random = jobs.iter().filter(|job| job.purpose == RANDOM).count();
+    assert!((45..65).contains(&random), "{random}");
+}

@@ -24,9 +24,6 @@ pub(super) async fn log_in(address: &str, account: &Account) -> Result<Connectio
         ("user", account.user.as_str()),
         ("database", &account.database),
         ("application_name", "faultline"),
-        // In a small table, a scan would make every transaction depend on every other. And only a
-        // warning tells that a commit has not reached its synchronous standby.
-        ("options", "-c enable_seqscan=off -c client_min_messages=warning"),
     ];
     connection.send(|buffer| frontend::startup_message(parameters, buffer)).await?;
     authenticate(&mut connection, account).await?;

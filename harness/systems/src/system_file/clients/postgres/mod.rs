@@ -98,6 +98,11 @@ const TABLES: &str = "begin; select pg_advisory_xact_lock(11); \
     create table if not exists faultline_messages (delivery bigserial primary key, key text, \
         message bigint, free timestamptz default now()); commit";
 
+/// In a small table, a scan would make every transaction depend on every other. And only a warning
+/// tells that a commit has not reached its synchronous standby. Each transaction sets both, because
+/// a pooler refuses them at the login, and shares its sessions.
+const SETTINGS: &str = "set local enable_seqscan = off; set local client_min_messages = warning";
+
 /// A connection to PostgreSQL.
 pub(super) struct PostgresSession {
     connection: Connection,
@@ -189,7 +194,9 @@ impl PostgresSession {
 
     /// Executes the statements of an operation in a new transaction.
     async fn carry_out(&mut self, operation: &Operation) -> Result<Done, Failure> {
-        self.connection.query(&format!("begin isolation level {}", self.isolation)).await?;
+        self.connection
+            .query(&format!("begin isolation level {}; {SETTINGS}", self.isolation))
+            .await?;
         Transaction::new(&mut self.connection, self.has_lists).execute(operation).await
     }
 }

@@ -39,6 +39,20 @@ async fn postgres_performs_every_operation() {
     expect_every_operation(|kind| client(server.port, kind, "serializable")).await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn settings_last_for_one_transaction_as_a_pooler_needs() {
+    let Some(server) = RealServer::postgres() else { return };
+    let connection = operator(&server).await;
+    let (isolation, has_lists) = ("serializable", false);
+    let mut session = PostgresSession { connection, isolation, has_lists, is_committing: false };
+    session.connection.query(TABLES).await.unwrap();
+    session.carry_out(&Operation::on("k", Action::Write(1))).await.unwrap();
+    for expected in ["off", "on"] {
+        let shown = session.connection.query("show enable_seqscan; commit").await.unwrap();
+        assert_eq!(text(&shown), Some(expected));
+    }
+}
+
 /// Lets another transaction change a register between the read and the write of an `add`. Returns
 /// the outcome, and the value afterwards.
 async fn interrupted_add(server: &RealServer, isolation: &str) -> (Outcome, Value) {

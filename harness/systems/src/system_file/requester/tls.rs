@@ -171,6 +171,11 @@ fn explained(error: &io::Error) -> String {
     use rustls::Error::{InvalidCertificate, InvalidMessage};
     let advice = match cause(error) {
         Some(InvalidCertificate(UnknownIssuer)) => " (set `tls.ca` to the server's CA)",
+        Some(InvalidCertificate(NotValidForNameContext { presented, .. }))
+            if presented.is_empty() =>
+        {
+            " (the certificate has no alternative name, so it needs `tls: { verify: false }`)"
+        }
         Some(InvalidCertificate(NotValidForName | NotValidForNameContext { .. })) => {
             " (set `tls.server_name` to an alternative name of the certificate)"
         }

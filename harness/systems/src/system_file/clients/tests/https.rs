@@ -30,12 +30,16 @@ struct Etcd {
 
 impl Etcd {
     async fn start() -> Option<Self> {
+        Self::with(CERTIFICATES).await
+    }
+
+    async fn with(certificates: &str) -> Option<Self> {
         if !installed("etcd") || !installed("openssl") {
             return None;
         }
         let (port, directory) = (free_port(), tempfile::tempdir().unwrap());
         let here = directory.path().to_path_buf();
-        let made = Command::new("sh").args(["-ec", CERTIFICATES]).current_dir(&here).output();
+        let made = Command::new("sh").args(["-ec", certificates]).current_dir(&here).output();
         assert!(made.as_ref().unwrap().status.success(), "{made:?}");
         let server = RealServer::start(command(&here, port), Ipv4Addr::LOCALHOST, port, directory);
         let etcd = Self { server, here };
@@ -63,7 +67,7 @@ impl Etcd {
     /// Sends a request as a hook would, and returns the status.
     async fn operate(&self, method: &str, path: &str, keys: &str) -> Value {
         let url = format!("https://127.0.0.1:{}/v2/{path}", self.server.port);
-        let tls = format!("tls: {{ {SERVER}, {CLIENT} }}");
+        let tls = format!("tls: {{ verify: false, {CLIENT} }}");
         let request = format!("http: {{ method: {method}, url: '{url}', {tls}, {keys} }}");
         let (launcher, _directory) = Launcher::without_guard();
         let request = serde_yaml::from_str(&request).unwrap();
@@ -113,6 +117,15 @@ async fn failed_handshake_sends_nothing_and_names_its_cause() {
     etcd.server.pause();
     check(&trusted.perform(Action::Write(3), SHORT).await, Info, "timed out");
     check(&trusted.perform(Action::Write(4), SHORT).await, Fail, "not sent: no connection in time");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn certificate_without_a_name_gets_advice_that_works() {
+    let certificates =
+        CERTIFICATES.replace("subjectAltName=DNS:db.test", "basicConstraints=CA:false");
+    let Some(etcd) = Etcd::with(&certificates).await else { return };
+    let mut client = etcd.client(&format!("tls: {{ ca: ca.pem, {CLIENT} }}"));
+    check(&client.perform(Action::Write(1), LONG).await, Fail, "no alternative name");
 }
 
 #[tokio::test(flavor = "multi_thread")]

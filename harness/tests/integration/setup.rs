@@ -79,6 +79,20 @@ fn step_that_never_succeeds_after_a_restart_is_reported() {
 }
 
 #[test]
+fn first_probe_waits_for_its_delay() {
+    let Some(place) = toy_with("") else { return };
+    let system = place.read("system.yaml");
+    place.file("system.yaml", &system.replace("8000 }", "8000 }, delay: 9m"));
+    check(&place, &["validate", "system.yaml"], 2, &["`within` must be longer"]);
+    let system =
+        system.replace("tcp: { port: 8000 }", "command: [touch, probed], delay: 9m, within: 10m");
+    place.file("system.yaml", &system);
+    place.file("mended.py", "import time; time.sleep(1)");
+    check(&place, &["run", "toy.yaml"], 4, &[]);
+    assert!(!place.path().join("probed").exists());
+}
+
+#[test]
 fn nodes_agree_only_after_the_steps() {
     let Some(place) = toy_with("setup: [command: [touch, initiated]]") else { return };
     let ready = "command: [sh, -c, 'ls initiated || echo {{ node.name }}'], agree: output";

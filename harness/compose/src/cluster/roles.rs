@@ -131,7 +131,7 @@ fn shape(service: &Service) -> impl PartialEq {
         service
             .health
             .as_ref()
-            .map(|health| (empty(&health.command), health.within, health.timeout)),
+            .map(|health| (empty(&health.command), health.delay, health.within, health.timeout)),
         (&service.tmpfs, Vec::from_iter(service.shared.keys())),
         (service.is_client, service.is_exempt, replica_set(service)),
         (service.stop_signal, service.stop_grace),

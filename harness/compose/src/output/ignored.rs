@@ -1,13 +1,12 @@
 //! What it means that a key is not converted. Only a key that is known to be harmless is no TODO.
 
 /// Keys that do not change how a service behaves, with the reason. `*` is any name.
-const HARMLESS: [(&str, &str); 8] = [
+const HARMLESS: [(&str, &str); 7] = [
     ("ports expose", "clients connect to `node.address`"),
     ("networks", "all nodes share one network"),
     ("logging attach", "output goes to the run's logs"),
     ("version", "obsolete"),
     ("init", "Faultline reaps orphans"),
-    ("healthcheck.start_interval", "`ready` is probed continuously"),
     (
         "labels label_file annotations develop pull_policy depends_on.restart deploy.labels \
          deploy.placement deploy.update_config deploy.rollback_config volumes.z volumes.Z \

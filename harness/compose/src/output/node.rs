@@ -72,6 +72,7 @@ impl Nodes<'_> {
             (Some(health), _) => text.nested("ready:", |text| {
                 let words = self.values(|node| node.health.as_ref().map_or(&[], |it| &it.command));
                 text.list("exec", &words);
+                text.field("delay", &duration_words(health.delay));
                 text.field("within", &duration_words(health.within));
                 if let Some(timeout) = health.timeout {
                     text.field("timeout", &duration_words(timeout));

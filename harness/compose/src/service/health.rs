@@ -10,6 +10,8 @@ use crate::section::Section;
 
 /// Docker's default of `interval` and `timeout`.
 const DEFAULT_TIME: Duration = Duration::from_secs(30);
+/// Docker's default of `start_interval`.
+const DEFAULT_START_INTERVAL: Duration = Duration::from_secs(5);
 /// Docker's default of `retries`.
 const DEFAULT_RETRIES: u32 = 3;
 /// The default of `ready.within`. Nodes start more slowly under faults than a check may assume.
@@ -22,6 +24,8 @@ const WITHIN_MAX: Duration = Duration::from_secs(600);
 #[derive(Clone, Debug)]
 pub(crate) struct Health {
     pub(crate) command: Vec<String>,
+    /// When Docker would run the first check.
+    pub(crate) delay: Duration,
     /// How long Docker would take to call the container unhealthy.
     pub(crate) within: Duration,
     /// How long one check may take, if that is more than `ready` allows by default.
@@ -32,10 +36,10 @@ impl Service {
     pub(super) fn read_health(&mut self, mut keys: Section) -> Result<()> {
         let command = command(&mut keys)?;
         if keys.flag("disable")? != Some(true) && !command.is_empty() {
-            let timeout = time(&mut keys, "timeout")?;
-            let within = within(&mut keys, timeout)?;
+            let timeout = time(&mut keys, "timeout", DEFAULT_TIME)?;
+            let (delay, within) = schedule(&mut keys, timeout)?;
             let timeout = (timeout > TIMEOUT_MIN).then(|| timeout.min(within));
-            self.health = Some(Health { command, within, timeout });
+            self.health = Some(Health { command, delay, within, timeout });
         }
         self.ignored.extend(keys.rest());
         Ok(())
@@ -60,13 +64,18 @@ fn command(keys: &mut Section) -> Result<Vec<String>> {
     })
 }
 
-fn time(keys: &mut Section, key: &str) -> Result<Duration> {
-    Ok(keys.duration(key)?.filter(|time| !time.is_zero()).unwrap_or(DEFAULT_TIME))
+fn time(keys: &mut Section, key: &str, default: Duration) -> Result<Duration> {
+    Ok(keys.duration(key)?.filter(|time| !time.is_zero()).unwrap_or(default))
 }
 
-fn within(keys: &mut Section, timeout: Duration) -> Result<Duration> {
-    let attempt = time(keys, "interval")?.saturating_add(timeout);
+/// Returns the time of the first check, and the limit of a start.
+fn schedule(keys: &mut Section, timeout: Duration) -> Result<(Duration, Duration)> {
+    let interval = time(keys, "interval", DEFAULT_TIME)?;
+    let start_interval = time(keys, "start_interval", DEFAULT_START_INTERVAL)?;
     let retries = keys.number("retries")?.filter(|retries| *retries > 0).unwrap_or(DEFAULT_RETRIES);
     let start = keys.duration("start_period")?.unwrap_or_default();
-    Ok(attempt.saturating_mul(retries).saturating_add(start).clamp(WITHIN_MIN, WITHIN_MAX))
+    let delay = if start.is_zero() { interval } else { start_interval.min(start) };
+    let delay = delay.min(WITHIN_MAX - WITHIN_MIN);
+    let within = interval.saturating_add(timeout).saturating_mul(retries).saturating_add(start);
+    Ok((delay, within.clamp(delay + WITHIN_MIN, WITHIN_MAX)))
 }

@@ -90,11 +90,15 @@ fn health_check_or_a_port_says_when_a_node_is_ready() {
         (
             "healthcheck: { test: [CMD, ok], interval: 5s, timeout: 2s, retries: 5, \
              start_period: 9s }",
-            json!({ "exec": ["ok"], "within": "44s" }),
+            json!({ "exec": ["ok"], "delay": "5s", "within": "44s" }),
+        ),
+        (
+            "healthcheck: { test: [CMD, ok], timeout: 1s, start_period: 27s, start_interval: 2s }",
+            json!({ "exec": ["ok"], "delay": "2s", "within": "2m" }),
         ),
         (
             "healthcheck: { test: a || b, interval: 1s, timeout: 1s }",
-            json!({ "exec": ["/bin/sh", "-c", "a || b"], "within": "30s" }),
+            json!({ "exec": ["/bin/sh", "-c", "a || b"], "delay": "1s", "within": "31s" }),
         ),
         (
             "healthcheck: { test: [NONE] }, ports: ['53:53/udp', '127.0.0.1:81-82:8001-8002']",
@@ -102,7 +106,7 @@ fn health_check_or_a_port_says_when_a_node_is_ready() {
         ),
         (
             "healthcheck: { test: [CMD, ok], retries: 1 }",
-            json!({ "exec": ["ok"], "within": "1m", "timeout": "30s" }),
+            json!({ "exec": ["ok"], "delay": "30s", "within": "1m", "timeout": "30s" }),
         ),
         ("ports: [{ target: 7, published: 8 }]", json!({ "tcp": { "port": 7 } })),
         ("healthcheck: { test: '' }", json!(null)),

@@ -134,6 +134,9 @@ pub(super) struct ReadyRules {
     /// How long a start may take.
     #[serde(default = "ready_limit", with = "units::DurationText")]
     pub(super) within: Duration,
+    /// The time from the first start of a node to its first probe. It is part of `within`.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub(super) delay: Option<Duration>,
     /// How long one probe may take; default 10s for a command, and 1s for other requests.
     #[serde(default, with = "units::SomeDurationText")]
     pub(super) timeout: Option<Duration>,

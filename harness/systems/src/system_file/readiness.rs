@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use faultline_spec::template::Scope;
+use faultline_spec::workload::duration_words;
 use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -49,6 +50,9 @@ impl Readiness {
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
             if incarnation > 1 {
                 prober.repeat_steps(&name, incarnation).await;
+            } else if let Some(delay) = prober.file.ready_of(&name).rules.delay {
+                prober.note(&name, format!("no probe for {} (`delay`)", duration_words(delay)));
+                tokio::time::sleep(delay).await;
             }
             signal.cancel();
         }));

@@ -14,14 +14,14 @@ services:
     image: docker-archive:app.tar
     tmpfs: /run
     volumes: ["state:/data", "common:/common"]
-    healthcheck: { test: cmp /run/starts /common/seen }
+    healthcheck: { test: cmp /run/starts /common/seen, interval: 100ms }
     command:
       - mkdir /run/lock; grep -q added /etc/hosts && exit 1; echo 127.0.0.1 added >>/etc/hosts;
         printf x >>/data/starts; sync /data/starts /data; cp /data/starts /run; exec sleep 999
   reader:
     image: docker-archive:app.tar
     volumes: ["state:/var/lib/db:ro", "common:/out"]
-    healthcheck: { test: "true" }
+    healthcheck: { test: "true", interval: 100ms }
     command: ["while sleep 0.1; do cp /var/lib/db/starts /out/new && mv /out/new /out/seen; done"]
 "#;
 
@@ -62,13 +62,13 @@ services:
   db:
     image: docker-archive:app.tar
     volumes: ["state:/data"]
-    healthcheck: { test: "true" }
+    healthcheck: { test: "true", interval: 100ms }
     command: [exec sleep 999]
   reader:
     image: docker-archive:app.tar
     volumes: ["state:/var/lib/db:ro"]
     depends_on: [db]
-    healthcheck: { test: test -s /var/lib/db/log }
+    healthcheck: { test: test -s /var/lib/db/log, interval: 100ms }
     command: ["while sleep 0.1; do echo a; done >/var/lib/db/log"]
 "#;
     place.file("compose.yaml", compose);

@@ -84,6 +84,9 @@ pub(super) fn first_mistake(file: &SystemFile, kind: Option<ObjectKind>) -> Opti
 
 fn try_ready(ready: &Asked<ReadyRules>, scope: &Scope) -> Result<(), String> {
     let Asked { request, rules } = ready;
+    if rules.delay.is_some_and(|delay| delay >= rules.within) {
+        return Err("`delay` is part of `within`, so `within` must be longer".into());
+    }
     let scope = with_fields(scope, json!({ "incarnation": 1 }));
     try_asked(request, &[&rules.when, &rules.agree], &scope)?;
     try_request(request, &before_setup(&scope))

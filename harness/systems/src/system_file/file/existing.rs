@@ -113,6 +113,9 @@ impl SystemFile {
         if self.ready_sections().any(|ready| matches!(ready.request, Request::Log(_))) {
             object("ready", unread);
         }
+        if self.ready_sections().any(|ready| ready.rules.delay.is_some()) {
+            object("ready", "`delay` applies only to nodes that Faultline starts");
+        }
         if let Leadership::Sources(sources) = &self.leader
             && sources.iter().any(|source| matches!(source.request, Request::Log(_)))
         {

@@ -22,6 +22,10 @@ impl Keep {
         self.0.keys()
     }
 
+    pub(super) fn sources(&self) -> impl Iterator<Item = &str> {
+        self.0.values().map(Expression::source)
+    }
+
     /// Keeps all values of a response, or none, and masks them from now on. `configuration` is the
     /// text of the system file.
     pub(super) fn store(

@@ -73,6 +73,7 @@ impl Readiness {
             done.cancelled().await;
         }
         self.prober.wait(node, incarnation).await;
+        lock(&self.prober.obstacles).remove(node);
         self.prober.output.set_ready(node, incarnation);
     }
 

@@ -100,8 +100,9 @@ impl SystemFile {
         let configuration = without_literals(&text);
         let hide = |value: &str| secrets::hide(value, &configuration);
         let hide_literals = |text: &str| {
-            for range in literals(text) {
-                hide(&text[range]);
+            let values = literals(text).into_iter().map(|range| &text[range]);
+            for value in values.filter(|value| !self.is_kept_expression(value)) {
+                hide(value);
             }
         };
         hide_literals(&text);

@@ -207,6 +207,11 @@ impl SystemFile {
         self.setup.iter().flat_map(|step| step.keep.names())
     }
 
+    /// Whether a text begins an expression of `keep`. `token: output` only looks like a password.
+    pub(super) fn is_kept_expression(&self, text: &str) -> bool {
+        self.setup.iter().flat_map(|step| step.keep.sources()).any(|it| it.starts_with(text))
+    }
+
     /// Finds the mistakes of the steps. Each sees only what earlier ones keep.
     pub(super) fn try_steps(&self, scope: &Scope) -> Vec<Result<(), String>> {
         let try_step = |(index, step): (usize, &Step)| {

@@ -15,14 +15,14 @@ step_verdicts() {
   needs systems build
   local name
   expect_runs 0 systems/{galera/durable,patroni/synchronous,mongodb/linearizable} \
-    systems/{consul/linearizable,nomad/variables} \
+    systems/{consul/linearizable,nomad/variables,valkey-cluster/wait} \
     systems/{etcd/{linearizable,late-writes,connections,damage},redis/{wait,stalled-master}} \
     systems/{postgres/{serializable,disk-errors},zookeeper/linearizable} \
     list-append clocks counter disk-damage
   expect_runs 1 systems/{zookeeper/power-loss,patroni/asynchronous,mongodb/local-reads,nats/power-loss} \
     systems/etcd/serializable systems/postgres/{phantoms,read-committed,repeatable-read} \
     systems/redis/{acknowledged,replica-reads,power-loss-everysec} \
-    systems/{zookeeper/stale-reads,consul/stale,toy-js/stale-reads}
+    systems/{valkey-cluster/acknowledged,zookeeper/stale-reads,consul/stale,toy-js/stale-reads}
   expect_run 0 "$out" "$faultline" run workloads/systems/postgres/phantoms.yaml --seed 1 --quiet \
     --set system.with.isolation=serializable
   # Its kill has to hit a window of 100 ms, which a run may miss.

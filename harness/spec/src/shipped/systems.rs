@@ -31,6 +31,7 @@ pub const READY_MADE: &[ReadyMade] = &[
     ready_made!("etcd", "leases.py", "transactions.py", "watch.py"),
     ready_made!("galera"),
     ready_made!("mongodb", "bridge.py"),
+    ready_made!("mysql"),
     ready_made!("nats", "bridge.py", "broker.py", "remove.py"),
     ready_made!("nomad"),
     ready_made!("patroni"),
@@ -38,6 +39,7 @@ pub const READY_MADE: &[ReadyMade] = &[
     ready_made!("rabbitmq", "bridge.py"),
     ready_made!("redis"),
     ready_made!("seaweedfs", "bridge.py"),
+    ready_made!("valkey-cluster"),
     ready_made!("zookeeper", "bridge.py"),
 ];
 

@@ -26,7 +26,7 @@ fn invalid_value_is_reported_with_position() {
     check(
         "kind: raft",
         "kind: paxos",
-        "2:17: unknown value `paxos`; expected one of raft, maelstrom, consul, etcd, galera, mongodb, nats, nomad, patroni, postgres, rabbitmq, redis, seaweedfs, zookeeper",
+        "2:17: unknown value `paxos`; expected one of raft, maelstrom, consul, etcd, galera, mongodb, mysql, nats, nomad, patroni, postgres, rabbitmq, redis, seaweedfs, valkey-cluster, zookeeper",
     );
     check(
         "[linearizable]",

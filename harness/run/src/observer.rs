@@ -226,7 +226,13 @@ impl Observer {
             return found;
         }
         // The probe of a paused node hangs until its timeout.
-        let confirmed = |board: &Board| leader(board).filter(|it| board[&it.node].asked >= since);
+        let confirmed = |board: &Board| {
+            let is_fresh = |leader: &Leader| board[&leader.node].asked >= since;
+            match self.bulletin.is_sharded {
+                true => leaders(board).find(is_fresh),
+                false => leader(board).filter(is_fresh),
+            }
+        };
         self.bulletin.find(limit.saturating_sub(ALL_NODES_LIMIT), confirmed).await
     }
 

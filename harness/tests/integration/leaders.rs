@@ -100,7 +100,9 @@ fn sharded_cluster_has_several_leaders_and_replicas_that_refuse() {
     for part in [r#""f":"leaders","value":["n2","n3"]"#, r#""pause n1""#, "pause leader n"] {
         assert!(place.history().contains(part), "{part}");
     }
-    assert_eq!(written(&place, &workload("leader", "read: 1, write: 1", "none")), "n2 n3");
+    let incident = &place.json("verdict.json")["incidents"][1];
+    assert!(incident["leader_before"].is_null(), "no leader changed: {incident}");
+    assert_eq!(written(&place, &workload("leader", "write: 1", "none")), "n2 n3");
 }
 
 #[test]

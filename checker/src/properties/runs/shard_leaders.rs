@@ -12,9 +12,11 @@ impl<'a> ShardLeaders<'a> {
     /// The `f` of the lines.
     pub const F: &'static str = "leaders";
 
-    /// Reads the lines of a history.
+    /// Reads the lines of a history, without those of the shutdown.
     pub fn of(history: &'a History) -> Self {
-        let lines = history.nemesis().iter().filter(|line| line.f == Self::F);
+        let lines =
+            history.nemesis().iter().take_while(|line| line.value["phase"] != "final-reads");
+        let lines = lines.filter(|line| line.f == Self::F);
         let changes = lines.filter_map(|line| {
             Some((line.time, line.value.as_array()?.iter().filter_map(|it| it.as_str()).collect()))
         });

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use checker::properties::shard_leaders::ShardLeaders;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_systems::{KnownLeader, Monitor, Status, System};
 use serde_json::json;
@@ -15,8 +16,10 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 const POLL_PAUSE: Duration = Duration::from_millis(100);
-/// How long to wait for an answer.
+/// How long to wait for an answer. The probes of a system file have their own timeouts.
 const POLL_LIMIT: Duration = Duration::from_millis(300);
+/// How long a search for the leader waits for all nodes: two such polls and the pause between them.
+const ALL_NODES_LIMIT: Duration = Duration::from_millis(750);
 
 /// How often to look for a new leader. Reading a counter costs nothing.
 const ELECTION_LOOK: Duration = Duration::from_millis(1);
@@ -57,6 +60,8 @@ pub(crate) struct Seen {
     asked: Duration,
     /// Since when it has claimed to lead, as far as its answers tell.
     leads_since: Option<Duration>,
+    /// When it was asked for the latest of these claims.
+    claimed: Option<Duration>,
     pub status: Option<Status>,
 }
 
@@ -79,11 +84,16 @@ struct Bulletin {
     changed: Notify,
     /// Cuts the pause between two polls short.
     wanted: Notify,
+    is_sharded: bool,
 }
 
 impl Bulletin {
     fn board(&self) -> MutexGuard<'_, Board> {
         self.board.lock().expect("no thread panics while it holds the board")
+    }
+
+    fn shard_leaders(&self, board: &Board) -> Option<Vec<String>> {
+        self.is_sharded.then(|| leaders(board).map(|leader| leader.node).collect())
     }
 
     fn update(&self, update: impl FnOnce(&mut Board)) {
@@ -120,7 +130,8 @@ pub(crate) struct Observer {
 impl Observer {
     /// Starts polling.
     pub(crate) fn start(system: &dyn System, names: &[String], recorder: &Arc<Recorder>) -> Self {
-        let bulletin = Arc::new(Bulletin::default());
+        let bulletin =
+            Arc::new(Bulletin { is_sharded: system.is_sharded(), ..Bulletin::default() });
         let elections = Arc::new(Elections::default());
         let mut polls = JoinSet::new();
         for name in names {
@@ -140,6 +151,23 @@ impl Observer {
     /// Returns the leader of the highest term, as nodes claim.
     pub(crate) fn leader(&self) -> Option<Leader> {
         leader(&self.bulletin.board())
+    }
+
+    /// Returns all nodes whose latest status says that they lead, the newest last.
+    pub(crate) fn leaders(&self) -> Vec<Leader> {
+        let mut all = Vec::from_iter(leaders(&self.bulletin.board()));
+        all.sort_by_key(|leader| (leader.term, leader.since));
+        all
+    }
+
+    /// Returns the names of all leaders, if the cluster is sharded.
+    pub(crate) fn shard_leaders(&self) -> Option<Vec<String>> {
+        self.bulletin.shard_leaders(&self.bulletin.board())
+    }
+
+    /// Returns when a node last claimed to lead, unless it has denied that since.
+    pub(crate) fn claimed(&self, node: &str) -> Option<Duration> {
+        self.bulletin.board().get(node)?.claimed
     }
 
     /// Asks all nodes at once, for a user who waits.
@@ -193,7 +221,19 @@ impl Observer {
             let fresh = board.values().filter(|seen| seen.asked >= since).count();
             leader(board).filter(|_| fresh == self.names.len())
         };
-        self.bulletin.find(limit, answered).await
+        let found = self.bulletin.find(limit.min(ALL_NODES_LIMIT), answered).await;
+        if found.is_some() || limit <= ALL_NODES_LIMIT {
+            return found;
+        }
+        // The probe of a paused node hangs until its timeout.
+        let confirmed = |board: &Board| {
+            let is_fresh = |leader: &Leader| board[&leader.node].asked >= since;
+            match self.bulletin.is_sharded {
+                true => leaders(board).find(is_fresh),
+                false => leader(board).filter(is_fresh),
+            }
+        };
+        self.bulletin.find(limit.saturating_sub(ALL_NODES_LIMIT), confirmed).await
     }
 
     /// Waits until all members among `names` follow the same leader, which is one of them. Returns
@@ -231,7 +271,11 @@ fn agreed(board: &Board, names: &[String], since: Duration) -> Option<Leader> {
 }
 
 fn leader(board: &Board) -> Option<Leader> {
-    newest(board.iter().filter_map(|(name, seen)| seen.leader(name)))
+    newest(leaders(board))
+}
+
+fn leaders(board: &Board) -> impl Iterator<Item = Leader> {
+    board.iter().filter_map(|(name, seen)| seen.leader(name))
 }
 
 /// Returns the leader of the highest term, because a deposed leader may still claim to lead.
@@ -255,14 +299,22 @@ impl Poll {
             let (asked, wanted) = (self.recorder.now(), self.bulletin.wanted.notified());
             let status = self.monitor.status(POLL_LIMIT).await;
             self.bulletin.update(|board| {
-                let before = board.get(&self.node).and_then(|seen| seen.leads_since);
+                let (before, claimed) = board
+                    .get(&self.node)
+                    .map_or((None, None), |seen| (seen.leads_since, seen.claimed));
                 // A node that does not answer has not said that it leads no more.
-                let leads_since = match &status {
-                    Some(status) if !status.leads => None,
-                    Some(status) => status.leads_since.or(before).or(Some(asked)),
-                    None => before,
+                let (leads_since, claimed) = match &status {
+                    Some(status) if !status.leads => (None, None),
+                    Some(status) => (status.leads_since.or(before).or(Some(asked)), Some(asked)),
+                    None => (before, claimed),
                 };
-                board.insert(self.node.clone(), Seen { asked, leads_since, status });
+                let earlier = self.bulletin.shard_leaders(board);
+                board.insert(self.node.clone(), Seen { asked, leads_since, claimed, status });
+                if let Some(nodes) = self.bulletin.shard_leaders(board)
+                    && Some(&nodes) != earlier.as_ref()
+                {
+                    self.recorder.record(Line::nemesis(ShardLeaders::F, json!(nodes)));
+                }
                 self.note_leaders(board, &mut last_term);
             });
             let _ = tokio::time::timeout(POLL_PAUSE, wanted).await;
@@ -274,6 +326,7 @@ impl Poll {
         // What a log says is recorded when it is printed.
         let source = board[&self.node].status.as_ref().and_then(|status| status.source);
         if let Some(own) = board[&self.node].leader(&self.node)
+            && !self.bulletin.is_sharded
             && source != Some("log")
             && (self.elections.is_first_sight(&own) || own.term.is_some() && own.term < *last_term)
         {

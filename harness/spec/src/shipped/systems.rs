@@ -32,6 +32,7 @@ pub const READY_MADE: &[ReadyMade] = &[
     ready_made!("galera"),
     ready_made!("minio"),
     ready_made!("mongodb", "bridge.py"),
+    ready_made!("mysql"),
     ready_made!("nats", "bridge.py", "broker.py", "remove.py"),
     ready_made!("nomad"),
     ready_made!("patroni"),
@@ -39,6 +40,7 @@ pub const READY_MADE: &[ReadyMade] = &[
     ready_made!("rabbitmq", "bridge.py"),
     ready_made!("redis"),
     ready_made!("seaweedfs", "bridge.py"),
+    ready_made!("valkey-cluster"),
     ready_made!("vault"),
     ready_made!("zookeeper", "bridge.py"),
 ];

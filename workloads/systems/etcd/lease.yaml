@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Clients acquire leases, while leaders are isolated, killed and paused. A lease is a key attached
 # to an etcd lease, and its revision is the fencing token. A new leader resets every lease to its
-# full TTL, so none expires early. Expected verdict: pass.
+# full TTL, but the paused leader may still revoke it (docs/findings.md).
+# Expected verdict: sometimes fail with 3.4.23 (lease: two holders); fixed in 3.4.31.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 60/s, routing: pinned, timeout: 1s }
 workload: { kind: lease, keys: 6, ttl: 2s }

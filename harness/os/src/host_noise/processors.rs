@@ -45,7 +45,8 @@ impl Waits {
         next
     }
 
-    /// Returns the seconds that the threads of all descendants have waited since an earlier reading.
+    /// Returns the seconds that the threads of all descendants have waited since an earlier
+    /// reading.
     pub(super) fn waited_since(&self, earlier: &Self) -> f64 {
         let before = |thread| earlier.descendants.get(thread).map_or(0.0, |it: &Times| it.waited);
         self.descendants.iter().map(|(thread, now)| (now.waited - before(thread)).max(0.0)).sum()

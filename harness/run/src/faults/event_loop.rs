@@ -100,7 +100,10 @@ impl FaultInjector {
 
     async fn execute(&mut self, command: Command) {
         match command {
-            Command::Begin { fault, done } => self.begin(*fault, done).await,
+            Command::Begin { fault, done } => {
+                self.begin(*fault, done).await;
+                self.has_begun.cancel();
+            }
             Command::End { id, ending } => {
                 if let Some(index) = self.active.iter().position(|each| each.planned.id == id) {
                     self.end(index, ending).await;

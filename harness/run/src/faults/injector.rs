@@ -69,6 +69,8 @@ pub(crate) struct FaultInjector {
     pub(super) inbox: Inbox,
     /// Scheduled faults are withheld until all of these are cancelled.
     pub(super) suspensions: Vec<CancellationToken>,
+    /// Cancelled once the first fault was injected, or could not be.
+    pub(crate) has_begun: CancellationToken,
     actions: watch::Sender<Vec<FaultSummary>>,
     /// The nodes that run, for the scheduler.
     pub(super) running: watch::Sender<Vec<String>>,
@@ -146,6 +148,7 @@ impl FaultInjector {
             schedule_log,
             inbox: Inbox::default(),
             suspensions: Vec::new(),
+            has_begun: CancellationToken::new(),
             actions: watch::Sender::new(Vec::new()),
             running: watch::Sender::new(Vec::new()),
         }

@@ -28,8 +28,8 @@ use crate::faults::RecoveryWait;
 
 /// How long to wait for a restarted node before the operator looks at the cluster again.
 const JOINED_LIMIT: Duration = Duration::from_secs(2);
-/// The time that a rule with `after: start` has to find its targets before the clients begin.
-const HEAD_START: Duration = Duration::from_millis(500);
+/// How long clients wait for the first fault of a rule with `after: start`.
+const HEAD_START: Duration = Duration::from_secs(5);
 /// How long a healed link may stay silent.
 const LINKS_LIMIT: Duration = Duration::from_secs(5);
 /// How long to wait for recovery after an interruption. The limit is short because the user is
@@ -106,10 +106,11 @@ impl TestBed {
         } else {
             let clients = self.clients.open(workload, seed).await;
             phase(&self.recorder, "drive");
+            let first_fault = self.injector.has_begun.clone();
             let (pool, workload, stop) = (self.clients.clone(), workload.clone(), stop.clone());
             tokio::spawn(async move {
                 if workload.faults.iter().any(|rule| rule.when == When::AfterStart) {
-                    tokio::time::sleep(HEAD_START).await;
+                    let _ = tokio::time::timeout(HEAD_START, first_fault.cancelled()).await;
                 }
                 pool.run(clients, &workload, seed, &stop).await
             })

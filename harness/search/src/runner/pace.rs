@@ -136,7 +136,9 @@ impl Pace {
 
     fn judged(&mut self) {
         self.judged += 1;
-        if self.judged >= JUDGED_BEFORE_FASTER && self.jobs < self.jobs_max {
+        // With `Capacity`, this is only the emergency brake.
+        let needed = if self.capacity.is_some() { 1 } else { JUDGED_BEFORE_FASTER };
+        if self.judged >= needed && self.jobs < self.jobs_max {
             self.jobs += 1;
             self.judged = 0;
         }

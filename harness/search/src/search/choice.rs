@@ -80,7 +80,9 @@ impl Chooser<'_> {
     }
 
     fn is_available(&self, scenario: &Scenario) -> bool {
-        !self.jobs.is_running(scenario)
+        // If its cluster never serves, that must be due to its faults.
+        (!scenario.is_first || scenario.setup.choices().all(|it| self.works(&it)))
+            && !self.jobs.is_running(scenario)
             && scenario
                 .setup
                 .choices()
@@ -89,6 +91,10 @@ impl Chooser<'_> {
 
     fn uses(&self, choice: &str) -> Option<&Uses> {
         self.jobs.state.choices.get(choice)
+    }
+
+    fn works(&self, choice: &str) -> bool {
+        self.uses(choice).is_some_and(|uses| uses.works)
     }
 
     fn tries(&self, scenario: &Scenario) -> u64 {
@@ -157,7 +163,7 @@ impl Chooser<'_> {
         for (key, values) in
             options.chain([(CLIENT, clients)]).filter(|(key, _)| !fixed.contains(*key))
         {
-            let value = self.least_used(&setup, family, key, values);
+            let value = self.least_used(&setup, &scenarios[0], key, values);
             setup = setup.with(key, value);
         }
         let is_traceable = self.jobs.subject.client(&setup).has_traceable_writes();
@@ -178,13 +184,12 @@ impl Chooser<'_> {
     fn least_used(
         &self,
         setup: &Setup,
-        family: Family,
+        first: &Scenario,
         key: &str,
         mut values: Vec<(Value, f64)>,
     ) -> Value {
         let default = values[0].0.clone();
-        let works = |choice: &str| self.uses(choice).is_some_and(|uses| uses.works);
-        let may_be_new = setup.choices().all(|choice| works(&choice));
+        let may_be_new = !first.is_first && setup.choices().all(|choice| self.works(&choice));
         let use_of = |(value, weight): &(Value, f64)| {
             let running = self.jobs.running.iter().filter(|it| it.setup.0.get(key) == Some(value));
             let running = running.count() as u64;
@@ -192,7 +197,7 @@ impl Chooser<'_> {
                 return (may_be_new && running == 0).then_some(1.0 / weight);
             };
             let (all, here) =
-                (uses.runs.values().sum::<u64>(), uses.runs.get(&Purpose::Explore(family)));
+                (uses.runs.values().sum::<u64>(), uses.runs.get(&Purpose::Explore(first.family)));
             // Runs without a verdict count twice.
             let count =
                 1 + (running + 2 * all - uses.checked) / 4 + here.copied().unwrap_or_default();

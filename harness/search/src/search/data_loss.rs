@@ -4,7 +4,7 @@
 //! reads stale values without any fault would so hide that a fault erases its data. This only
 //! groups violations of a run that has failed already.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use checker::history::{History, Outcome, View};
@@ -23,18 +23,35 @@ pub(super) struct Loss {
     pub(super) summary: String,
     /// From the acknowledgement to the read that missed the write.
     pub(super) time: Range<u64>,
+    /// The node that lacks it, and when that accepted a new write.
+    node: String,
+    accepting: u64,
 }
 
-/// Finds an acknowledged write that a node lacks after a fault, although that node acknowledges
-/// new writes, and that no later read returns.
+/// Finds a write that the leader has lost, because other nodes may only lag behind. Without a
+/// leader, every node that serves reads must have lost one.
 pub(super) fn first_loss(history: &History, faults: &[FaultReport]) -> Option<Loss> {
+    let all = losses(history, faults);
+    let losers = BTreeSet::from_iter(all.iter().map(|loss| loss.node.as_str()));
+    let reads = history.views().filter(|it| it.f() == "read" && it.outcome() == Outcome::Ok);
+    let is_everywhere = reads.filter_map(|it| it.node()).all(|node| losers.contains(node));
+    let elections = Vec::from_iter(history.nemesis().iter().filter(|it| it.f == "leader"));
+    let leader = |time| elections.iter().rfind(|it| it.time <= time)?.node.as_ref();
+    let has_led =
+        |loss: &Loss| [loss.accepting, loss.time.end].map(leader) == [Some(&loss.node); 2];
+    all.into_iter().find(|loss| has_led(loss) || is_everywhere && elections.is_empty())
+}
+
+/// Returns the acknowledged writes that a node lacks after a fault, although it acknowledges new
+/// writes, and that no later read returns.
+fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
     let mut operations = Vec::from_iter(history.views().filter_map(Operation::of));
     operations.sort_by_key(|it| it.time.end);
     let (reads, writes): (Vec<_>, Vec<_>) = operations.iter().partition(|it| it.is_read);
     let last_reads = BTreeMap::from_iter(reads.iter().map(|it| (it.version(), it.time.end)));
     let sources = BTreeMap::from_iter(writes.iter().map(|it| (it.version(), it.time.end)));
     let (by_key, by_node) = (Writes::by(&writes, |it| &it.key), Writes::by(&writes, |it| it.node));
-    reads.iter().find_map(|read| {
+    let lost = reads.iter().filter_map(|read| {
         let missed = by_key.last(&read.key, read.time.start)?;
         let written = if read.value.is_some() { *sources.get(&read.version())? } else { 0 };
         let is_gone = written < missed.time.start
@@ -48,8 +65,14 @@ pub(super) fn first_loss(history: &History, faults: &[FaultReport]) -> Option<Lo
             "key {key}: the write of {value} was acknowledged at {acknowledged:.3} s, but {node} \
              lacks it at {lacking:.3} s, and no later read returns it"
         );
-        Some(Loss { summary, time: missed.time.end..read.time.end })
-    })
+        Some(Loss {
+            summary,
+            time: missed.time.end..read.time.end,
+            node: node.into(),
+            accepting: newer.time.start,
+        })
+    });
+    lost.collect()
 }
 
 /// A successful operation on a register.

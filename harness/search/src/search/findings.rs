@@ -175,7 +175,7 @@ impl Findings {
         let mut groups: Vec<Group> = Vec::new();
         for seen in &self.seen {
             // One that did not reproduce says nothing about the next.
-            let may_explain = |it: &&mut Group| it.is_reproduced() || it.next.is_some();
+            let may_explain = |it: &&mut Group| it.is_reproduced() || it.awaits_repetition();
             let mut earlier = groups.iter_mut().filter(may_explain);
             match earlier.find(|it| it.explains(&seen.fingerprint, &seen.needs)) {
                 Some(group) => group.count += seen.count,
@@ -212,7 +212,8 @@ impl Findings {
             {
                 Some(first) if has_it(first) => {
                     first.count += group.count;
-                    first.next = first.next.take().or(group.next);
+                    let next = first.next.take().into_iter().chain(group.next);
+                    first.next = next.min_by_key(|(stage, _)| *stage);
                 }
                 Some(first) => drop(first.also.insert(group.fingerprint)),
                 None => merged.push(group),
@@ -341,11 +342,15 @@ impl Group {
         self.rate.hits > 0
     }
 
+    pub(super) fn awaits_repetition(&self) -> bool {
+        matches!(self.next, Some((Stage::Reproduce, _)))
+    }
+
     /// Whether the user accepts its fingerprint, or does so with the faults that it needs.
     pub(super) fn is_known(&self, known: &Known) -> bool {
         let fingerprint = of_checker(&self.fingerprint);
-        let spellings = [fingerprint, without_signature(fingerprint)];
-        known.contains(fingerprint)
+        let spellings = [&self.fingerprint, fingerprint, without_signature(fingerprint)];
+        spellings.iter().any(|it| known.contains(it))
             || self.is_shrunk
                 && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
     }
@@ -402,6 +407,9 @@ fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
     // Only a repetition of one scenario alone shows that it is to blame.
     if workloads.is_empty() || stall == Stall::Outage {
         workloads.push(whole.clone());
+    }
+    for workload in workloads.iter_mut().filter(|_| sighting.may_reroute) {
+        workload["clients"]["routing"] = "pinned".into();
     }
     workloads.into_iter().map(|workload| stall.confirming(workload)).collect()
 }

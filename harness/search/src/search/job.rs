@@ -26,6 +26,8 @@ pub(super) struct Job {
     /// guesses.
     pub(super) requires_recovery: bool,
     pub(super) requires_progress: bool,
+    /// Whether the user has chosen the nodes that clients ask.
+    pub(super) requires_routing: bool,
     /// Whether the search itself expects a healthy majority to serve.
     pub(super) expects_failover: bool,
 }
@@ -108,6 +110,7 @@ impl Jobs<'_> {
             workload,
             requires_recovery,
             requires_progress,
+            requires_routing: self.subject.required_routing().is_some(),
             expects_failover,
         }
     }

@@ -76,7 +76,12 @@ impl Jobs<'_> {
         let is_bounded = state.timing.fails_over("partition")
             || state.findings.groups().iter().any(|group| group.stall().is_some());
         let limit = if is_bounded { limit.min(state.timing.patience()) } else { limit };
-        let served = await_event(json!({ "served": { "writes": 1, "without": VICTIM } }), limit);
+        // The other shards serve all along.
+        let event = match self.subject.is_sharded() {
+            true => json!({ "leader": "elected" }),
+            false => json!({ "served": { "writes": 1, "without": VICTIM } }),
+        };
+        let served = await_event(event, limit);
         // The old leader may still serve reads meanwhile.
         let stay = wait(Duration::from_secs(1));
         let steps = vec![name("victim", &writer.leader()), inject(fault, VICTIM), served, stay];

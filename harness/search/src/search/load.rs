@@ -54,7 +54,6 @@ impl Subject {
             3 => "any",
             _ => moving,
         };
-        let chosen = self.overrides["clients"].get("routing").or_else(|| setup.0.get(ROUTING));
-        chosen.and_then(Value::as_str).unwrap_or(drawn)
+        self.required_routing().or_else(|| setup.0.get(ROUTING)?.as_str()).unwrap_or(drawn)
     }
 }

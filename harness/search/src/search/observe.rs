@@ -151,8 +151,9 @@ impl Observed<'_> {
             // A system need not fail over, but it has to recover.
             Purpose::Failover => {
                 record.violations.extend(self.final_stall().and_then(|_| self.stall()));
-                // Another node may just have had nothing to do.
-                if self.job.scenarios.iter().all(|it| it.choices.contains("leader")) {
+                // A short fault, or one on another node, may just have met nothing.
+                let hit_leader = self.job.scenarios.iter().all(|it| it.choices.contains("leader"));
+                if hit_leader && !record.timing.ever_fails_over() {
                     record.pointless = self.pointless();
                 }
             }

@@ -160,6 +160,9 @@ pub(super) struct Sighting {
     pub(super) summary: String,
     /// Whether it only exceeds a time limit that the search has chosen.
     pub(super) is_timeout: bool,
+    /// Whether its repetition should ask every node, in case only the `leader` probe has failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) may_reroute: bool,
     /// The rules that may have caused it, counted from 0.
     pub(super) rules: Vec<usize>,
     /// The faults of these rules.

@@ -180,7 +180,7 @@ impl<'a> Writer<'a> {
     }
 
     /// No target means any voter of several roles, so the largest one has to do.
-    fn any_voter(&self) -> String {
+    pub(super) fn any_voter(&self) -> String {
         let voting = self.layout.roles.iter().filter(|role| role.votes);
         let role = voting.max_by_key(|role| role.nodes.len());
         let role = role.filter(|_| self.voters() < self.layout.nodes.len());

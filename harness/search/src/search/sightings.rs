@@ -75,7 +75,7 @@ fn attributed(
         rules = (0..if spans.is_empty() { all.len() } else { spans.len() }).collect();
     }
     let needs = Needs::of_rules(&job.workload, rules.iter().filter_map(|rule| all.get(*rule)));
-    Sighting { fingerprint, summary, is_timeout: false, rules, needs }
+    Sighting { fingerprint, summary, is_timeout: false, may_reroute: false, rules, needs }
 }
 
 fn fingerprint(check: &CheckReport, violation: Option<&Violation>) -> String {

@@ -141,6 +141,14 @@ impl Subject {
         }
     }
 
+    pub(super) fn is_sharded(&self) -> bool {
+        self.file.as_ref().is_some_and(|file| file.sharded)
+    }
+
+    pub(super) fn required_routing(&self) -> Option<&str> {
+        self.overrides["clients"]["routing"].as_str()
+    }
+
     pub(super) fn has_operator(&self) -> bool {
         self.file.as_ref().is_some_and(|file| file.recover_limit(1).is_some())
     }

@@ -180,7 +180,7 @@ impl Summary {
     /// Returns every line of `--allow-known` that would accept one of the findings.
     pub fn known_lines(&self) -> BTreeSet<String> {
         let lines = |finding: &Finding| {
-            let all = finding.also.iter().chain([&finding.fingerprint]);
+            let all = finding.also.iter().chain([&finding.fingerprint, &finding.title]);
             Vec::from_iter(all.flat_map(|it| [it.clone(), with_needs(it, &finding.needs)]))
         };
         self.findings.iter().flat_map(lines).collect()

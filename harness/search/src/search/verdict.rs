@@ -7,7 +7,7 @@ use checker::properties::{evidence, host};
 use checker::verdict::{CheckReport, ExitCode, POSSIBLE_VIOLATION, Verdict};
 use faultline_base::console::counted;
 
-use super::findings::{Group, Stage};
+use super::findings::Group;
 use super::record::Purpose;
 use super::stalls::Stall;
 use super::state::State;
@@ -69,7 +69,7 @@ fn open_question(group: &Group) -> Option<String> {
     let (summary, needs) = (&group.example.summary, &group.needs);
     match group.stall() {
         Some(Stall::Other) => None,
-        _ if matches!(group.next, Some((Stage::Reproduce, _))) => {
+        _ if group.awaits_repetition() => {
             Some("an outage is still to be repeated: resume with more --time".into())
         }
         Some(_) if group.is_reproduced() => Some(format!("twice after {needs}: {summary}")),

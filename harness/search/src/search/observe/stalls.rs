@@ -24,7 +24,9 @@ impl Observed<'_> {
     /// Returns the stall that ended the run, unless a violation covers it.
     pub(super) fn stall(&self) -> Option<Sighting> {
         let is_covered = self.job.requires_recovery && self.is_violated(recovery::NAME);
-        if is_covered || self.is_violated(nodes_alive::NAME) || self.successes() == 0 {
+        // Then the setup is to blame, unless a fault came before the first operation.
+        let never_served = self.successes() == 0 && self.spans.is_empty();
+        if is_covered || self.is_violated(nodes_alive::NAME) || never_served {
             return None;
         }
         let (stall, what) =
@@ -37,6 +39,7 @@ impl Observed<'_> {
             fingerprint: stall.fingerprint().into(),
             summary: what,
             is_timeout: true,
+            may_reroute: stall == Stall::Majority && !self.job.requires_routing,
             needs: Needs::of_rules(workload, rules.iter().filter_map(|rule| all.get(*rule))),
             rules,
         })

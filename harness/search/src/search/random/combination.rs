@@ -48,7 +48,11 @@ struct Combination<'a> {
 impl<'a> Combination<'a> {
     fn new(jobs: &'a Jobs<'a>, pool: &'a Pool, writer: Writer<'a>) -> Self {
         let nodes = &NODES[..writer.nameable().clamp(1, NODES.len())];
-        let target = |node| if node == NODES[0] { writer.leader() } else { writer.follower() };
+        let target = |node| match node == NODES[0] {
+            true => writer.leader(),
+            false if writer.subject.is_sharded() => writer.any_voter(),
+            false => writer.follower(),
+        };
         let steps = nodes.iter().flat_map(|node| name(&node[1..], &target(*node))).collect();
         let (words, used, active) = Default::default();
         Self { jobs, pool, writer, nodes, steps, words, used, active }

@@ -91,6 +91,8 @@ impl Entry {
                 "disk" => self.options["on"]
                     .as_str()
                     .is_some_and(|on| ever_executes(points.unwrap_or_default(), on)),
+                // Leases promise their time only under a small drift.
+                "clock" => !jobs.subject.clients.iter().all(|client| client.holds_locks()),
                 "power_loss" => has_disk_faults(writer, points),
                 "partition" | "packets" | "connections" | "messages" => {
                     writer.layout.nodes.len() > 1

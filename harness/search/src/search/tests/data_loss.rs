@@ -33,5 +33,6 @@ fn write_is_lost_if_a_node_that_takes_writes_lacks_it_after_a_fault_for_good() {
     assert_eq!(with(&[stale], false), None);
     assert_eq!(with(&[stale, ("n2", "read", "x", 2)], true), None, "it came back");
     assert_eq!(with(&[("n3", "read", "x", 1)], true), None, "a replica lags");
+    assert_eq!(with(&[stale, ("n1", "read", "y", 3)], true), None, "n2 may forward writes");
     assert_eq!(with(&[("n2", "read", "x", 2)], true), None);
 }

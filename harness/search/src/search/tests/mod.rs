@@ -37,6 +37,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         fingerprint: fingerprint.to_string(),
         summary: fingerprint.to_string(),
         is_timeout: fingerprint.starts_with("progress") || Stall::of(fingerprint).is_some(),
+        may_reroute: false,
         rules: (0..list(&workload["faults"]).len()).collect(),
         needs: Needs::of(workload),
     };

@@ -14,7 +14,7 @@ const SPARE: f64 = 0.15;
 /// The share of the CPUs that the runs may take even if other programs want it.
 const OWN_MIN: f64 = 0.3;
 /// The host is slow if more threads of a run than this wait for a CPU, on average.
-const WAITING_MAX: f64 = 1.0;
+const WAITING_MAX: f64 = 2.0;
 /// The seconds after which a measurement counts half.
 const HALF_LIFE: f64 = 8.0;
 
@@ -35,6 +35,11 @@ impl Capacity {
 
     /// Returns how many runs fit, while so many are in progress.
     pub(super) fn runs(&mut self, running: usize) -> usize {
+        if running == 0 {
+            // A run that all others wait for, such as a baseline, says little about them.
+            (self.estimate.weight, self.measured) = (0.0, Instant::now());
+            self.meter.read(&self.directory);
+        }
         let elapsed = self.measured.elapsed();
         if elapsed >= INTERVAL {
             self.measured = Instant::now();

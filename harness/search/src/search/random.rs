@@ -10,7 +10,7 @@ use super::job::Jobs;
 use super::scenario::Scenario;
 
 /// The fewest and the most moves of a new combination.
-const MOVES: (u64, u64) = (2, 6);
+const MOVES: (u64, u64) = (2, 5);
 /// How many combinations are drawn for one cluster at most.
 const DRAWS_MAX: usize = 100;
 /// The share that varies one of the latest so many combinations that reached a new situation.

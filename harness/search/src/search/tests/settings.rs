@@ -95,7 +95,13 @@ fn only_a_progress_limit_of_the_search_is_a_guess() {
         let checks = vec![CheckReport::invalid("progress", "stalled", Vec::new())];
         let (faults, operations, failures) = Default::default();
         let run = Judgement { verdict: Verdict::Invalid, checks, faults, operations, failures };
-        sightings(&jobs(subject, &State::default()).baseline(), &run, &[])[0].is_timeout
+        sightings(
+            &jobs(subject, &State::default()).baseline(),
+            &run,
+            &checker::history::Recorder::new().history(),
+            &[],
+        )[0]
+        .is_timeout
     };
     assert!(is_guess(&subject("raft")));
     assert!(!is_guess(&with_setting("raft", "expect.progress.within=5s")));

@@ -14,6 +14,9 @@ const WRITES: [f64; 6] = [20.0, 20.0, 20.0, 20.0, 40.0, 100.0];
 const IDLE_WRITES: f64 = 5.0;
 /// A crash point can lose only the writes of a moment.
 const CRASH_POINT_WRITES: f64 = 40.0;
+/// A system with slow writes gets up to so many times the clients. If that only makes them queue,
+/// they still stay within their timeout.
+const MORE_CLIENTS_MAX: f64 = 3.0;
 /// The most clients, and the operations per second of each one in such a crowd.
 const CROWD: (usize, f64) = (30, 3.0);
 
@@ -33,13 +36,15 @@ impl Subject {
             drawn => drawn,
         };
         let routing = self.routing(setup, &mut random);
-        let served = writes.min(timing.sustainable_writes()) / client.write_share();
+        let more = (writes / timing.sustainable_writes()).clamp(1.0, MORE_CLIENTS_MAX);
+        let served = writes.min(more * timing.sustainable_writes()) / client.write_share();
         let accepted = timing.accepting.filter(|_| routing != "leader").unwrap_or(1.0);
         let rate = (served.min(client.rate_max().into()) / accepted).ceil();
         // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
         let is_crowd = routing == "pinned" && (accepted < 1.0 || random.chance(0.5));
         let few = self.client_count(setup);
-        let count = if is_crowd { ((rate / CROWD.1) as usize).min(CROWD.0).max(few) } else { few };
+        let crowd = if is_crowd { ((rate / CROWD.1) as usize).min(CROWD.0) } else { 0 };
+        let count = crowd.max(few * more.round() as usize);
         let timeout = duration_words(timing.timeout(few));
         json!({ "count": count, "rate": format!("{rate}/s"), "routing": routing, "timeout": timeout })
     }

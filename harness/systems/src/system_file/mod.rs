@@ -122,6 +122,7 @@ impl SystemFromFile {
             logs,
             epoch: setup.recorder.epoch(),
             bounds: <_>::default(),
+            failed_starts: Default::default(),
         };
         for (client, scope) in context.scopes.values().filter_map(|scope| Some((client?, scope))) {
             let scope = keep::made_up(scope, file.kept_names());

@@ -33,9 +33,6 @@ const LINE_BYTES_MAX: u64 = 1024 * 1024;
 const LOG_BYTES_MAX: u64 = 1024 * 1024;
 /// How long an adapter may take to answer `init`. Virtual machines start slowly.
 const START_LIMIT: Duration = Duration::from_secs(30);
-/// The pause after an adapter that could not start. While a node is down, all clients start
-/// adapters for it, and without a pause those leave it no CPU time to restart.
-const START_PAUSE: Duration = Duration::from_millis(500);
 
 /// The command of a client adapter.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -98,10 +95,10 @@ impl AdapterClient {
             let (spec, context) = (self.spec.clone(), self.context.clone());
             let ends = (self.name.clone(), node.to_string());
             AbortOnDropHandle::new(tokio::spawn(async move {
-                let started = timeout(START_LIMIT, Adapter::start(&spec, &context, ends)).await;
-                if let Ok(Err(_)) = &started {
-                    tokio::time::sleep(START_PAUSE).await;
-                }
+                let start = context
+                    .failed_starts
+                    .start(&ends.1, Adapter::start(&spec, &context, ends.clone()));
+                let started = timeout(START_LIMIT, start).await;
                 started.unwrap_or_else(|_| Err("the adapter did not respond to `init`".into()))
             }))
         });

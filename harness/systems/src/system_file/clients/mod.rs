@@ -6,6 +6,7 @@
 mod adapter;
 mod answer;
 pub(crate) mod bodies;
+mod failed_starts;
 mod mysql;
 mod postgres;
 mod redis;
@@ -72,6 +73,7 @@ pub struct ClientContext {
     /// The start of the run on the monotonic clock.
     pub epoch: u64,
     pub bounds: ValueBounds,
+    pub failed_starts: failed_starts::FailedStarts,
 }
 
 impl ClientContext {

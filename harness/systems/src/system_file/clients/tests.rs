@@ -63,6 +63,7 @@ impl Bed {
             logs: directory.path().join("logs"),
             epoch: 0,
             bounds: <_>::default(),
+            failed_starts: Default::default(),
         };
         Self { client: spec.client(3, &context), directory }
     }

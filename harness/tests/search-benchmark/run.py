@@ -63,8 +63,8 @@ def main() -> None:
 
     with ThreadPoolExecutor(options.parallel) as pool:
         results = dict(zip(jobs, pool.map(run, jobs), strict=True))
-    print("\n| system | time in new scenarios | scenarios | families | bug | seeds that found it |")
-    print("|---|---|---|---|---|---|")
+    print("\n| system | scenarios | families | bug | seeds that found it |")
+    print("|---|---|---|---|---|")
     for name in names:
         print_rows(name, [result for job, result in results.items() if job[0] == name and result])
     sys.exit(0 if all(results.values()) else 1)
@@ -93,18 +93,17 @@ def symptoms(finding: dict) -> list[str]:
 
 def print_rows(name: str, results: list[dict]) -> None:
     if not results:
-        print(f"| {name} | | | | no search ran | |")
+        print(f"| {name} | | | no search ran | |")
         return
-    shares = [round(100 * it["time"].get("new scenarios", 0) / it["seconds"]) for it in results]
     reached = [sum(family["played"] > 0 for family in it["coverage"]) for it in results]
     families = max(len(it["coverage"]) for it in results)
     played = span([it["scenarios"] for it in results])
-    head = f"| {name} | {span(shares)} % | {played} | {span(reached)} of {families} |"
+    head = f"| {name} | {played} | {span(reached)} of {families} |"
     bugs = BUGS.get(name.split("-")[0], {})
     found = [set().union(*(matches(bugs, one) for one in it["findings"])) for it in results]
     for bug in [*bugs, "other findings"]:
         print(f"{head} {bug} | {sum(bug in it for it in found)} of {len(results)} |")
-        head = "| | | | |"
+        head = "| | | |"
 
 
 def matches(bugs: dict[str, str], finding: dict) -> set[str]:

@@ -57,6 +57,7 @@ pub(super) fn clients(directory: &Path, address: SocketAddr) -> anyhow::Result<C
         launcher: Launcher::new(spawner),
         logs: directory.into(),
         bounds: <_>::default(),
+        failed_starts: Default::default(),
     };
     Ok(Box::new(move |number| spec.client(number, &context)))
 }

@@ -321,6 +321,8 @@ fn reasons(record: &Record) -> impl Iterator<Item = Suspicion> {
 fn reason(record: &Record) -> Option<Suspicion> {
     let (group, text) = match &record.outcome {
         Outcome::Checked | Outcome::Interrupted => return None,
+        // That is what the run was to find out.
+        Outcome::Unknown(_) if !record.pointless.is_empty() => return None,
         Outcome::Unknown(why) => (why.split(':').next()?.to_string(), why),
         Outcome::Failed(why) => (why.replace(|c: char| c.is_ascii_digit(), ""), why),
     };

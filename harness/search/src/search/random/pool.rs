@@ -25,7 +25,7 @@ pub(super) enum Effect {
     Acts,
     /// A correct node may need a restart afterwards.
     Breaks,
-    /// A correct node may never return.
+    /// A correct node may never vote again.
     Erases,
 }
 

@@ -72,6 +72,7 @@ fn pass_after_a_retry_is_flaky_and_keeps_the_first_attempt() {
         "run",
         "w.yaml",
         "--retries=3",
+        "--seed=1", // Another may keep adding after the heal, until it reads.
         "--set=expect.ok.add=15",
         "--json",
         "--summary=summary.md",

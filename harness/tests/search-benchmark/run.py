@@ -44,7 +44,7 @@ def main() -> None:
     parser.add_argument("systems", nargs="*", help=f"default: all in it, and {' '.join(BUILT_IN)}")
     parser.add_argument("--faultline", default="faultline", help="the binary")
     parser.add_argument("--seeds", default="1")
-    parser.add_argument("--time", default="4m")
+    parser.add_argument("--time", default="10m")
     parser.add_argument("--parallel", type=int, default=1, metavar="N", help="searches at once")
     parser.add_argument("--out", type=Path, required=True, help="searches in it are resumed")
     options = parser.parse_intermixed_args()

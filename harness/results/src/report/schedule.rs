@@ -44,6 +44,7 @@ pub fn planned_rows(schedule: &Schedule) -> Vec<PlannedRow> {
                 None if occurrence.after_recovery => {
                     Begin { at: None, after: "after recovery".into() }
                 }
+                None if occurrence.after_start => Begin { at: None, after: "after start".into() },
                 None => Begin { at: Some(occurrence.at), after: String::new() },
                 Some(trigger) => Begin::on(trigger, Some((index + 1, rounds))),
             };

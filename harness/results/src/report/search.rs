@@ -146,8 +146,9 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
         again: it.command.as_deref(),
     }));
     let title = format!("Finding {number}{}: {}", known(finding), finding.title);
-    // A workload that was not shrunk fills pages.
-    Section { title, items, listing: finding.shrunk.then_some(&finding.workload) }
+    // A workload that was not shrunk fills pages, and one below other variants would seem theirs.
+    let is_listed = finding.shrunk && variants.len() == 1;
+    Section { title, items, listing: is_listed.then_some(&finding.workload) }
 }
 
 fn known(finding: &Finding) -> &str {

@@ -82,28 +82,29 @@ impl Estimate {
         self.waiting += share * (usage.waited / seconds - self.waiting);
         // The cost of a new run shows only after a while.
         let by_cpu = self.by_cpu().clamp(self.cpus, running + self.cpus);
-        self.fitting = by_cpu.min(self.by_space(usage.free)).max(1);
+        self.fitting = by_cpu.min(self.by_space(usage.free, running.max(1))).max(1);
     }
 
     /// Runs that starve use little CPU time, and must not be taken for cheap ones.
     fn by_cpu(&self) -> usize {
         let cpus = self.cpus as f64;
         let available = (self.busy + self.idle - SPARE * cpus).max(OWN_MIN * cpus);
-        self.scaled(available, self.busy).min(self.scaled(WAITING_MAX * self.runs, self.waiting))
+        let runs = self.runs;
+        scaled(runs, available, self.busy).min(scaled(runs, WAITING_MAX * runs, self.waiting))
     }
 
     /// The runs may take half of the memory and of the disk that was free, because they grow.
-    fn by_space(&self, free: [u64; 2]) -> usize {
+    fn by_space(&self, free: [u64; 2], running: usize) -> usize {
         let fitting = |(first, now): (&u64, u64)| {
-            self.scaled(*first as f64 / 2.0, first.saturating_sub(now) as f64)
+            scaled(running as f64, *first as f64 / 2.0, first.saturating_sub(now) as f64)
         };
         self.free.iter().zip(free).map(fitting).min().unwrap_or(usize::MAX)
     }
+}
 
-    /// Returns how many runs would use up what is available of a resource.
-    fn scaled(&self, available: f64, used: f64) -> usize {
-        (self.runs * available / used).round() as usize
-    }
+/// Returns how many runs would use up what is available of a resource.
+fn scaled(runs: f64, available: f64, used: f64) -> usize {
+    (runs * available / used).round() as usize
 }
 
 #[cfg(test)]

@@ -43,7 +43,7 @@ pub(super) fn first_loss(history: &History, faults: &[FaultReport]) -> Option<Lo
 }
 
 /// Returns the acknowledged writes that a node lacks after a fault, although it acknowledges new
-/// writes, and that no later read returns.
+/// writes, and that no later read returns. Two reads must miss each: one may just be stale.
 fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
     let mut operations = Vec::from_iter(history.views().filter_map(Operation::of));
     operations.sort_by_key(|it| it.time.end);
@@ -51,6 +51,7 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
     let last_reads = BTreeMap::from_iter(reads.iter().map(|it| (it.version(), it.time.end)));
     let sources = BTreeMap::from_iter(writes.iter().map(|it| (it.version(), it.time.end)));
     let (by_key, by_node) = (Writes::by(&writes, |it| &it.key), Writes::by(&writes, |it| it.node));
+    let mut missed_before = BTreeSet::new();
     let lost = reads.iter().filter_map(|read| {
         let missed = by_key.last(&read.key, read.time.start)?;
         let written = if read.value.is_some() { *sources.get(&read.version())? } else { 0 };
@@ -59,6 +60,9 @@ fn losses(history: &History, faults: &[FaultReport]) -> Vec<Loss> {
         let newer = by_node.last(read.node, read.time.start).filter(|_| is_gone)?;
         let mut changes = faults.iter().flat_map(|it| it.began.into_iter().chain(it.ended));
         changes.find(|time| (missed.time.end..newer.time.start).contains(time))?;
+        if missed_before.insert(missed.version()) {
+            return None;
+        }
         let [acknowledged, lacking] = [missed, read].map(|it| it.time.end as f64 / 1e9);
         let (key, value, node) = (&read.key, missed.value?, read.node);
         let summary = format!(

@@ -110,7 +110,8 @@ fn seconds(nanoseconds: u64) -> f64 {
 impl Observed<'_> {
     fn fill(&self, record: &mut Record) {
         record.violations = sightings(self.job, self.judgement, &self.history, &self.spans);
-        let outcome = if record.violations.is_empty() { self.outcome() } else { Outcome::Checked };
+        let is_violated = !record.violations.is_empty() || self.is_violated(progress::NAME);
+        let outcome = if is_violated { Outcome::Checked } else { self.outcome() };
         record.outcome = match self
             .judgement
             .checks

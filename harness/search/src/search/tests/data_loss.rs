@@ -27,12 +27,13 @@ fn write_is_lost_if_a_node_that_takes_writes_lacks_it_after_a_fault_for_good() {
     let with = |reads: &[_], has_fault| loss(&[&writes, reads].concat(), has_fault);
     let stale = ("n2", "read", "x", 1);
     assert_eq!(
-        with(&[stale], true).unwrap(),
-        "key x: the write of 2 was acknowledged at 2.000 s, but n2 lacks it at 4.000 s, and no later read returns it"
+        with(&[stale, stale], true).unwrap(),
+        "key x: the write of 2 was acknowledged at 2.000 s, but n2 lacks it at 5.000 s, and no later read returns it"
     );
-    assert_eq!(with(&[stale], false), None);
-    assert_eq!(with(&[stale, ("n2", "read", "x", 2)], true), None, "it came back");
-    assert_eq!(with(&[("n3", "read", "x", 1)], true), None, "a replica lags");
-    assert_eq!(with(&[stale, ("n1", "read", "y", 3)], true), None, "n2 may forward writes");
+    assert_eq!(with(&[stale, stale], false), None);
+    assert_eq!(with(&[stale], true), None);
+    assert_eq!(with(&[stale, stale, ("n2", "read", "x", 2)], true), None, "it came back");
+    assert_eq!(with(&[("n3", "read", "x", 1); 2], true), None, "a replica lags");
+    assert_eq!(with(&[stale, stale, ("n1", "read", "y", 3)], true), None, "n2 may forward writes");
     assert_eq!(with(&[("n2", "read", "x", 2)], true), None);
 }

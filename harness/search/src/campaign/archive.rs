@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
+use super::known::Known;
 use super::plan::CampaignPlan;
 use super::record::{Record, RunOutcome};
 use super::results::{Line, Results};
@@ -45,15 +46,10 @@ impl Archive {
     }
 
     /// Records a run. Its directory is kept if an attempt did not pass and there is room.
-    pub(super) fn add_run(&mut self, run: &Run) -> anyhow::Result<Record> {
+    pub(super) fn add_run(&mut self, run: &Run, known: &Known) -> anyhow::Result<Record> {
         let mut record = Record::new(run);
-        let kept = self.state.kept.iter().filter_map(|id| self.state.trials.get(id));
         let keeps = (record.outcome != RunOutcome::Valid || record.is_flaky())
-            && self.state.kept.len() < KEPT_MAX
-            && kept
-                .filter(|it| (it.outcome, it.cause()) == (record.outcome, record.cause()))
-                .count()
-                < SAME_KEPT_MAX;
+            && self.state.has_room_for(&record, known);
         record.recording.take_if(|_| !keeps);
         self.append(&Line::Trial(Box::new(record.clone())))?;
         run.note_logs(self.folder());
@@ -81,13 +77,34 @@ impl Results {
         Log::read(&Owner::Campaign.log(folder), |line| results.add_line(line).map(drop))?;
         Ok(results)
     }
+
+    /// Runs with a known violation do not use up the room of one that also has a new violation.
+    fn has_room_for(&self, record: &Record, known: &Known) -> bool {
+        let failure = |it: &Record| (it.outcome, known.new_first(it).cause().to_string());
+        let kept = self.kept.iter().filter_map(|id| self.trials.get(id));
+        self.kept.len() < KEPT_MAX
+            && kept.filter(|it| failure(it) == failure(record)).count() < SAME_KEPT_MAX
+    }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::examples::record;
+    use super::super::examples::{record, results};
     use super::super::results::tests::plan;
     use super::*;
+
+    #[test]
+    fn run_with_a_new_violation_after_a_known_one_is_kept() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "linearizable: stale read").unwrap();
+        let known = Known::read(file.path()).unwrap();
+        let old = |seed| record(seed, RunOutcome::Violation, &["linearizable: stale read"]);
+        let mut results = results((0..SAME_KEPT_MAX as u64).map(old));
+        results.kept = results.trials.keys().cloned().collect();
+        assert!(!results.has_room_for(&old(9), &known));
+        let new = record(9, RunOutcome::Violation, &["linearizable: stale read", "recovery"]);
+        assert!(results.has_room_for(&new, &known));
+    }
 
     #[test]
     fn log_that_was_cut_at_any_byte_goes_on_with_its_complete_lines() {

@@ -103,7 +103,7 @@ impl Planner for CampaignPlanner<'_> {
             self.interrupted.push(run.plan);
             return Ok(());
         }
-        let record = self.archive.add_run(&run)?;
+        let record = self.archive.add_run(&run, &self.campaign.known)?;
         self.progress.above(|| (self.show)(&record));
         self.count(&record);
         Ok(())
@@ -121,7 +121,7 @@ impl CampaignPlanner<'_> {
         }
         self.passed += u64::from(record.outcome == RunOutcome::Valid);
         if record.outcome == RunOutcome::Violation && !self.campaign.known.covers(record) {
-            self.failures.insert(record.cause().to_string());
+            self.failures.insert(self.campaign.known.new_first(record).cause().to_string());
         }
         self.progress.ended += 1;
         let (passed, failures) = (self.passed, self.failures.len());

@@ -64,6 +64,7 @@ mod with;
 use std::process::ExitCode as ProcessExitCode;
 
 use checker::verdict::ExitCode;
+use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use faultline_base::console::{self, err};
 use faultline_base::sanitize;
@@ -197,7 +198,7 @@ pub(crate) fn main() -> ProcessExitCode {
     let arguments = groups::grouped(Cli::command()).try_get_matches();
     let command = match arguments.and_then(|found| Cli::from_arg_matches(&found)) {
         Ok(cli) => cli.command,
-        Err(answer) => return explain_usage(&answer),
+        Err(answer) => return explain_usage(&without_set_value(answer)),
     };
     let exit = match command {
         Command::Run(arguments) => run::run(&arguments),
@@ -260,6 +261,18 @@ fn explain_usage(answer: &clap::Error) -> ProcessExitCode {
     }
     console::note_loss(answer.print());
     ProcessExitCode::from(console::exit_code(ExitCode::Valid) as u8)
+}
+
+/// Shortens an invalid `--set` to its key, because its value may hold a password.
+fn without_set_value(mut error: clap::Error) -> clap::Error {
+    let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
+    if context(ContextKind::InvalidArg).starts_with("--set ")
+        && let Some((key, value)) = context(ContextKind::InvalidValue).split_once('=')
+        && !value.is_empty()
+    {
+        error.insert(ContextKind::InvalidValue, ContextValue::String(format!("{key}=…")));
+    }
+    error
 }
 
 /// Prints an error that may show lines of a file.

@@ -156,3 +156,10 @@ fn wrong_usage_is_explained() {
     ];
     insta::assert_snapshot!(all.map(said).join("\n"));
 }
+
+#[test]
+fn invalid_set_does_not_show_its_value() {
+    let arguments = ["faultline", "run", "w.yaml", "--set", "system.with.password={sesame"];
+    let error = super::without_set_value(Cli::try_parse_from(arguments).unwrap_err()).to_string();
+    assert!(error.contains("system.with.password=…") && !error.contains("sesame"), "{error}");
+}

@@ -23,24 +23,24 @@ pub(super) fn adapt_links<E>(
     if !is_default || !is_portable || assumed.has_switch() {
         return settings.to_vec();
     }
-    // A command could reach such a server instead of a node. `loopback` refuses to start then.
-    let other_server = file.and_then(|it| it.shared_listener(&workload.system));
-    if let Some(address) = other_server {
-        err!("faultline: nodes cannot share the host's network, because {address} is in use");
-    }
-    let choices = if other_server.is_some() { &["loopback"][..] } else { &["proxy", "loopback"] };
-    for links in choices {
+    for links in ["proxy", "loopback"] {
         let setting = Setting::parse(&format!("system.links={links}")).expect("it is well-formed");
         let settings = [settings, &[setting]].concat();
-        if let Ok(adapted) = load(&settings) {
-            err!(
-                "faultline: this machine allows no network namespaces, so {} runs with `links: \
-                 {links}` (docs/faults.md#without-network-namespaces)",
-                adapted.name
-            );
-            *workload = adapted;
-            return settings;
+        let Ok(adapted) = load(&settings) else { continue };
+        // A command could reach such a server instead of a node. `loopback` checks that itself.
+        if links == "proxy"
+            && let Some(address) = file.and_then(|it| it.shared_listener(&workload.system))
+        {
+            err!("faultline: cannot fall back to `links: proxy`, because {address} is in use");
+            continue;
         }
+        err!(
+            "faultline: this machine allows no network namespaces, so {} runs with `links: \
+             {links}` (docs/faults.md#without-network-namespaces)",
+            adapted.name
+        );
+        *workload = adapted;
+        return settings;
     }
     settings.to_vec()
 }
@@ -49,8 +49,8 @@ pub(super) fn adapt_links<E>(
 pub(super) fn suggest_switch(workload: &Workload) {
     if workload.system.uses_host_network() && !AssumedMissing::default().has_switch() {
         err!(
-            "faultline: the nodes shared the network of this machine, so each may listen only on \
-             `node.address`. To give each its own network: {}",
+            "faultline: the nodes shared the network of this machine. If their ports collide, make \
+             each listen only on `node.address`, or give each its own network: {}",
             Capability::Switch.remedy()
         );
     }

@@ -59,6 +59,12 @@ pub trait System: Debug + Send + Sync {
         Ok(())
     }
 
+    /// Fails if clients may have reached something else than the nodes. Their history then says
+    /// nothing about the system.
+    fn check_isolation(&self) -> Result<(), String> {
+        Ok(())
+    }
+
     /// Returns how long a node may take until it is ready.
     fn ready_limit(&self) -> Duration;
 

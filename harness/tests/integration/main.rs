@@ -45,4 +45,5 @@ mod storage_faults;
 mod support;
 mod systems;
 mod tmp;
+mod without_namespaces;
 mod zero;

@@ -173,7 +173,7 @@ fn recording_starts_the_programs_of_its_system_file_only_on_trust() {
 }
 
 /// A run of the mended server with one fault.
-fn mended(place: &Place, links: &str, fault: &str) {
+pub(crate) fn mended(place: &Place, links: &str, fault: &str) {
     let system = format!("nodes: 3, with: {{ server: mended.py }}{links}");
     let faults = format!("faults: [{{ at: 500ms, for: 1s, all_of: [{fault}] }}]");
     let workload = WORKLOAD.replace("nodes: 3", &system).replace("faults: none", &faults);
@@ -199,29 +199,6 @@ fn partition_works_without_network_namespaces() {
     check(&place, &run, 0, &["data kept waiting"]);
     mended(&place, ", links: proxy", "packets: { loss: 10% }");
     check(&place, &["run", "toy.yaml"], 2, &["toy.yaml:5:", "need the switch"]);
-}
-
-#[test]
-fn without_the_switch_a_run_takes_the_links_that_support_its_faults() {
-    let Some(place) = toy() else { return };
-    let run = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
-    mended(&place, "", "pause: { node: n2 }");
-    check(&place, &run, 0, &["runs with `links: loopback`"]);
-    let search = ["search", "system.yaml", "--time", "3s", "--pretend-missing", "switch"];
-    place.output_expecting(&search, |_| true);
-    let output = place.read("search/search.json");
-    assert!(output.contains("`partition` is omitted: `links: loopback`"), "{output}");
-
-    let system = place.read("system.yaml");
-    let other_server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let address = other_server.local_addr().unwrap();
-    place.file("system.yaml", &system.replace("8000", &address.port().to_string()));
-    check(&place, &run, 4, &[&format!("a program listens on {address}")]);
-
-    mended(&place, "", "partition: { isolate: n1 }");
-    check(&place, &run, 4, &["--security-opt seccomp=unconfined"]);
-    place.file("system.yaml", &system.replace("node:\n", "node:\n  ports: [8000]\n"));
-    check(&place, &run, 0, &["runs with `links: proxy`"]);
 }
 
 #[test]

@@ -9,6 +9,7 @@ pub mod namespace;
 mod own_directory;
 mod private_directory;
 mod program;
+mod sockets;
 mod user;
 
 pub use self::family::Family;
@@ -22,4 +23,5 @@ pub use self::program::{
     OURSELVES, Programs, executable, fingerprint, guarded, guarded_as, guarded_session,
     set_own_fingerprint, sha256,
 };
+pub use self::sockets::TcpSocket;
 pub use self::user::User;

@@ -1,17 +1,100 @@
-//! What a system file needs of a host on which its nodes have no namespaces.
+//! Keeps nodes without namespaces apart from the other servers of the host.
+//!
+//! With `links: loopback`, a server on 0.0.0.0 gets the requests for every node that does not
+//! listen itself. One on 127.0.0.1 gets those of commands that expect their node there. Clients
+//! might then write to the user's own database, or to a node of another run.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{self as unix, UnixDatagram};
+use std::sync::OnceLock;
 
+use faultline_net::Links;
+use faultline_os::processes::TcpSocket;
 use faultline_spec::workload::{LinkKind, SystemSection};
 
 use super::clients::ClientSpec;
 use super::file::{SystemFile, Tmp};
 
-/// The state of a listening socket in `/proc/net/tcp`.
-const LISTEN: &str = "0A";
 /// A smaller number, as in `22.04`, is no port of a node, but may be that of the host's SSH server.
 const PORT_MIN: u16 = 80;
+
+/// The network of a run with `links: loopback`.
+#[derive(Debug)]
+pub(super) struct HostNetwork {
+    node_addresses: BTreeSet<IpAddr>,
+    mentioned_ports: BTreeSet<u16>,
+    /// Held if the only node listens on a shared address. Otherwise the node of another run could
+    /// take its port, and its clients, while it is down.
+    lock: OnceLock<UnixDatagram>,
+}
+
+impl HostNetwork {
+    /// Returns None for other links. Fails if a conflict is known before any node has started.
+    pub(super) fn open(
+        file: &SystemFile,
+        system: &SystemSection,
+        links: &dyn Links,
+    ) -> Result<Option<Self>, String> {
+        if system.links != Some(LinkKind::Loopback) {
+            return Ok(None);
+        }
+        if UnixDatagram::unbound().and_then(|it| it.connect_addr(&lock_name()?)).is_ok() {
+            return Err(LOCKED.into());
+        }
+        if let Some(address) = file.shared_listener(system) {
+            return Err(conflict(address));
+        }
+        let address = |node: &String| links.address_seen_by(node, node);
+        Ok(Some(Self {
+            node_addresses: system.node_names().iter().filter_map(address).collect(),
+            mentioned_ports: file.mentioned_ports(system),
+            lock: OnceLock::new(),
+        }))
+    }
+
+    /// Checks again before the first write. By now the nodes and their probes have shown which
+    /// ports the system uses.
+    pub(super) fn check_when_ready(&self) -> Result<(), String> {
+        let sockets = TcpSocket::all();
+        let of_nodes = sockets.iter().filter(|it| it.is_listening && self.is_node(it.local));
+        let mut ports = self.mentioned_ports.clone();
+        ports.extend(of_nodes.map(|it| it.local.port()));
+        for listener in shared_listeners(&sockets, &ports).chain(self.interceptors(&sockets)) {
+            self.require_only_node(listener)?;
+            if self.lock.get().is_none() {
+                let lock = lock_name().and_then(|name| UnixDatagram::bind_addr(&name));
+                let _ = self.lock.set(lock.map_err(|_| LOCKED)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if another server has taken the place of a node during the run.
+    pub(super) fn check_at_end(&self) -> Result<(), String> {
+        self.interceptors(&TcpSocket::all()).try_for_each(|it| self.require_only_node(it))
+    }
+
+    /// Returns the listeners on 0.0.0.0 at whose port a node's address has a connection.
+    fn interceptors<'a>(&self, sockets: &'a [TcpSocket]) -> impl Iterator<Item = &'a TcpSocket> {
+        let ends = sockets.iter().flat_map(|it| [it.local, it.remote]);
+        let ports = BTreeSet::from_iter(ends.filter(|it| self.is_node(*it)).map(|it| it.port()));
+        sockets.iter().filter(move |it| {
+            it.is_listening && it.local.ip().is_unspecified() && ports.contains(&it.local.port())
+        })
+    }
+
+    /// A single node may listen anywhere, because it has no peers whose requests it could get.
+    fn require_only_node(&self, listener: &TcpSocket) -> Result<(), String> {
+        let is_only_node = self.node_addresses.len() == 1 && listener.belongs_to_descendant();
+        if is_only_node { Ok(()) } else { Err(conflict(listener.local)) }
+    }
+
+    fn is_node(&self, address: SocketAddr) -> bool {
+        self.node_addresses.contains(&address.ip())
+    }
+}
 
 impl SystemFile {
     /// Whether it asks for something that only namespaces provide.
@@ -22,49 +105,41 @@ impl SystemFile {
         separates_nodes || programs.any(|it| it.image.is_some() || !it.aliases.is_empty())
     }
 
-    /// With `links: loopback`, a server on 0.0.0.0 or 127.0.0.1 gets requests that are meant for
-    /// others. Clients might write to the user's own database, or to a node of another run.
-    pub(super) fn check_listeners(&self, system: &SystemSection) -> Result<(), String> {
-        let is_on_loopback = system.links == Some(LinkKind::Loopback);
-        match is_on_loopback.then(|| self.shared_listener(system)).flatten() {
-            None => Ok(()),
-            Some(address) => Err(format!(
-                "a program listens on {address}, which nodes share with the host under `links: \
-                 loopback`. If it is a node, make it listen only on `node.address`; otherwise stop \
-                 it, or enable the switch (see `faultline doctor`)"
-            )),
-        }
+    /// Finds a server on 0.0.0.0 or 127.0.0.1 at a port that this file mentions.
+    pub fn shared_listener(&self, system: &SystemSection) -> Option<SocketAddr> {
+        shared_listeners(&TcpSocket::all(), &self.mentioned_ports(system)).next().map(|it| it.local)
     }
 
-    /// Finds a server on 0.0.0.0 or 127.0.0.1 whose port is a number in this file, in its options,
-    /// or among the defaults of its clients.
-    pub fn shared_listener(&self, system: &SystemSection) -> Option<SocketAddr> {
+    /// Returns the numbers in this file and its options, and the default ports of its clients.
+    fn mentioned_ports(&self, system: &SystemSection) -> BTreeSet<u16> {
         let text = format!("{} {:?}", self.text, system.with);
         let numbers = text.split(|it: char| !it.is_alphanumeric()).filter_map(|it| it.parse().ok());
-        let mut ports: BTreeSet<u16> = numbers.filter(|number| *number >= PORT_MIN).collect();
-        ports.extend(self.clients.values().filter_map(ClientSpec::fixed_port));
-        let tables = ["tcp", "tcp6"].map(|it| std::fs::read_to_string(format!("/proc/net/{it}")));
-        let mut listeners = tables.iter().flatten().flat_map(|it| it.lines()).filter_map(listener);
-        let is_shared = |ip: IpAddr| {
-            ip.is_unspecified() || ip == Ipv4Addr::LOCALHOST || ip == Ipv6Addr::LOCALHOST
-        };
-        listeners.find(|it| is_shared(it.ip()) && ports.contains(&it.port()))
+        let of_clients = self.clients.values().filter_map(ClientSpec::fixed_port);
+        numbers.filter(|number| *number >= PORT_MIN).chain(of_clients).collect()
     }
 }
 
-/// Parses a line such as `0: 0100007F:18EB 00000000:0000 0A …`, whose words are in host order.
-fn listener(line: &str) -> Option<SocketAddr> {
-    let [_, local, _, LISTEN, ..] = Vec::from_iter(line.split_whitespace())[..] else {
-        return None;
-    };
-    let (address, port) = local.split_once(':')?;
-    let words = (0..address.len())
-        .step_by(8)
-        .map(|at| u32::from_str_radix(address.get(at..at + 8)?, 16).ok());
-    let bytes = Vec::from_iter(words.flatten().flat_map(u32::to_ne_bytes));
-    let ip = match bytes.first_chunk::<16>() {
-        Some(bytes) => IpAddr::from(*bytes).to_canonical(),
-        None => IpAddr::from(*bytes.first_chunk::<4>()?),
-    };
-    Some((ip, u16::from_str_radix(port, 16).ok()?).into())
+fn shared_listeners<'a>(
+    sockets: &'a [TcpSocket],
+    ports: &BTreeSet<u16>,
+) -> impl Iterator<Item = &'a TcpSocket> {
+    let is_shared =
+        |ip: IpAddr| ip.is_unspecified() || ip == Ipv4Addr::LOCALHOST || ip == Ipv6Addr::LOCALHOST;
+    let listeners = sockets.iter().filter(|it| it.is_listening);
+    listeners.filter(move |it| is_shared(it.local.ip()) && ports.contains(&it.local.port()))
+}
+
+/// An abstract name belongs to the network namespace, as ports do, and is freed by any exit.
+fn lock_name() -> std::io::Result<unix::SocketAddr> {
+    unix::SocketAddr::from_abstract_name("faultline shared address")
+}
+
+const LOCKED: &str = "the node of another run listens on 0.0.0.0 or 127.0.0.1. Make it listen only \
+    on `node.address`, or start one run at a time (--jobs 1)";
+
+fn conflict(address: SocketAddr) -> String {
+    format!(
+        "a program listens on {address}, and could get requests that are meant for a node. If it \
+         is a node, make it listen only on `node.address`; otherwise stop it"
+    )
 }

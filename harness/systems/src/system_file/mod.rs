@@ -51,6 +51,7 @@ pub use self::fault_commands::{Begun, FaultCommands, HookRun};
 use self::file::{Leadership, SystemFile};
 pub use self::hooks::CommandHook;
 use self::hooks::Hook;
+use self::host_network::HostNetwork;
 pub use self::images::image_digests;
 use self::installation::data_folder;
 pub use self::invariants::Sampler;
@@ -94,6 +95,7 @@ pub struct SystemFromFile {
     context: ClientContext,
     output: Output,
     readiness: Readiness,
+    host_network: Option<HostNetwork>,
     /// Faults on an existing cluster. None if the harness starts the nodes.
     commands: Option<FaultCommands>,
     /// What an operator does if the cluster does not recover by itself.
@@ -109,7 +111,8 @@ pub struct SystemFromFile {
 impl SystemFromFile {
     /// Makes sure that all programs are there, and prepares the names for templates.
     pub fn open(setup: &Setup<'_>, file: &SystemFile, links: &dyn Links) -> anyhow::Result<Self> {
-        file.check_listeners(&setup.workload.system).map_err(anyhow::Error::msg)?;
+        let host_network =
+            HostNetwork::open(file, &setup.workload.system, links).map_err(anyhow::Error::msg)?;
         let file = &Arc::new(file.clone());
         let kind = setup.workload.workload.kind;
         let client = file.clients.get(&kind);
@@ -157,6 +160,7 @@ impl SystemFromFile {
             own_keys,
             messages,
             readiness,
+            host_network,
         })
     }
 
@@ -201,7 +205,7 @@ impl System for SystemFromFile {
     }
 
     async fn all_ready(&self) -> Result<(), SetupError> {
-        self.file.check_listeners(&self.section)?;
+        self.host_network.iter().try_for_each(HostNetwork::check_when_ready)?;
         self.file.set_up(&self.nodes, self.is_prepared).await?;
         for ready in self.file.ready_sections() {
             let limit = ready.rules.within;
@@ -211,6 +215,10 @@ impl System for SystemFromFile {
             })?;
         }
         Ok(())
+    }
+
+    fn check_isolation(&self) -> Result<(), String> {
+        self.host_network.iter().try_for_each(HostNetwork::check_at_end)
     }
 
     fn ready_limit(&self) -> Duration {

@@ -1,0 +1,105 @@
+//! System files on a machine that allows no network namespaces, such as a default Docker container.
+
+use std::net::TcpListener;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+
+use rustix::process::Signal;
+
+use crate::support::{Place, check, expect, signal};
+use crate::systems::{mended, toy};
+
+const RUN: [&str; 6] = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
+
+/// These runs would refuse to start beside each other.
+fn host_network() -> MutexGuard<'static, ()> {
+    static NETWORK: Mutex<()> = Mutex::new(());
+    NETWORK.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Moves the toy to a port whose number is not in its system file.
+fn use_unmentioned_port(place: &Place, port: u16) {
+    let computed = format!("{{{{ {} - 100000 }}}}", u32::from(port) + 100_000);
+    let system = place.read("system.yaml").replace("port: 8000", "port: '8000'");
+    place.file("system.yaml", &system.replace("8000", &computed));
+    place.file("mended.py", &place.read("mended.py").replace("8000", &port.to_string()));
+}
+
+fn port_of(listener: &TcpListener) -> u16 {
+    listener.local_addr().unwrap().port()
+}
+
+/// One node on a port of its own, which is returned.
+fn single_node(place: &Place, fault: &str) -> u16 {
+    mended(place, "", fault);
+    place.file("toy.yaml", &place.read("toy.yaml").replace("nodes: 3", "nodes: 1"));
+    place.file("mended.py", &place.read("mended.py").replace("min([address, *peers])", "address"));
+    // Below the ephemeral ports, which any connection of another test can take.
+    let port = (18_000..).find(|port| TcpListener::bind(("0.0.0.0", *port)).is_ok()).unwrap();
+    use_unmentioned_port(place, port);
+    port
+}
+
+#[test]
+fn run_takes_the_links_that_support_its_faults() {
+    let Some(place) = toy() else { return };
+    let _network = host_network();
+    mended(&place, "", "pause: { node: n2 }");
+    check(&place, &RUN, 0, &["runs with `links: loopback`"]);
+    let search = ["search", "system.yaml", "--time", "3s", "--pretend-missing", "switch"];
+    place.output_expecting(&search, |_| true);
+    let output = place.read("search/search.json");
+    assert!(output.contains("`partition` is omitted: `links: loopback`"), "{output}");
+
+    let system = place.read("system.yaml");
+    let other_server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = port_of(&other_server);
+    place.file("system.yaml", &system.replace("8000", &port.to_string()));
+    check(&place, &RUN, 4, &[&format!("a program listens on 127.0.0.1:{port}")]);
+
+    mended(&place, "", "partition: { isolate: n1 }");
+    check(&place, &RUN, 4, &["--security-opt seccomp=unconfined"]);
+    place.file("system.yaml", &system.replace("node:\n", "node:\n  ports: [8000]\n"));
+    check(&place, &RUN, 0, &["runs with `links: proxy`"]);
+}
+
+#[test]
+fn other_server_that_passes_the_probe_gets_no_operation() {
+    let Some(place) = toy() else { return };
+    let _network = host_network();
+    let other_server = TcpListener::bind("0.0.0.0:0").unwrap();
+    let port = port_of(&other_server);
+    use_unmentioned_port(&place, port);
+    place.file("server.py", "import time\ntime.sleep(600)\n"); // It has not yet failed to listen.
+    check(&place, &RUN, 4, &[&format!("a program listens on 0.0.0.0:{port}")]);
+    assert!(!place.history().contains("invoke"), "{}", place.history());
+}
+
+#[test]
+fn run_has_no_verdict_if_another_server_replaces_its_node() {
+    let Some(place) = toy() else { return };
+    let _network = host_network();
+    let port = single_node(&place, "kill: { node: n1 }");
+    let long = ["--duration=10m", "--set=faults.0.for=9m"];
+    let run = place.start_until(&[&RUN[..], &long].concat(), "invoke");
+    let other_server = OnceLock::new();
+    place.wait_until("the node is down", || {
+        TcpListener::bind(("0.0.0.0", port)).is_ok_and(|it| other_server.set(it).is_ok())
+    });
+    signal(&run, Signal::INT);
+    let words = format!("a program listens on 0.0.0.0:{port}");
+    expect(&place, &run.wait_with_output().unwrap(), 4, &[&words]);
+}
+
+#[test]
+fn single_node_may_listen_on_all_addresses_while_no_other_run_starts() {
+    let (Some(place), Some(other)) = (toy(), toy()) else { return };
+    let _network = host_network();
+    single_node(&place, "pause: { node: n1 }");
+    place.file("mended.py", &place.read("mended.py").replace("((address, ", "(('', "));
+    let run = place.start_until(&[&RUN[..], &["--duration=10m"]].concat(), "invoke");
+    let refused = other.output(&RUN);
+    signal(&run, Signal::INT);
+    run.wait_with_output().unwrap();
+    expect(&other, &refused, 4, &["the node of another run", "--jobs 1"]);
+    check(&place, &RUN, 0, &["runs with `links: loopback`"]);
+}

@@ -61,9 +61,8 @@ pub(super) fn doctor(arguments: &DoctorArguments) -> ExitCode {
         out!("{}", text(&findings));
         if !arguments.assumed.has_switch() {
             out!(
-                "\nWithout the switch, that table holds only for the reference node. A system file \
-                 gets no images,\nand no network faults unless it has `ports`. Its nodes must listen \
-                 only on `node.address`,\nand share /tmp. To enable the switch:\n{}",
+                "\nWithout the switch, the nodes of a system file share the host's network and /tmp, \
+                 and cannot\nrun from images. To enable the switch:\n{}",
                 Capability::Switch.remedy()
             );
         }
@@ -126,8 +125,17 @@ fn text(findings: &[ProbeResult]) -> String {
         tried.add_row([word(outcome.is_ok()), capability.name(), seen.as_str(), &needed]);
     }
     let mut faults = table(&["", "fault", "why not", "how to enable it"], &screen);
+    let has_switch =
+        findings.iter().any(|it| it.capability == Capability::Switch && it.outcome.is_ok());
     for requirement in Fault::requirements() {
         let missing = missing_for(requirement, findings);
+        if missing.is_empty()
+            && !has_switch
+            && let Some(limit) = limit_without_switch(requirement)
+        {
+            faults.add_row(["PARTLY", requirement.name, limit, "enable the switch (see below)"]);
+            continue;
+        }
         let why: Vec<_> = missing.iter().map(|finding| finding.reason()).collect();
         let remedies: Vec<_> = missing.iter().map(|finding| finding.capability.remedy()).collect();
         let row =
@@ -135,6 +143,16 @@ fn text(findings: &[ProbeResult]) -> String {
         faults.add_row(row);
     }
     format!("As user {user}\n\n{}\n\n{}", tried.trim_fmt(), faults.trim_fmt())
+}
+
+/// The reference node has links of its own, so only system files lose these faults.
+fn limit_without_switch(fault: Requirement) -> Option<&'static str> {
+    match fault.name {
+        "partition" | "partition, mode: reject" => Some("a system file needs `ports`"),
+        "packets" => Some("a system file needs `ports`, and gets only delays"),
+        "packets, ecn" | "messages" => Some("not for system files"),
+        _ => None,
+    }
 }
 
 fn word(works: bool) -> &'static str {

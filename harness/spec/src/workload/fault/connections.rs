@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{DELAY_MAX, Errors, FaultSpec, Harm};
+use crate::capability::Capability;
 use crate::workload::Target;
 use crate::workload::units::{self, bytes_words, duration_words};
 
@@ -55,6 +56,8 @@ impl Connections {
 }
 
 impl FaultSpec for Connections {
+    const NEEDS: &'static [Capability] = &[Capability::Switch];
+
     fn targets(&self) -> Vec<(&'static str, &Target)> {
         vec![("from", &self.from), ("to", &self.to)]
     }

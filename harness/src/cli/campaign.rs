@@ -226,7 +226,7 @@ impl CampaignArguments {
         let settings = workloads.iter_mut().map(adapt).collect();
         let files = workloads.iter().map(|(file, workload)| (file.as_path(), workload));
         super::doctor::refuse(files, self.folder(), &Default::default())
-            .map_err(|refused| refused.report_in(self.folder()))?;
+            .map_err(|refused| refused.report_in(self.folder(), Some("junit.xml")))?;
         super::trust::ask_before_faults(workloads.iter().map(|(_, one)| one), self.trust)?;
         Ok(settings)
     }

@@ -15,6 +15,12 @@ use faultline_spec::workload::Workload;
 pub(super) struct Refused(pub(super) Vec<RunRecord>);
 
 impl Refused {
+    /// Prints why a workload cannot start.
+    pub(super) fn because(file: &Path, workload: &Workload, reason: &str) -> Self {
+        super::run_failed(reason);
+        Self(vec![Self::run(file, workload, reason)])
+    }
+
     pub(super) fn run(file: &Path, workload: &Workload, reason: &str) -> RunRecord {
         RunRecord {
             workload: workload.name.clone(),
@@ -29,13 +35,12 @@ impl Refused {
         }
     }
 
-    /// Writes the reports of a campaign, unless the directory has earlier results.
-    pub(super) fn report_in(self, directory: &Path) -> ExitCode {
-        if is_campaign(directory) || is_search(directory) {
-            return self.into();
-        }
-        let [junit, summary] = ["junit.xml", "summary.md"].map(|it| directory.join(it));
-        self.report(0, ReportFiles { junit, summary: Some(summary) })
+    /// Writes the summary of a campaign or search, and a JUnit file if it has one. The reports of
+    /// earlier results stay.
+    pub(super) fn report_in(self, directory: &Path, junit: Option<&str>) -> ExitCode {
+        let is_new = !is_campaign(directory) && !is_search(directory);
+        let path = |name| is_new.then(|| directory.join(name));
+        self.report(0, ReportFiles { junit: junit.and_then(path), summary: path("summary.md") })
     }
 
     /// Writes the reports of a command that had planned so many runs.

@@ -57,7 +57,7 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Exit {
     super::doctor::refuse(workload, &arguments.out, &Default::default())?;
     let only = std::iter::once(&recording.workload);
     super::trust::ask_before_faults(only, arguments.trust)?;
-    own_namespaces(std::iter::once(&recording.workload))?;
+    own_namespaces(workload)?;
     Ok(runtime()?.block_on(replay_all(arguments, &recording, &programs)))
 }
 

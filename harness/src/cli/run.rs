@@ -161,28 +161,37 @@ pub(super) fn run(arguments: &RunArguments) -> Exit {
 
 /// Moves this process into the namespaces that the workloads need. It must have one thread only.
 pub(super) fn own_namespaces<'a>(
-    workloads: impl Iterator<Item = &'a Workload>,
-) -> Result<(), ExitCode> {
-    let (running, started): (Vec<_>, Vec<_>) =
-        workloads.partition(|workload| workload.system.is_existing_cluster());
-    if !running.is_empty() && !started.is_empty() {
-        let why = "cannot mix existing and local clusters in one command: local nodes run in network \
-             namespaces, from which existing clusters are unreachable. Run them separately";
-        return Err(usage(why));
-    }
-    if started.is_empty() {
+    workloads: impl IntoIterator<Item = (&'a Path, &'a Workload)>,
+) -> Result<(), Refused> {
+    let local =
+        Vec::from_iter(workloads.into_iter().filter(|it| !it.1.system.is_existing_cluster()));
+    if local.is_empty() {
         return Ok(());
     }
     // Registries cannot be reached from the network namespace.
-    started.iter().try_for_each(|workload| load::images(workload)).map_err(run_failed)?;
+    for (file, workload) in &local {
+        load::images(workload)
+            .map_err(|why| Refused::because(file, workload, &format!("{why:#}")))?;
+    }
     own_user_namespace();
-    if started.into_iter().any(Workload::needs_switch)
+    if let Some((file, workload)) = local.iter().find(|it| it.1.needs_switch())
         && let Err(error) = enter_network_namespace()
     {
         let why = format!("cannot create a network namespace: {error} (see `faultline doctor`)");
-        return Err(run_failed(why));
+        return Err(Refused::because(file, workload, &why));
     }
     Ok(())
+}
+
+fn refuse_mixed_clusters(workloads: &[(PathBuf, Workload)]) -> Result<(), ExitCode> {
+    let existing = workloads.iter().filter(|it| it.1.system.is_existing_cluster()).count();
+    if existing == 0 || existing == workloads.len() {
+        return Ok(());
+    }
+    Err(usage(
+        "cannot mix existing and local clusters in one command: local nodes run in network \
+         namespaces, from which existing clusters are unreachable. Run them separately",
+    ))
 }
 
 /// Fails if no file system could have such a directory. One that cannot be written is another
@@ -319,34 +328,19 @@ impl RunOptions {
 
     /// Makes sure that the runs are possible and wanted, and enters their namespaces.
     fn prepare(&self, request: &Request<'_>) -> Result<(), ExitCode> {
-        let workloads = || request.workloads.iter().map(|(_, workload)| workload);
+        let workloads = || request.workloads.iter().map(|(file, it)| (file.as_path(), it));
         let report = |mut refused: Refused| {
             refused.0.iter_mut().for_each(|run| run.seed = self.seed.unwrap_or(run.seed));
             refused.report(self.planned(request), self.report_files())
         };
         match &request.trial {
             Some(hash) => set_own_fingerprint(hash.clone()),
-            None => {
-                let files =
-                    request.workloads.iter().map(|(file, workload)| (file.as_path(), workload));
-                super::doctor::refuse(files, &self.out, &self.assumed).map_err(report)?;
-            }
+            None => super::doctor::refuse(workloads(), &self.out, &self.assumed).map_err(report)?,
         }
-        super::trust::ask_before_faults(workloads(), request.trust)?;
+        super::trust::ask_before_faults(workloads().map(|it| it.1), request.trust)?;
         super::cleanup::clean_before_run(&self.out);
-        for (file, workload) in
-            request.workloads.iter().filter(|it| !it.1.system.is_existing_cluster())
-        {
-            if let Err(error) = load::images(workload) {
-                run_failed(&error);
-                return Err(report(Refused(vec![Refused::run(
-                    file,
-                    workload,
-                    &format!("{error:#}"),
-                )])));
-            }
-        }
-        own_namespaces(workloads())
+        refuse_mixed_clusters(&request.workloads)?;
+        own_namespaces(workloads()).map_err(report)
     }
 
     async fn run_all(&self, request: &Request<'_>) -> Exit {
@@ -421,7 +415,7 @@ impl RunOptions {
 
     fn report_files(&self) -> ReportFiles {
         let junit = self.junit.clone().unwrap_or_else(|| self.out.join("junit.xml"));
-        ReportFiles { junit, summary: self.summary.clone() }
+        ReportFiles { junit: Some(junit), summary: self.summary.clone() }
     }
 
     fn options(&self, request: &Request<'_>, file: &Path, command: String) -> Options {

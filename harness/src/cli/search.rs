@@ -85,7 +85,8 @@ pub(super) fn search(arguments: &SearchArguments) -> Exit {
     let mut plain = load(&arguments.settings).map_err(wrong)?;
     let settings = adapt_links(&mut plain, &arguments.settings, &arguments.assumed, load);
     let search = search(&settings).map_err(wrong)?;
-    refuse([(arguments.system.as_path(), &plain)], folder, &arguments.assumed)?;
+    refuse([(arguments.system.as_path(), &plain)], folder, &arguments.assumed)
+        .map_err(|refused| refused.report_in(folder, None))?;
     let mut archive = Archive::open(folder, arguments.resume.is_some()).map_err(usage)?;
     search.begin(&mut archive).map_err(usage)?;
     arguments.run(&search, archive).map_err(run_failed)

@@ -79,6 +79,27 @@ fn a_run_that_needs_what_is_missing_is_refused_before_it_starts() {
 }
 
 #[test]
+fn refused_search_writes_its_summary_unless_it_has_results() {
+    let place = Place::new();
+    let search = ["search", "raft", "--resume", "search", "--pretend-missing", "udp"];
+    check(&place, &search, 4, &["nothing was started"]);
+    assert!(place.read("search/summary.md").contains("every run needs udp"));
+    place.file("search/search.jsonl", "");
+    place.file("search/summary.md", "earlier results");
+    check(&place, &search, 4, &["nothing was started"]);
+    assert_eq!(place.read("search/summary.md"), "earlier results");
+}
+
+#[test]
+fn doctor_says_which_faults_are_limited_without_the_switch() {
+    let output = text(&Place::new().output(&["doctor", "--pretend-missing", "switch"]));
+    let output = Vec::from_iter(output.split_whitespace()).join(" ");
+    for row in ["PARTLY partition", "DOES NOT connections", "works kill", "seccomp=unconfined"] {
+        assert!(output.contains(row), "{row}: {output}");
+    }
+}
+
+#[test]
 #[cfg(target_arch = "aarch64")]
 fn clock_is_refused_on_arm64() {
     let words =

@@ -153,7 +153,7 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let (junit, summary) = (place.path().join("junit.xml"), place.path().join("summary.md"));
         let github = GitHub { workspace: place.path().into(), summary: Some(summary.clone()) };
-        let files = ReportFiles { junit, summary: None };
+        let files = ReportFiles { junit: Some(junit), summary: None };
         let mut invocation = Invocation::begin(1, files).unwrap();
         for _ in 0..20 {
             let mut run = record(Some(Verdict::Invalid));

@@ -19,7 +19,7 @@ use super::{junit, markdown};
 #[derive(Clone, Debug)]
 pub struct ReportFiles {
     /// JUnit.
-    pub junit: PathBuf,
+    pub junit: Option<PathBuf>,
     /// Markdown.
     pub summary: Option<PathBuf>,
 }
@@ -50,7 +50,9 @@ impl Invocation {
     }
 
     fn write(&self) -> anyhow::Result<()> {
-        write_text(&self.files.junit, &junit::junit(&self.runs, self.left)?)?;
+        if let Some(path) = &self.files.junit {
+            write_text(path, &junit::junit(&self.runs, self.left)?)?;
+        }
         match &self.files.summary {
             Some(path) => write_text(path, &markdown::overview(&self.runs, self.left)),
             None => Ok(()),
@@ -115,7 +117,7 @@ mod tests {
     fn reports_tell_of_runs_that_have_not_started() {
         let place = tempfile::tempdir().unwrap();
         let [junit, summary] = ["new/junit.xml", "summary.md"].map(|name| place.path().join(name));
-        let files = ReportFiles { junit: junit.clone(), summary: Some(summary.clone()) };
+        let files = ReportFiles { junit: Some(junit.clone()), summary: Some(summary.clone()) };
         let mut invocation = Invocation::begin(2, files).unwrap();
         let text = |path: &Path| std::fs::read_to_string(path).unwrap();
         assert!(text(&junit).contains("2 runs were not started"), "{}", text(&junit));

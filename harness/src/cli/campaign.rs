@@ -20,7 +20,7 @@ use faultline_spec::yaml::Setting;
 use faultline_systems::load::load_with;
 use faultline_systems::raft::PlantedBug;
 
-use super::links::adapt_links;
+use super::links::{adapt_links, default_jobs};
 use super::output::{OutputArguments, WarningArguments};
 use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};
@@ -187,6 +187,7 @@ impl CampaignArguments {
             if !self.simulate && workloads.iter().any(|(_, one)| one.system.is_existing_cluster()) {
                 jobs = Some(1); // Parallel runs would break each other's cluster.
             }
+            jobs = jobs.or_else(|| workloads.iter().find_map(|(_, one)| default_jobs(one)));
             for program in &programs {
                 for ((workload, _), settings) in workloads.iter().zip(&settings) {
                     let case = Case::new(workload, self.variant(settings, program.clone()));

@@ -103,7 +103,8 @@ pub(super) fn refuse<'a>(
 pub(super) fn unavailable_faults(out: &Path, assumed: &AssumedMissing) -> BTreeMap<String, String> {
     let probes = ProbeSettings { out, nodes: 5, missing: &assumed.pretend_missing };
     let faults = || Fault::requirements().filter(|fault| Fault::KINDS.contains(&fault.name));
-    let needed: BTreeSet<_> = faults().flat_map(|fault| fault.needs).collect();
+    let mut needed: BTreeSet<_> = faults().flat_map(|fault| fault.needs).collect();
+    needed.remove(&Capability::Switch); // Validation knows which faults the chosen links support.
     let findings: Vec<_> = needed.into_iter().map(|capability| probes.of(*capability)).collect();
     let reason = |fault: Requirement| {
         let missing = *missing_for(fault, &findings).first()?;
@@ -125,13 +126,10 @@ fn text(findings: &[ProbeResult]) -> String {
         tried.add_row([word(outcome.is_ok()), capability.name(), seen.as_str(), &needed]);
     }
     let mut faults = table(&["", "fault", "why not", "how to enable it"], &screen);
-    let has_switch =
-        findings.iter().any(|it| it.capability == Capability::Switch && it.outcome.is_ok());
     for requirement in Fault::requirements() {
         let missing = missing_for(requirement, findings);
         if missing.is_empty()
-            && !has_switch
-            && let Some(limit) = limit_without_switch(requirement)
+            && let Some(limit) = limit(requirement, findings)
         {
             faults.add_row(["PARTLY", requirement.name, limit, "enable the switch (see below)"]);
             continue;
@@ -145,9 +143,12 @@ fn text(findings: &[ProbeResult]) -> String {
     format!("As user {user}\n\n{}\n\n{}", tried.trim_fmt(), faults.trim_fmt())
 }
 
-/// The reference node has links of its own, so only system files lose these faults.
-fn limit_without_switch(fault: Requirement) -> Option<&'static str> {
+/// Says what a fault loses without the switch. The reference node has links of its own.
+fn limit(fault: Requirement, findings: &[ProbeResult]) -> Option<&'static str> {
+    let has_switch =
+        findings.iter().any(|it| it.capability == Capability::Switch && it.outcome.is_ok());
     match fault.name {
+        _ if has_switch => None,
         "partition" | "partition, mode: reject" => Some("a system file needs `ports`"),
         "packets" => Some("a system file needs `ports`, and gets only delays"),
         "packets, ecn" | "messages" => Some("not for system files"),
@@ -170,7 +171,10 @@ fn json(findings: &[ProbeResult]) -> Value {
     let fault = |requirement: Requirement| {
         let missing = missing_for(requirement, findings);
         let names: Vec<_> = missing.iter().map(|finding| finding.capability.name()).collect();
-        json!({ "name": requirement.name, "works": names.is_empty(), "missing": names })
+        json!({
+            "name": requirement.name, "works": names.is_empty(), "missing": names,
+            "limit": limit(requirement, findings),
+        })
     };
     json!({
         "user": rustix::process::geteuid().as_raw(),

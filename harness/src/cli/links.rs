@@ -2,7 +2,7 @@
 
 use faultline_base::console::err;
 use faultline_spec::capability::Capability;
-use faultline_spec::workload::Workload;
+use faultline_spec::workload::{LinkKind, Workload};
 use faultline_spec::yaml::Setting;
 use faultline_systems::system_file::file::SystemFile;
 
@@ -43,6 +43,12 @@ pub(super) fn adapt_links<E>(
         return settings;
     }
     settings.to_vec()
+}
+
+/// A single node without namespaces may listen on 0.0.0.0, where parallel runs would collide.
+pub(super) fn default_jobs(workload: &Workload) -> Option<usize> {
+    let system = &workload.system;
+    (system.links == Some(LinkKind::Loopback) && system.node_names().len() == 1).then_some(1)
 }
 
 /// Many servers fail to start when they share the host's ports, and have no host names.

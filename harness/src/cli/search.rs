@@ -22,7 +22,7 @@ use faultline_systems::raft::PlantedBug;
 
 use super::campaign::KnownArguments;
 use super::doctor::{AssumedMissing, refuse, unavailable_faults};
-use super::links::adapt_links;
+use super::links::{adapt_links, default_jobs};
 use super::output::{OutputArguments, WarningArguments};
 use super::run::fresh_seed;
 use super::signals::interrupt_in_background;
@@ -89,7 +89,8 @@ pub(super) fn search(arguments: &SearchArguments) -> Exit {
         .map_err(|refused| refused.report_in(folder, None))?;
     let mut archive = Archive::open(folder, arguments.resume.is_some()).map_err(usage)?;
     search.begin(&mut archive).map_err(usage)?;
-    arguments.run(&search, archive).map_err(run_failed)
+    let jobs = arguments.jobs.map(usize::from).or_else(|| default_jobs(&plain));
+    arguments.run(&search, archive, jobs).map_err(run_failed)
 }
 
 /// Merges the directories of searches.
@@ -125,12 +126,17 @@ impl SearchArguments {
         })
     }
 
-    fn run(&self, search: &Search, mut archive: Archive) -> anyhow::Result<ExitCode> {
+    fn run(
+        &self,
+        search: &Search,
+        mut archive: Archive,
+        jobs: Option<usize>,
+    ) -> anyhow::Result<ExitCode> {
         // A search that is killed leaves no older report in place.
         write_search(archive.folder(), &Summary::of(&archive, &search.known))?;
         let interrupt = interrupt_in_background()?;
-        let runner = match self.jobs {
-            Some(jobs) => Runner::new(Some(jobs.into()), interrupt.clone()),
+        let runner = match jobs {
+            Some(jobs) => Runner::new(Some(jobs), interrupt.clone()),
             None => Runner::fitting_host(interrupt.clone()),
         };
         // What was found before an error is still reported.

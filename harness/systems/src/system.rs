@@ -59,9 +59,9 @@ pub trait System: Debug + Send + Sync {
         Ok(())
     }
 
-    /// Fails if clients may have reached something else than the nodes. Their history then says
+    /// Fails if clients may have reached a server other than the nodes. Their history then says
     /// nothing about the system.
-    fn check_isolation(&self) -> Result<(), String> {
+    fn check_port_conflicts(&self) -> Result<(), String> {
         Ok(())
     }
 

@@ -93,7 +93,8 @@ fn refused_search_writes_its_summary_unless_it_has_results() {
 #[test]
 fn doctor_says_which_faults_are_limited_without_the_switch() {
     let output = text(&Place::new().output(&["doctor", "--pretend-missing", "switch"]));
-    let output = Vec::from_iter(output.split_whitespace()).join(" ");
+    let output = crate::support::unwrapped(&output);
+    assert_eq!(output.matches("PARTLY").count(), 5, "{output}");
     for row in ["PARTLY partition", "DOES NOT connections", "works kill", "seccomp=unconfined"] {
         assert!(output.contains(row), "{row}: {output}");
     }

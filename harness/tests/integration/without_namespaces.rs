@@ -75,11 +75,20 @@ fn other_server_that_passes_the_probe_gets_no_operation() {
 }
 
 #[test]
+fn other_server_on_localhost_is_found_at_the_port_of_a_node() {
+    let Some(place) = toy() else { return };
+    let _network = host_network();
+    let port = single_node(&place, "pause: { node: n1 }");
+    let _other_server = TcpListener::bind(("127.0.0.1", port)).unwrap();
+    check(&place, &RUN, 4, &[&format!("a program listens on 127.0.0.1:{port}")]);
+}
+
+#[test]
 fn run_has_no_verdict_if_another_server_replaces_its_node() {
     let Some(place) = toy() else { return };
     let _network = host_network();
     let port = single_node(&place, "kill: { node: n1 }");
-    let long = ["--duration=10m", "--set=faults.0.for=9m"];
+    let long = ["--duration=2m", "--set=faults.0.for=1m"];
     let run = place.start_until(&[&RUN[..], &long].concat(), "invoke");
     let other_server = OnceLock::new();
     place.wait_until("the node is down", || {
@@ -96,10 +105,16 @@ fn single_node_may_listen_on_all_addresses_while_no_other_run_starts() {
     let _network = host_network();
     single_node(&place, "pause: { node: n1 }");
     place.file("mended.py", &place.read("mended.py").replace("((address, ", "(('', "));
-    let run = place.start_until(&[&RUN[..], &["--duration=10m"]].concat(), "invoke");
-    let refused = other.output(&RUN);
+    let run = place.start_until(&[&RUN[..], &["--duration=2m"]].concat(), "invoke");
+    let refused = other.faultline(&RUN).output().unwrap();
     signal(&run, Signal::INT);
     run.wait_with_output().unwrap();
     expect(&other, &refused, 4, &["the node of another run", "--jobs 1"]);
+    let campaign =
+        ["campaign", "toy.yaml", "--seeds=1..2", "--set=system.links=loopback", "--out=c"];
+    place.output_expecting(&campaign, |_| true);
+    assert!(!place.read("c/trials.jsonl").contains("\"failed\""), "{}", place.read("c/summary.md"));
     check(&place, &RUN, 0, &["runs with `links: loopback`"]);
+    place.file("toy.yaml", &place.read("toy.yaml").replace("nodes: 1", "nodes: 3"));
+    check(&place, &RUN, 4, &["listen only on `node.address`"]);
 }

@@ -31,6 +31,10 @@ impl TcpSocket {
         all.flatten().any(|it| it.path().read_link().is_ok_and(|file| file == Path::new(&name)))
     }
 
+    pub fn is_still_open(&self) -> bool {
+        Self::all().iter().any(|it| it.inode == self.inode)
+    }
+
     fn parse(line: &str) -> Option<Self> {
         let fields = Vec::from_iter(line.split_ascii_whitespace());
         let [_, local, remote, state, _, _, _, _, _, inode, ..] = fields[..] else { return None };

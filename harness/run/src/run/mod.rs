@@ -281,7 +281,7 @@ async fn record(
     let sampler = bed.system.sample_status(&recorder);
     let suite_watch = options.fail_fast.then(|| bed.stop_at_failure(&stop)).flatten();
     let ran = run_phases(&mut bed, workload, seed, (schedule, options), &stop).await;
-    let ran = ran.and_then(|()| bed.system.check_isolation().map_err(anyhow::Error::msg));
+    let ran = ran.and_then(|()| bed.system.check_port_conflicts().map_err(anyhow::Error::msg));
     if let Some(sampler) = sampler {
         sampler.finish().await;
     }

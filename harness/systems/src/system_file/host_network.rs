@@ -54,26 +54,27 @@ impl HostNetwork {
         }))
     }
 
-    /// Checks again before the first write. By now the nodes and their probes have shown which
-    /// ports the system uses.
+    /// Checks again before `setup`. By now the nodes and their probes have shown which ports the
+    /// system uses.
     pub(super) fn check_when_ready(&self) -> Result<(), String> {
         let sockets = TcpSocket::all();
         let of_nodes = sockets.iter().filter(|it| it.is_listening && self.is_node(it.local));
         let mut ports = self.mentioned_ports.clone();
         ports.extend(of_nodes.map(|it| it.local.port()));
-        for listener in shared_listeners(&sockets, &ports).chain(self.interceptors(&sockets)) {
-            self.require_only_node(listener)?;
-            if self.lock.get().is_none() {
-                let lock = lock_name().and_then(|name| UnixDatagram::bind_addr(&name));
-                let _ = self.lock.set(lock.map_err(|_| LOCKED)?);
-            }
+        self.refuse_others(
+            shared_listeners(&sockets).filter(|it| ports.contains(&it.local.port())),
+        )?;
+        self.refuse_others(self.interceptors(&sockets))?;
+        if shared_listeners(&sockets).any(|it| self.belongs_to_single_node(it)) {
+            let lock = lock_name().and_then(|name| UnixDatagram::bind_addr(&name));
+            let _ = self.lock.set(lock.map_err(|_| LOCKED)?);
         }
         Ok(())
     }
 
     /// Fails if another server has taken the place of a node during the run.
     pub(super) fn check_at_end(&self) -> Result<(), String> {
-        self.interceptors(&TcpSocket::all()).try_for_each(|it| self.require_only_node(it))
+        self.refuse_others(self.interceptors(&TcpSocket::all()))
     }
 
     /// Returns the listeners on 0.0.0.0 at whose port a node's address has a connection.
@@ -85,10 +86,18 @@ impl HostNetwork {
         })
     }
 
+    fn refuse_others<'a>(
+        &self,
+        mut listeners: impl Iterator<Item = &'a TcpSocket>,
+    ) -> Result<(), String> {
+        // A node that has just crashed no longer owns its socket. That must not hide the crash.
+        let other = listeners.find(|it| !self.belongs_to_single_node(it) && it.is_still_open());
+        other.map_or(Ok(()), |it| Err(conflict(it.local)))
+    }
+
     /// A single node may listen anywhere, because it has no peers whose requests it could get.
-    fn require_only_node(&self, listener: &TcpSocket) -> Result<(), String> {
-        let is_only_node = self.node_addresses.len() == 1 && listener.belongs_to_descendant();
-        if is_only_node { Ok(()) } else { Err(conflict(listener.local)) }
+    fn belongs_to_single_node(&self, listener: &TcpSocket) -> bool {
+        self.node_addresses.len() == 1 && listener.belongs_to_descendant()
     }
 
     fn is_node(&self, address: SocketAddr) -> bool {
@@ -107,7 +116,8 @@ impl SystemFile {
 
     /// Finds a server on 0.0.0.0 or 127.0.0.1 at a port that this file mentions.
     pub fn shared_listener(&self, system: &SystemSection) -> Option<SocketAddr> {
-        shared_listeners(&TcpSocket::all(), &self.mentioned_ports(system)).next().map(|it| it.local)
+        let ports = self.mentioned_ports(system);
+        shared_listeners(&TcpSocket::all()).map(|it| it.local).find(|it| ports.contains(&it.port()))
     }
 
     /// Returns the numbers in this file and its options, and the default ports of its clients.
@@ -119,14 +129,10 @@ impl SystemFile {
     }
 }
 
-fn shared_listeners<'a>(
-    sockets: &'a [TcpSocket],
-    ports: &BTreeSet<u16>,
-) -> impl Iterator<Item = &'a TcpSocket> {
+fn shared_listeners(sockets: &[TcpSocket]) -> impl Iterator<Item = &TcpSocket> {
     let is_shared =
         |ip: IpAddr| ip.is_unspecified() || ip == Ipv4Addr::LOCALHOST || ip == Ipv6Addr::LOCALHOST;
-    let listeners = sockets.iter().filter(|it| it.is_listening);
-    listeners.filter(move |it| is_shared(it.local.ip()) && ports.contains(&it.local.port()))
+    sockets.iter().filter(move |it| it.is_listening && is_shared(it.local.ip()))
 }
 
 /// An abstract name belongs to the network namespace, as ports do, and is freed by any exit.

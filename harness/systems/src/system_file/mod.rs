@@ -217,7 +217,7 @@ impl System for SystemFromFile {
         Ok(())
     }
 
-    fn check_isolation(&self) -> Result<(), String> {
+    fn check_port_conflicts(&self) -> Result<(), String> {
         self.host_network.iter().try_for_each(HostNetwork::check_at_end)
     }
 

@@ -1,11 +1,13 @@
 //! The programs that run as nodes.
 
 use std::collections::BTreeMap;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
 use anyhow::Context;
+use ring::digest;
 
 use super::user::User;
 
@@ -68,9 +70,8 @@ pub fn fingerprint(binary: &Path) -> anyhow::Result<String> {
     if let Some(hash) = OWN_FINGERPRINT.get().filter(|_| is_own) {
         return Ok(hash.clone());
     }
-    let bytes =
-        std::fs::read(binary).with_context(|| format!("cannot read {}", binary.display()))?;
-    let hash = sha256(&bytes);
+    let hash =
+        sha256_of_file(binary).with_context(|| format!("cannot read {}", binary.display()))?;
     if is_own {
         set_own_fingerprint(hash.clone());
     }
@@ -79,7 +80,22 @@ pub fn fingerprint(binary: &Path) -> anyhow::Result<String> {
 
 /// Returns a SHA-256 in hexadecimal.
 pub fn sha256(bytes: &[u8]) -> String {
-    let hash = ring::digest::digest(&ring::digest::SHA256, bytes);
+    hexadecimal(digest::digest(&digest::SHA256, bytes))
+}
+
+/// Reads in pieces, because each run hashes a binary of over 100 MB.
+fn sha256_of_file(path: &Path) -> std::io::Result<String> {
+    let (mut file, mut buffer) = (std::fs::File::open(path)?, vec![0; 1 << 16]);
+    let mut hash = digest::Context::new(&digest::SHA256);
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(hexadecimal(hash.finish())),
+            length => hash.update(&buffer[..length]),
+        }
+    }
+}
+
+fn hexadecimal(hash: digest::Digest) -> String {
     hash.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 

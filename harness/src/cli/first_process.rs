@@ -8,7 +8,9 @@ use clap::Args;
 use faultline_base::console::err;
 use faultline_net::try_switch;
 use faultline_os::disk::try_lossy_disk;
-use faultline_os::processes::namespace::{own_user_namespace, try_pid_namespace};
+use faultline_os::processes::namespace::{
+    map_ids_of_parent, own_user_namespace, try_pid_namespace,
+};
 use rustix::process::{Signal, WaitOptions, set_parent_process_death_signal, wait};
 
 /// Pause while there is no child to wait for.
@@ -29,10 +31,16 @@ pub(super) struct FirstProcessArguments {
     /// Try whether a disk can lose what was not synced instead
     #[arg(long, requires = "is_trial")]
     lossy_disk: bool,
+    /// Only map all users into the new user namespace of the parent
+    #[arg(long, conflicts_with = "is_trial")]
+    map_ids: bool,
 }
 
 /// Reaps orphans until the harness ends.
 pub(super) fn first_process(arguments: &FirstProcessArguments) -> ExitCode {
+    if arguments.map_ids {
+        return map_ids_of_parent().map_or(ExitCode::Undecided, |()| ExitCode::Valid);
+    }
     if arguments.switch || arguments.lossy_disk {
         own_user_namespace();
         return match if arguments.switch { try_switch() } else { try_lossy_disk() } {

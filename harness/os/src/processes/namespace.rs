@@ -5,6 +5,7 @@
 //! lets root make one, and elsewhere whoever may make a user namespace ([`own_user_namespace`]).
 
 use std::io;
+use std::os::unix::process::parent_id;
 use std::process::{Child, Command, Stdio};
 
 use rustix::thread::UnshareFlags;
@@ -77,17 +78,52 @@ pub fn try_pid_namespace(as_user: bool) -> io::Result<()> {
 }
 
 fn enter_user_namespace() -> io::Result<()> {
-    enter_user_namespace_as(User::current())
+    let user = User::current();
+    if user.id != 0 {
+        return enter_user_namespace_as(user);
+    }
+    // Root in a container must keep the other users, because a node may run as one. Only a process
+    // that stays outside of the namespace may map them.
+    let mut command = Command::new(OURSELVES);
+    let mut mapper = command.args(["first-process", "--map-ids"]).stdin(Stdio::piped()).spawn()?;
+    let entered = unshare(UnshareFlags::NEWUSER);
+    mapper.wait()?; // This closes its input.
+    entered.and_then(|()| map_single_user(user, user))
+}
+
+/// Waits for the end of its input, and then maps all users and groups into the new namespace of
+/// its parent, under the same ids.
+pub fn map_ids_of_parent() -> io::Result<()> {
+    io::read_to_string(io::stdin())?;
+    let identity = |range: &str| match Vec::from_iter(range.split_whitespace())[..] {
+        [first, _, count] => format!("{first} {first} {count}\n"),
+        _ => String::new(),
+    };
+    ["uid_map", "gid_map"].into_iter().try_for_each(|map| {
+        let own = std::fs::read_to_string(format!("/proc/self/{map}"))?;
+        let ranges = String::from_iter(own.lines().map(identity));
+        std::fs::write(format!("/proc/{}/{map}", parent_id()), ranges)
+    })
 }
 
 /// Moves this process into a new user namespace, whose only user is the current one under this id.
 pub(crate) fn enter_user_namespace_as(inside: User) -> io::Result<()> {
     let outside = User::current();
     unshare(UnshareFlags::NEWUSER)?;
-    // The kernel wants this before an ordinary user may map a group.
-    std::fs::write("/proc/self/setgroups", "deny")?;
-    std::fs::write("/proc/self/uid_map", format!("{} {} 1", inside.id, outside.id))?;
-    std::fs::write("/proc/self/gid_map", format!("{} {} 1", inside.group, outside.group))
+    map_single_user(inside, outside)
+}
+
+/// Fills the maps of a new namespace that are still empty. It needs no privilege.
+fn map_single_user(inside: User, outside: User) -> io::Result<()> {
+    if std::fs::read("/proc/self/uid_map")?.is_empty() {
+        std::fs::write("/proc/self/uid_map", format!("{} {} 1", inside.id, outside.id))?;
+    }
+    if std::fs::read("/proc/self/gid_map")?.is_empty() {
+        // The kernel wants this before an ordinary user may map a group.
+        std::fs::write("/proc/self/setgroups", "deny")?;
+        std::fs::write("/proc/self/gid_map", format!("{} {} 1", inside.group, outside.group))?;
+    }
+    Ok(())
 }
 
 #[expect(

@@ -1,11 +1,11 @@
 //! System files on a machine that allows no network namespaces, such as a default Docker container.
 
 use std::net::TcpListener;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rustix::process::Signal;
 
-use crate::support::{Place, check, expect, signal};
+use crate::support::{Place, check, expect, signal, text};
 use crate::systems::{mended, toy};
 
 const RUN: [&str; 6] = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
@@ -84,16 +84,33 @@ fn other_server_on_localhost_is_found_at_the_port_of_a_node() {
 }
 
 #[test]
-fn run_has_no_verdict_if_another_server_replaces_its_node() {
+fn port_of_a_node_is_reserved_while_it_is_down() {
+    let _network = host_network();
+    for address in ["((address, ", "(('', "] {
+        let Some(place) = toy() else { return };
+        let port = single_node(&place, "kill: { node: n1 }");
+        place.file("mended.py", &place.read("mended.py").replace("((address, ", address));
+        let long = ["--duration=2m", "--set=faults.0.for=1m"];
+        let run = place.start_until(&[&RUN[..], &long].concat(), "signal 9");
+        let is_free = TcpListener::bind(("0.0.0.0", port)).is_ok();
+        signal(&run, Signal::INT);
+        let output = text(&run.wait_with_output().unwrap());
+        assert!(!is_free && !output.contains("FAIL  nodes-alive"), "{output}");
+    }
+}
+
+#[test]
+fn run_has_no_verdict_if_its_clients_reach_another_server() {
     let Some(place) = toy() else { return };
     let _network = host_network();
-    let port = single_node(&place, "kill: { node: n1 }");
-    let long = ["--duration=2m", "--set=faults.0.for=1m"];
-    let run = place.start_until(&[&RUN[..], &long].concat(), "invoke");
-    let other_server = OnceLock::new();
-    place.wait_until("the node is down", || {
-        TcpListener::bind(("0.0.0.0", port)).is_ok_and(|it| other_server.set(it).is_ok())
-    });
+    let port = single_node(&place, "pause: { node: n1 }");
+    // This node is ready without listening, so its port stays unknown.
+    place.file("mended.py", "import time\ntime.sleep(600)\n");
+    let system = place.read("system.yaml").replace("ready: ", "ready: { command: ['true'] } # ");
+    place.file("system.yaml", &system);
+    let other_server = TcpListener::bind(("0.0.0.0", port)).unwrap();
+    let run = place.start_until(&[&RUN[..], &["--duration=2m"]].concat(), "invoke");
+    let _client = other_server.accept().unwrap();
     signal(&run, Signal::INT);
     let words = format!("a program listens on 0.0.0.0:{port}");
     expect(&place, &run.wait_with_output().unwrap(), 4, &[&words]);

@@ -5,10 +5,10 @@
 //! might then write to the user's own database, or to a node of another run.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{self as unix, UnixDatagram};
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock};
 
 use faultline_net::Links;
 use faultline_os::processes::TcpSocket;
@@ -26,8 +26,11 @@ pub(super) struct HostNetwork {
     node_addresses: BTreeSet<IpAddr>,
     mentioned_ports: BTreeSet<u16>,
     /// Held if the only node listens on a shared address. Otherwise the node of another run could
-    /// take its port, and its clients, while it is down.
+    /// take its port, and its clients, while it restarts.
     lock: OnceLock<UnixDatagram>,
+    /// The ports on which the nodes listened when they were first ready.
+    node_ports: OnceLock<BTreeSet<u16>>,
+    reservations: Mutex<Vec<TcpListener>>,
 }
 
 impl HostNetwork {
@@ -44,13 +47,15 @@ impl HostNetwork {
             return Err(LOCKED.into());
         }
         if let Some(address) = file.shared_listener(system) {
-            return Err(conflict(address));
+            return Err(format!("a program listens on {address}: stop it, or use another port"));
         }
         let address = |node: &String| links.address_seen_by(node, node);
         Ok(Some(Self {
             node_addresses: system.node_names().iter().filter_map(address).collect(),
             mentioned_ports: file.mentioned_ports(system),
             lock: OnceLock::new(),
+            node_ports: OnceLock::new(),
+            reservations: Mutex::default(),
         }))
     }
 
@@ -58,18 +63,39 @@ impl HostNetwork {
     /// system uses.
     pub(super) fn check_when_ready(&self) -> Result<(), String> {
         let sockets = TcpSocket::all();
-        let of_nodes = sockets.iter().filter(|it| it.is_listening && self.is_node(it.local));
-        let mut ports = self.mentioned_ports.clone();
-        ports.extend(of_nodes.map(|it| it.local.port()));
-        self.refuse_others(
-            shared_listeners(&sockets).filter(|it| ports.contains(&it.local.port())),
-        )?;
-        self.refuse_others(self.interceptors(&sockets))?;
-        if shared_listeners(&sockets).any(|it| self.belongs_to_single_node(it)) {
+        let on_own_address = sockets.iter().filter(|it| it.is_listening && self.is_node(it.local));
+        let on_shared_address =
+            Vec::from_iter(shared_listeners(&sockets).filter(|it| self.belongs_to_single_node(it)));
+        let of_nodes = on_own_address.chain(on_shared_address.iter().copied());
+        let node_ports =
+            self.node_ports.get_or_init(|| of_nodes.map(|it| it.local.port()).collect());
+        let ports = node_ports | &self.mentioned_ports;
+        let on_same_port = shared_listeners(&sockets).filter(|it| ports.contains(&it.local.port()));
+        self.refuse_others(on_same_port.chain(self.interceptors(&sockets)))?;
+        if on_shared_address.is_empty() {
+            self.reserve_ports();
+        } else {
             let lock = lock_name().and_then(|name| UnixDatagram::bind_addr(&name));
             let _ = self.lock.set(lock.map_err(|_| LOCKED)?);
         }
         Ok(())
+    }
+
+    /// Listens at the nodes' ports on an address of this run that no node has. The kernel then lets
+    /// no program bind them on 0.0.0.0, even while all nodes are down.
+    pub(super) fn reserve_ports(&self) {
+        let Some(IpAddr::V4(node)) = self.node_addresses.first() else { return };
+        let spare = node & Ipv4Addr::new(255, 255, 255, 0);
+        let ports = self.node_ports.get().into_iter().flatten();
+        // A port that is taken is either reserved already, or found by `check_at_end`.
+        self.reservations().extend(ports.flat_map(|port| TcpListener::bind((spare, *port))));
+    }
+
+    /// Frees the ports for a node that needs them on a shared address.
+    pub(super) fn before_start(&self) {
+        if self.lock.get().is_some() {
+            self.reservations().clear();
+        }
     }
 
     /// Fails if another server has taken the place of a node during the run.
@@ -98,6 +124,10 @@ impl HostNetwork {
     /// A single node may listen anywhere, because it has no peers whose requests it could get.
     fn belongs_to_single_node(&self, listener: &TcpSocket) -> bool {
         self.node_addresses.len() == 1 && listener.belongs_to_descendant()
+    }
+
+    fn reservations(&self) -> MutexGuard<'_, Vec<TcpListener>> {
+        self.reservations.lock().expect("no thread panics while it holds them")
     }
 
     fn is_node(&self, address: SocketAddr) -> bool {
@@ -145,7 +175,7 @@ const LOCKED: &str = "the node of another run listens on 0.0.0.0 or 127.0.0.1. M
 
 fn conflict(address: SocketAddr) -> String {
     format!(
-        "a program listens on {address}, and could get requests that are meant for a node. If it \
-         is a node, make it listen only on `node.address`; otherwise stop it"
+        "a program listens on {address}, and may have received requests that were meant for a \
+         node. If it is a node, make it listen only on `node.address`; otherwise stop it"
     )
 }

@@ -173,6 +173,7 @@ impl SystemFromFile {
 impl System for SystemFromFile {
     async fn launch(&self, start: NodeStart<'_>) -> anyhow::Result<Launch> {
         self.output.starts(start.node, start.incarnation);
+        self.host_network.iter().for_each(HostNetwork::before_start);
         let launch = self.nodes.launch(start).await?;
         self.readiness.started(start.node, start.incarnation);
         Ok(launch)
@@ -259,6 +260,7 @@ impl System for SystemFromFile {
     }
 
     fn stopped(&self, node: &str) {
+        self.host_network.iter().for_each(HostNetwork::reserve_ports);
         self.readiness.stopped(node);
         self.output.stopped(node);
     }

@@ -123,9 +123,10 @@ impl Capability {
                  kernel.apparmor_restrict_unprivileged_userns=0; elsewhere, allow user namespaces"
             }
             Self::LossyDisk => {
-                "let this user open /dev/fuse (chmod 666 /dev/fuse, in Docker --device /dev/fuse), and \
-                 allow user namespaces or run as root; or use `faultline simulate`, for the reference \
-                 system only"
+                "in Docker, add --device /dev/fuse --security-opt seccomp=unconfined, and on a host \
+                 with AppArmor also --security-opt apparmor=unconfined; elsewhere, let this user open \
+                 /dev/fuse (chmod 666 /dev/fuse), and allow user namespaces or run as root; or use \
+                 `faultline simulate`, for the reference system only"
             }
         }
     }

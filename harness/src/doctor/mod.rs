@@ -131,7 +131,9 @@ pub(crate) fn refusal(
         (!reasons.is_empty()).then(|| reasons.join("; "))
     };
     let of_system = match workload.needs_switch() {
-        true => objection("a system in network namespaces", &[Capability::Switch]),
+        true => objection("a system in network namespaces", &[Capability::Switch]).map(|why| {
+            why + "; for what runs without it, see docs/faults.md#without-network-namespaces"
+        }),
         false => None,
     };
     let of_copies = objection("`copies`", for_copies);

@@ -86,6 +86,7 @@ step_docs() {
 step_outside() {
   local package
   local -x CARGO_PROFILE_DEV_DEBUG=false
+  local -x CUSTOM_LIBFUZZER_PATH=unused/libfuzzer.a # nothing is linked, so its C++ need not be built
   cargo clippy --manifest-path checker/bench/Cargo.toml --target-dir target --locked -- -D warnings
   for package in {checker,node}/fuzz; do
     cp Cargo.lock "$package"

@@ -15,10 +15,12 @@ const CASES: u64 = 40;
 
 #[test]
 fn verdict_is_invariant_under_equivalent_changes() {
-    let models = Model::all().filter_map(|model| Some((model, simulated(model)?)));
-    for (model, simulated) in models {
-        check(model, &simulated);
-    }
+    // One after the other, the models would take longer than all other tests together.
+    std::thread::scope(|scope| {
+        for model in Model::all() {
+            scope.spawn(move || simulated(model).map(|it| check(model, &it)));
+        }
+    });
 }
 
 fn check(model: Model, simulated: &Simulated) {

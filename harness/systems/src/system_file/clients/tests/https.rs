@@ -112,10 +112,20 @@ async fn failed_handshake_sends_nothing_and_names_its_cause() {
         check(&outcome, Fail, "not sent: ");
         check(&outcome, Fail, error);
     }
-    assert_eq!(trusted.perform(read(), LONG).await.value, json!(1));
 
-    etcd.server.pause();
-    check(&trusted.perform(Action::Write(3), SHORT).await, Info, "timed out");
+    let mut write_while_paused = async || {
+        assert_eq!(trusted.perform(read(), LONG).await.value, json!(1));
+        etcd.server.pause();
+        trusted.perform(Action::Write(3), SHORT).await
+    };
+    let mut outcome = write_while_paused().await;
+    // A client opens a new connection if its last one is not ready again. The second read shows
+    // that the write was indeed not sent.
+    if outcome.event_type == Fail {
+        etcd.server.resume();
+        outcome = write_while_paused().await;
+    }
+    check(&outcome, Info, "timed out");
     check(&trusted.perform(Action::Write(4), SHORT).await, Fail, "not sent: no connection in time");
 }
 

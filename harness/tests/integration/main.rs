@@ -11,6 +11,7 @@ mod engine;
 mod engines;
 mod evidence;
 mod existing_clusters;
+mod host_network;
 mod images;
 mod incidents;
 #[path = "../installed/mod.rs"]
@@ -45,5 +46,4 @@ mod storage_faults;
 mod support;
 mod systems;
 mod tmp;
-mod without_namespaces;
 mod zero;

@@ -1,7 +1,6 @@
 //! System files on a machine that allows no network namespaces, such as a default Docker container.
 
 use std::net::TcpListener;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rustix::process::Signal;
 
@@ -10,10 +9,15 @@ use crate::systems::{mended, toy};
 
 const RUN: [&str; 6] = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
 
-/// These runs would refuse to start beside each other.
-fn host_network() -> MutexGuard<'static, ()> {
-    static NETWORK: Mutex<()> = Mutex::new(());
-    NETWORK.lock().unwrap_or_else(PoisonError::into_inner)
+/// One test, because these runs would refuse to start beside each other.
+#[test]
+fn nodes_share_the_network_of_the_host() {
+    run_takes_the_links_that_support_its_faults();
+    other_server_that_passes_the_probe_gets_no_operation();
+    other_server_on_localhost_is_found_at_the_port_of_a_node();
+    port_of_a_node_is_reserved_while_it_is_down();
+    run_has_no_verdict_if_its_clients_reach_another_server();
+    single_node_may_listen_on_all_addresses_while_no_other_run_starts();
 }
 
 /// Moves the toy to a port whose number is not in its system file.
@@ -32,17 +36,15 @@ fn port_of(listener: &TcpListener) -> u16 {
 fn single_node(place: &Place, fault: &str) -> u16 {
     mended(place, "", fault);
     place.file("toy.yaml", &place.read("toy.yaml").replace("nodes: 3", "nodes: 1"));
-    place.file("mended.py", &place.read("mended.py").replace("min([address, *peers])", "address"));
+    place.file("mended.py", &place.read("mended.py").replace(r#"sys.argv[2].split(",")"#, "[]"));
     // Below the ephemeral ports, which any connection of another test can take.
     let port = (18_000..).find(|port| TcpListener::bind(("0.0.0.0", *port)).is_ok()).unwrap();
     use_unmentioned_port(place, port);
     port
 }
 
-#[test]
 fn run_takes_the_links_that_support_its_faults() {
     let Some(place) = toy() else { return };
-    let _network = host_network();
     mended(&place, "", "pause: { node: n2 }");
     check(&place, &RUN, 0, &["runs with `links: loopback`"]);
     let search = ["search", "system.yaml", "--time", "3s", "--pretend-missing", "switch"];
@@ -62,10 +64,8 @@ fn run_takes_the_links_that_support_its_faults() {
     check(&place, &RUN, 0, &["runs with `links: proxy`"]);
 }
 
-#[test]
 fn other_server_that_passes_the_probe_gets_no_operation() {
     let Some(place) = toy() else { return };
-    let _network = host_network();
     let other_server = TcpListener::bind("0.0.0.0:0").unwrap();
     let port = port_of(&other_server);
     use_unmentioned_port(&place, port);
@@ -74,18 +74,14 @@ fn other_server_that_passes_the_probe_gets_no_operation() {
     assert!(!place.history().contains("invoke"), "{}", place.history());
 }
 
-#[test]
 fn other_server_on_localhost_is_found_at_the_port_of_a_node() {
     let Some(place) = toy() else { return };
-    let _network = host_network();
     let port = single_node(&place, "pause: { node: n1 }");
     let _other_server = TcpListener::bind(("127.0.0.1", port)).unwrap();
     check(&place, &RUN, 4, &[&format!("a program listens on 127.0.0.1:{port}")]);
 }
 
-#[test]
 fn port_of_a_node_is_reserved_while_it_is_down() {
-    let _network = host_network();
     for address in ["((address, ", "(('', "] {
         let Some(place) = toy() else { return };
         let port = single_node(&place, "kill: { node: n1 }");
@@ -99,10 +95,8 @@ fn port_of_a_node_is_reserved_while_it_is_down() {
     }
 }
 
-#[test]
 fn run_has_no_verdict_if_its_clients_reach_another_server() {
     let Some(place) = toy() else { return };
-    let _network = host_network();
     let port = single_node(&place, "pause: { node: n1 }");
     // This node is ready without listening, so its port stays unknown.
     place.file("mended.py", "import time\ntime.sleep(600)\n");
@@ -116,10 +110,8 @@ fn run_has_no_verdict_if_its_clients_reach_another_server() {
     expect(&place, &run.wait_with_output().unwrap(), 4, &[&words]);
 }
 
-#[test]
 fn single_node_may_listen_on_all_addresses_while_no_other_run_starts() {
     let (Some(place), Some(other)) = (toy(), toy()) else { return };
-    let _network = host_network();
     single_node(&place, "pause: { node: n1 }");
     place.file("mended.py", &place.read("mended.py").replace("((address, ", "(('', "));
     let run = place.start_until(&[&RUN[..], &["--duration=2m"]].concat(), "invoke");

@@ -14,13 +14,13 @@ use faultline_search::campaign::{
     Archive, Campaign, CampaignFile, CampaignPlan, Case, Known, Record, Results, RunOutcome, Shard,
     Summary, seeds,
 };
-use faultline_search::runner::{Runner, Variant};
+use faultline_search::runner::{Runner, Variant, default_jobs};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
 use faultline_systems::load::load_with;
 use faultline_systems::raft::PlantedBug;
 
-use super::links::{adapt_links, default_jobs};
+use super::links::adapt_links;
 use super::output::{OutputArguments, WarningArguments};
 use super::signals::interrupt_in_background;
 use super::{Exit, diagnosed, run_failed, usage};

@@ -1,8 +1,9 @@
 //! Chooses other links where the switch is unavailable, as in a default Docker container.
 
 use faultline_base::console::err;
+use faultline_search::runner::default_jobs;
 use faultline_spec::capability::Capability;
-use faultline_spec::workload::{LinkKind, Workload};
+use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
 use faultline_systems::system_file::file::SystemFile;
 
@@ -39,16 +40,13 @@ pub(super) fn adapt_links<E>(
              {links}` (docs/faults.md#without-network-namespaces)",
             adapted.name
         );
+        if default_jobs(&adapted).is_some() {
+            err!("faultline: its node may listen on 0.0.0.0, so runs are sequential by default");
+        }
         *workload = adapted;
         return settings;
     }
     settings.to_vec()
-}
-
-/// A single node without namespaces may listen on 0.0.0.0, where parallel runs would collide.
-pub(super) fn default_jobs(workload: &Workload) -> Option<usize> {
-    let system = &workload.system;
-    (system.links == Some(LinkKind::Loopback) && system.node_names().len() == 1).then_some(1)
 }
 
 /// Many servers fail to start when they share the host's ports, and have no host names.

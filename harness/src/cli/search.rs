@@ -15,14 +15,14 @@ use faultline_base::sanitize;
 use faultline_os::processes::executable;
 use faultline_results::report::{self, GitHub, search_line, search_summary, write_search};
 use faultline_search::campaign::{Known, Shard};
-use faultline_search::runner::{MESSAGES, RunPlan, Runner, Variant};
+use faultline_search::runner::{MESSAGES, RunPlan, Runner, Variant, default_jobs};
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
 
 use super::campaign::KnownArguments;
 use super::doctor::{AssumedMissing, refuse, unavailable_faults};
-use super::links::{adapt_links, default_jobs};
+use super::links::adapt_links;
 use super::output::{OutputArguments, WarningArguments};
 use super::run::fresh_seed;
 use super::signals::interrupt_in_background;

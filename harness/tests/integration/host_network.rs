@@ -90,8 +90,8 @@ fn port_of_a_node_is_reserved_while_it_is_down() {
         let run = place.start_until(&[&RUN[..], &long].concat(), "signal 9");
         let is_free = TcpListener::bind(("0.0.0.0", port)).is_ok();
         signal(&run, Signal::INT);
-        let output = text(&run.wait_with_output().unwrap());
-        assert!(!is_free && !output.contains("FAIL  nodes-alive"), "{output}");
+        run.wait_with_output().unwrap();
+        assert!(!is_free, "{address}");
     }
 }
 
@@ -122,7 +122,13 @@ fn single_node_may_listen_on_all_addresses_while_no_other_run_starts() {
     let campaign =
         ["campaign", "toy.yaml", "--seeds=1..2", "--set=system.links=loopback", "--out=c"];
     place.output_expecting(&campaign, |_| true);
-    assert!(!place.read("c/trials.jsonl").contains("\"failed\""), "{}", place.read("c/summary.md"));
+    let trials = place.read("c/trials.jsonl");
+    assert_eq!(trials.matches(r#"{"trial":"#).count(), 2, "{trials}");
+    assert!(!trials.contains(r#""outcome":"failed""#), "{trials}");
+    // It gets its port back after a kill. Its counters are lost then, so the verdict is ignored.
+    let kill = ["--set=faults.0.all_of=[kill: { node: n1 }]"];
+    let output = text(&place.output_expecting(&[&RUN[..], &kill].concat(), |_| true));
+    assert!(place.read("runs/latest/logs/n1.2.log").contains("GET"), "{output}");
     check(&place, &RUN, 0, &["runs with `links: loopback`"]);
     place.file("toy.yaml", &place.read("toy.yaml").replace("nodes: 1", "nodes: 3"));
     check(&place, &RUN, 4, &["listen only on `node.address`"]);

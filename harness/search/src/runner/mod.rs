@@ -20,6 +20,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
 use faultline_base::console::err;
+use faultline_spec::workload::{LinkKind, Workload};
 use tokio_util::sync::CancellationToken;
 
 pub use archive::{Archive, Contents, Owner, TRIALS};
@@ -49,6 +50,13 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
     fn is_done(&self) -> bool {
         false
     }
+}
+
+/// Returns how many runs of a workload may be parallel, if that does not depend on the host. A
+/// single node without namespaces may listen on 0.0.0.0, where they would collide.
+pub fn default_jobs(workload: &Workload) -> Option<usize> {
+    let system = &workload.system;
+    (system.links == Some(LinkKind::Loopback) && system.node_names().len() == 1).then_some(1)
 }
 
 /// The limits within which runs are executed.

@@ -13,7 +13,7 @@ use super::case::Case;
 use super::failure::Failure;
 use super::journal::Journal;
 use super::search::{Rate, comes_back, measure, shrink};
-use crate::runner::{Progress, Run, RunPlan, Runner, Variant};
+use crate::runner::{Progress, Run, RunPlan, Runner, Variant, default_jobs};
 
 /// No comparison is decided by fewer runs than two, so these run in parallel.
 const BATCH: u32 = 2;
@@ -72,7 +72,8 @@ impl<'a> Shrinker<'a> {
         stop: CancellationToken,
     ) -> Self {
         let deadline = Some(Instant::now() + time);
-        let runner = Runner { deadline, ..Runner::new(Some(BATCH as usize), stop) };
+        let jobs = default_jobs(&failure.original.workload).unwrap_or(BATCH as usize);
+        let runner = Runner { deadline, ..Runner::new(Some(jobs), stop) };
         let journal = Rc::new(Journal::new(Progress::new(shows_progress, None, deadline)));
         Self { journal, failure, variant: failure.variant.clone(), times, scratch, runner }
     }

@@ -55,7 +55,8 @@ step_bare() {
   local test=(env --unset=FAULTLINE_REQUIRE_SYSTEMS --unset=FAULTLINE_REQUIRE_BROWSER
     PATH="$bare:$(dirname "$(rustup which cargo)")" cargo test)
   local names=(clients::tests redis:: postgres:: protocols:: systems:: system_file:: maelstrom::
-    raft::requests own_system readme report_page static go_program memory_maps network_of_a_system_file)
+    raft::requests own_system readme report_page static go_program memory_maps network_of_a_system_file
+    host_network::)
   {
     "${test[@]}" --release --test acceptance --test integration -- "${names[@]}"
     "${test[@]}" --workspace -- "${names[@]}"

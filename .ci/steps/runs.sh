@@ -53,6 +53,11 @@ toy-js/stale-reads           1  linearizable: stale read
 END
   # Alone, because a slow host excuses different digests.
   expect_violations <<<'etcd/defragment-3.5.1 10 state-digests: … have different states'
+  # As root in Docker, which needs a user namespace too, and PostgreSQL's own user in there.
+  local restricted=()
+  [ "$(id -u)" != 0 ] || restricted=(setpriv "--bounding-set=-sys_admin,-net_admin" --inh-caps=-all)
+  expect_run 0 "$out" "${restricted[@]}" "$faultline" run workloads/systems/postgres/phantoms.yaml \
+    --seed 1 --quiet --set system.with.isolation=serializable
   # Alone, because one power failure follows another within 1.5 s.
   local always=("$faultline" run workloads/systems/redis/power-loss-always.yaml --seed 1 --quiet)
   expect_run 0 "$out" "${always[@]}"
@@ -97,9 +102,6 @@ step_unprivileged() {
   expect_run 0 "$runs" "${as_nobody[@]}" run "$place/"{power-loss,disk-errors}.yaml --seed 2
   expect 0 "${as_nobody[@]}" cleanup --out "$runs"
   rm -rf "$place"
-  # Root in Docker needs a user namespace too, and PostgreSQL needs its own user in there.
-  expect_run 0 "$out" setpriv --bounding-set=-sys_admin,-net_admin --inh-caps=-all "$faultline" run \
-    workloads/systems/postgres/phantoms.yaml --seed 1 --quiet --set system.with.isolation=serializable
 }
 
 step_transparency() {

@@ -138,10 +138,10 @@ fn seeds() -> std::ops::Range<u64> {
     }
 }
 
-/// Checks that each seed is valid. Returns their counters, and how many changed the members.
-fn check_correct_clusters(seeds: impl Iterator<Item = u64>) -> (Counters, u64) {
+#[test]
+fn sim_correct_clusters_are_valid_and_recover() {
     let (mut sum, mut changed) = (Counters::default(), 0);
-    for seed in seeds {
+    for seed in seeds() {
         let again = format!("FAULTLINE_SIM_SEED={seed} cargo test -p faultline-node sim");
         let Ok(run) = std::panic::catch_unwind(|| run(seed, None)) else {
             panic!("seed {seed} broke an assertion; again: {again}");
@@ -159,17 +159,6 @@ fn check_correct_clusters(seeds: impl Iterator<Item = u64>) -> (Counters, u64) {
         let mut of_changes = run.raft.iter().filter(judged);
         changed += u64::from(of_changes.all(|report| report.verdict == Verdict::Valid));
     }
-    (sum, changed)
-}
-
-#[test]
-fn sim_correct_clusters_are_valid_and_recover() {
-    // Two threads, because this takes longer than all other tests together.
-    let other_half = std::thread::spawn(|| check_correct_clusters(seeds().skip(1).step_by(2)));
-    let (mut sum, mut changed) = check_correct_clusters(seeds().step_by(2));
-    let (other_sum, other_changed) = other_half.join().unwrap();
-    sum += other_sum;
-    changed += other_changed;
     println!("{} seeds: {sum:?}", seeds().count());
     let count = seeds().count() as u64;
     let Counters { crashes, repeated, info, snapshots, restored, changes, transfers, .. } = sum;

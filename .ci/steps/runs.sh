@@ -100,6 +100,10 @@ step_unprivileged() {
   expect_run 0 "$runs" "${as_nobody[@]}" run "$place/systems/etcd/linearizable.yaml" --seed 2
   expect_run 1 "$runs" "${as_nobody[@]}" run "$place/slow-clock.yaml" --seed 2
   expect_run 0 "$runs" "${as_nobody[@]}" run "$place/"{power-loss,disk-errors}.yaml --seed 2
+  # Root without capabilities, as with `docker run --cap-drop ALL`, cannot become PostgreSQL's user.
+  expect 4 setpriv --bounding-set=-all --inh-caps=-all "$faultline" run \
+    "$place/systems/postgres/phantoms.yaml" --out "$place/refused"
+  grep -qF 'in Docker with --user' "$place/refused/junit.xml" || fail "the report names no remedy"
   expect 0 "${as_nobody[@]}" cleanup --out "$runs"
   rm -rf "$place"
 }

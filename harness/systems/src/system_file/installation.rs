@@ -108,7 +108,10 @@ impl Installation<'_> {
         }
         if let Some(user) = site.base.user {
             // The folder around them stays ours, so that nobody else can replace them.
-            folders.iter().try_for_each(|folder| user.take_over(folder))?;
+            folders.iter().try_for_each(|folder| user.take_over(folder)).context(
+                "cannot give the node's files to its `user` (run `faultline` as an unprivileged \
+                 user instead, in Docker with --user)",
+            )?;
         }
         Ok(site)
     }

@@ -57,7 +57,7 @@ END
   local restricted=()
   [ "$(id -u)" != 0 ] || restricted=(setpriv "--bounding-set=-sys_admin,-net_admin" --inh-caps=-all)
   expect_run 0 "$out" "${restricted[@]}" "$faultline" run workloads/systems/postgres/phantoms.yaml \
-    --seed 1 --quiet --set system.with.isolation=serializable
+    --seed 1 --quiet --set system.with.isolation=serializable --set system.links=switch
   # Alone, because one power failure follows another within 1.5 s.
   local always=("$faultline" run workloads/systems/redis/power-loss-always.yaml --seed 1 --quiet)
   expect_run 0 "$out" "${always[@]}"
@@ -104,6 +104,10 @@ step_unprivileged() {
   expect 4 setpriv --bounding-set=-all --inh-caps=-all "$faultline" run \
     "$place/systems/postgres/phantoms.yaml" --out "$place/refused"
   grep -qF 'in Docker with --user' "$place/refused/junit.xml" || fail "the report names no remedy"
+  # Without this capability, as by default in Docker, it cannot trace the processes of that user.
+  expect 4 setpriv --bounding-set=-sys_ptrace --inh-caps=-all "$faultline" run \
+    "$place/systems/postgres/clocks.yaml" --out "$place/untraced"
+  grep -qF 'in Docker with --user' "$place/untraced/junit.xml" || fail "the report names no remedy"
   expect 0 "${as_nobody[@]}" cleanup --out "$runs"
   rm -rf "$place"
 }

@@ -11,10 +11,14 @@ use faultline_results::report::table;
 use faultline_spec::capability::Capability;
 use faultline_spec::workload::fault::Requirement;
 use faultline_spec::workload::{Fault, Workload};
+use faultline_systems::system_file::file::SystemFile;
 use serde_json::{Value, json};
 
 use super::refused::Refused;
-use crate::doctor::{ProbeResult, ProbeSettings, missing_for, needed_by, refusal};
+use crate::doctor::{
+    OTHER_USER, OTHER_USER_REMEDY, ProbeResult, ProbeSettings, excludes_other_users, missing_for,
+    needed_by, refusal,
+};
 
 /// Arguments of the doctor.
 #[derive(Debug, Args)]
@@ -43,16 +47,23 @@ pub(super) struct AssumedMissing {
 
 impl AssumedMissing {
     pub(super) fn has_switch(&self) -> bool {
-        let probes = ProbeSettings { out: Path::new(""), nodes: 0, missing: &self.pretend_missing };
-        probes.of(Capability::Switch).outcome.is_ok()
+        self.probes(Path::new(""), 0, None).of(Capability::Switch).outcome.is_ok()
+    }
+
+    fn probes<'a>(
+        &'a self,
+        out: &'a Path,
+        nodes: u32,
+        system: Option<&'a SystemFile>,
+    ) -> ProbeSettings<'a> {
+        ProbeSettings { out, nodes, missing: &self.pretend_missing, system }
     }
 }
 
 const EXIT_CODES: &str = "Exit codes: 0 every fault works here, 2 bad usage, 3 some fault does not";
 
 pub(super) fn doctor(arguments: &DoctorArguments) -> ExitCode {
-    let missing = &arguments.assumed.pretend_missing;
-    let probes = ProbeSettings { out: &arguments.out, nodes: arguments.nodes, missing };
+    let probes = arguments.assumed.probes(&arguments.out, arguments.nodes, None);
     let findings = Capability::ALL.map(|capability| probes.of(capability));
     if arguments.json {
         let json = serde_json::to_string_pretty(&json(&findings));
@@ -80,9 +91,8 @@ pub(super) fn refuse<'a>(
 ) -> Result<(), Refused> {
     let mut refused = Vec::new();
     for (file, workload) in workloads {
-        let missing = &assumed.pretend_missing;
-        let probes =
-            ProbeSettings { out, nodes: workload.system.node_names().len() as u32, missing };
+        let system = &workload.system;
+        let probes = assumed.probes(out, system.node_names().len() as u32, SystemFile::of(system));
         if let Some(objections) = refusal(file, workload, &probes) {
             err!("{objections}");
             let reasons = Vec::from_iter(objections.problems.into_iter().map(|it| it.message));
@@ -100,16 +110,19 @@ pub(super) fn refuse<'a>(
 }
 
 /// Returns the faults that this machine cannot inject, each with the reason and the remedy.
-pub(super) fn unavailable_faults(out: &Path, assumed: &AssumedMissing) -> BTreeMap<String, String> {
-    let probes = ProbeSettings { out, nodes: 5, missing: &assumed.pretend_missing };
+pub(super) fn unavailable_faults(
+    system: Option<&SystemFile>,
+    out: &Path,
+    assumed: &AssumedMissing,
+) -> BTreeMap<String, String> {
+    let probes = assumed.probes(out, 5, system);
     let faults = || Fault::requirements().filter(|fault| Fault::KINDS.contains(&fault.name));
     let mut needed: BTreeSet<_> = faults().flat_map(|fault| fault.needs).collect();
     needed.remove(&Capability::Switch); // Validation knows which faults the chosen links support.
     let findings: Vec<_> = needed.into_iter().map(|capability| probes.of(*capability)).collect();
     let reason = |fault: Requirement| {
         let missing = *missing_for(fault, &findings).first()?;
-        let why =
-            format!("this machine lacks {} ({})", missing.reason(), missing.capability.remedy());
+        let why = format!("this machine lacks {} ({})", missing.reason(), missing.remedy());
         Some((fault.name.to_string(), why))
     };
     faults().filter_map(reason).collect()
@@ -128,10 +141,8 @@ fn text(findings: &[ProbeResult]) -> String {
     let mut faults = table(&["", "fault", "why not", "how to enable it"], &screen);
     for requirement in Fault::requirements() {
         let missing = missing_for(requirement, findings);
-        if missing.is_empty()
-            && let Some(limit) = limit(requirement, findings)
-        {
-            faults.add_row(["PARTLY", requirement.name, limit, "enable the switch (see below)"]);
+        if let Some((limit, remedy)) = limit(requirement, findings) {
+            faults.add_row(["PARTLY", requirement.name, limit, remedy]);
             continue;
         }
         let why: Vec<_> = missing.iter().map(|finding| finding.reason()).collect();
@@ -143,17 +154,25 @@ fn text(findings: &[ProbeResult]) -> String {
     format!("As user {user}\n\n{}\n\n{}", tried.trim_fmt(), faults.trim_fmt())
 }
 
-/// Says what a fault loses without the switch. The reference node has links of its own.
-fn limit(fault: Requirement, findings: &[ProbeResult]) -> Option<&'static str> {
+/// Says for which systems a working fault does not work, and how to enable it for them.
+fn limit(fault: Requirement, findings: &[ProbeResult]) -> Option<(&'static str, &'static str)> {
+    if !missing_for(fault, findings).is_empty() {
+        return None;
+    }
+    if fault.needs.iter().copied().any(excludes_other_users) {
+        return Some((OTHER_USER, OTHER_USER_REMEDY));
+    }
     let has_switch =
         findings.iter().any(|it| it.capability == Capability::Switch && it.outcome.is_ok());
-    match fault.name {
-        _ if has_switch => None,
-        "partition" | "partition, mode: reject" => Some("a system file needs `ports`"),
-        "packets" => Some("a system file needs `ports`, and gets only delays"),
-        "packets, ecn" | "messages" => Some("not for system files"),
-        _ => None,
-    }
+    // The reference node has links of its own.
+    let limit = match fault.name {
+        _ if has_switch => return None,
+        "partition" | "partition, mode: reject" => "not for system files without `ports`",
+        "packets" => "a system file gets only delays, and none without `ports`",
+        "packets, ecn" | "messages" => "not for system files",
+        _ => return None,
+    };
+    Some((limit, "enable the switch (see below)"))
 }
 
 fn word(works: bool) -> &'static str {
@@ -173,7 +192,7 @@ fn json(findings: &[ProbeResult]) -> Value {
         let names: Vec<_> = missing.iter().map(|finding| finding.capability.name()).collect();
         json!({
             "name": requirement.name, "works": names.is_empty(), "missing": names,
-            "limit": limit(requirement, findings),
+            "limit": limit(requirement, findings).map(|(limit, _)| limit),
         })
     };
     json!({

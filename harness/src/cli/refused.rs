@@ -26,13 +26,21 @@ impl Refused {
             workload: workload.name.clone(),
             file: file.into(),
             seed: workload.seed.unwrap_or_default(),
-            command: format!("faultline run {}", super::command::quoted(file)),
+            command: command_line("run", file),
             started: humantime::format_rfc3339_seconds(SystemTime::now()).to_string(),
             took: Duration::ZERO,
             outcome: Outcome::Failed(sanitize::line(&reason)),
             earlier: Vec::new(),
             denies_warnings: false,
         }
+    }
+
+    /// Names the subcommand that repeats the attempt, for files that `run` does not accept.
+    pub(super) fn by(mut self, subcommand: &str) -> Self {
+        for run in &mut self.0 {
+            run.command = command_line(subcommand, &run.file);
+        }
+        self
     }
 
     /// Writes the summary of a campaign or search, and a JUnit file if it has one. The reports of
@@ -61,4 +69,8 @@ impl From<Refused> for ExitCode {
     fn from(_: Refused) -> Self {
         Self::RunFailed
     }
+}
+
+fn command_line(subcommand: &str, file: &Path) -> String {
+    format!("faultline {subcommand} {}", super::command::quoted(file))
 }

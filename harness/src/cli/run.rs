@@ -330,7 +330,10 @@ impl RunOptions {
     fn prepare(&self, request: &Request<'_>) -> Result<(), ExitCode> {
         let workloads = || request.workloads.iter().map(|(file, it)| (file.as_path(), it));
         let report = |mut refused: Refused| {
-            refused.0.iter_mut().for_each(|run| run.seed = self.seed.unwrap_or(run.seed));
+            for run in &mut refused.0 {
+                run.seed = self.seed.unwrap_or(run.seed);
+                self.output.json(&run.json());
+            }
             refused.report(self.planned(request), self.report_files())
         };
         match &request.trial {

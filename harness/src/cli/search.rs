@@ -19,6 +19,7 @@ use faultline_search::runner::{MESSAGES, RunPlan, Runner, Variant, default_jobs}
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
+use faultline_systems::system_file::file::SystemFile;
 
 use super::campaign::KnownArguments;
 use super::doctor::{AssumedMissing, refuse, unavailable_faults};
@@ -78,15 +79,16 @@ pub(super) struct SearchArguments {
 
 pub(super) fn search(arguments: &SearchArguments) -> Exit {
     let folder = arguments.resume.as_ref().unwrap_or(&arguments.out);
-    let unavailable = unavailable_faults(folder, &arguments.assumed);
-    let search = |settings: &[Setting]| arguments.search(settings, unavailable.clone());
-    let load = |settings: &[Setting]| search(settings)?.subject.plain_workload();
+    let load = |settings: &[Setting]| {
+        arguments.search(settings, BTreeMap::new())?.subject.plain_workload()
+    };
     let wrong = |error| usage_in_lines(format!("{error:#}"));
     let mut plain = load(&arguments.settings).map_err(wrong)?;
     let settings = adapt_links(&mut plain, &arguments.settings, &arguments.assumed, load);
-    let search = search(&settings).map_err(wrong)?;
+    let unavailable = unavailable_faults(SystemFile::of(&plain.system), folder, &arguments.assumed);
+    let search = arguments.search(&settings, unavailable).map_err(wrong)?;
     refuse([(arguments.system.as_path(), &plain)], folder, &arguments.assumed)
-        .map_err(|refused| refused.report_in(folder, None))?;
+        .map_err(|refused| refused.by("search").report_in(folder, None))?;
     let mut archive = Archive::open(folder, arguments.resume.is_some()).map_err(usage)?;
     search.begin(&mut archive).map_err(usage)?;
     let jobs = arguments.jobs.map(usize::from).or_else(|| default_jobs(&plain));

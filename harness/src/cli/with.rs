@@ -86,16 +86,17 @@ impl WithArguments {
             "system: {system}\nclients: {{ count: 1 }}\nworkload:\n  kind: commands\n  test: {}\n  \
              prepare_for: {}\nduration: {}\nfaults: none\n",
             json!(self.command),
-            json!(self.prepared_kinds(is_existing)),
+            json!(self.prepared_kinds(file)),
             duration_words(self.timeout.unwrap_or(TIMEOUT)),
         )
     }
 
-    fn prepared_kinds(&self, is_existing: bool) -> Vec<&str> {
+    fn prepared_kinds(&self, file: Option<&SystemFile>) -> Vec<&str> {
         if let Some(kinds) = &self.prepare_for {
             return kinds.iter().map(String::as_str).filter(|kind| *kind != "none").collect();
         }
-        let unavailable = unavailable_faults(&self.options.out, &self.options.assumed);
+        let is_existing = file.is_some_and(SystemFile::is_existing_cluster);
+        let unavailable = unavailable_faults(file, &self.options.out, &self.options.assumed);
         let kinds = Fault::kinds_to_prepare(is_existing).iter().copied();
         kinds.filter(|kind| is_existing || !unavailable.contains_key(*kind)).collect()
     }

@@ -13,8 +13,9 @@ use faultline_spec::workload::fault::Requirement;
 use faultline_spec::workload::{Fault, FaultRule, Workload};
 use faultline_spec::yaml::Diagnostics;
 use faultline_systems::load::object;
+use faultline_systems::system_file::file::SystemFile;
 
-pub(crate) use self::processes::Sleeper;
+pub(crate) use self::processes::{Sleeper, excludes_other_users};
 
 /// The capabilities that every run needs: links, nodes that can be ended, and a durable recording.
 const EVERY_RUN: &[Capability] = &[
@@ -26,6 +27,11 @@ const EVERY_RUN: &[Capability] = &[
     Capability::Sync,
 ];
 
+/// Why a capability that works for other nodes is missing.
+pub(crate) const OTHER_USER: &str = "not for nodes with `user`, because root is restricted here";
+/// As an unprivileged user, Faultline ignores `user`, and so needs no privilege over its nodes.
+pub(crate) const OTHER_USER_REMEDY: &str = "run as an unprivileged user, in Docker with --user";
+
 /// Settings for the probes.
 #[derive(Clone, Debug)]
 pub(crate) struct ProbeSettings<'a> {
@@ -35,6 +41,8 @@ pub(crate) struct ProbeSettings<'a> {
     pub(crate) nodes: u32,
     /// Capabilities that are assumed to be missing, for tests.
     pub(crate) missing: &'a [Capability],
+    /// The system whose nodes the faults are for, if it is known.
+    pub(crate) system: Option<&'a SystemFile>,
 }
 
 /// What it takes to see what nodes write and sync.
@@ -53,6 +61,11 @@ impl ProbeSettings<'_> {
         let outcome = match capability {
             _ if self.missing.contains(&capability) => {
                 Err("disabled by --pretend-missing".to_string())
+            }
+            _ if self.system.is_some_and(SystemFile::has_own_user)
+                && excludes_other_users(capability) =>
+            {
+                Err(OTHER_USER.to_string())
             }
             Capability::Udp => sockets::udp(),
             Capability::Descriptors => sockets::descriptors(self.nodes),
@@ -76,16 +89,14 @@ impl ProbeSettings<'_> {
     }
 }
 
-/// Returns what needs a capability: every run, some faults, or nothing.
+/// Returns what needs a capability: every run, some faults or systems, or nothing.
 pub(crate) fn needed_by(capability: Capability) -> Vec<&'static str> {
     if EVERY_RUN.contains(&capability) {
         return vec!["every run"];
     }
-    if capability == Capability::Switch {
-        return vec!["custom systems"];
-    }
     let needing = Fault::requirements().filter(|fault| fault.needs.contains(&capability));
-    needing.map(|fault| fault.name).collect()
+    let systems = (capability == Capability::Switch).then_some("some system files");
+    needing.map(|fault| fault.name).chain(systems).collect()
 }
 
 /// Returns the missing capabilities of a run with this fault.
@@ -125,7 +136,7 @@ pub(crate) fn refusal(
     let findings: Vec<_> = needed.into_iter().map(|capability| probes.of(capability)).collect();
     let objection = |who: &str, needs: &[Capability]| {
         let told = |finding: &ProbeResult| {
-            format!("{who} needs {} ({})", finding.reason(), finding.capability.remedy())
+            format!("{who} needs {} ({})", finding.reason(), finding.remedy())
         };
         let reasons: Vec<_> = missing(needs, &findings).into_iter().map(told).collect();
         (!reasons.is_empty()).then(|| reasons.join("; "))
@@ -150,6 +161,14 @@ impl ProbeResult {
         let seen = self.outcome.as_ref().unwrap_or_else(|why| why);
         format!("{}: {seen}", self.capability.name())
     }
+
+    /// Returns what to do if the capability is missing.
+    pub(crate) fn remedy(&self) -> &'static str {
+        match &self.outcome {
+            Err(why) if why == OTHER_USER => OTHER_USER_REMEDY,
+            _ => self.capability.remedy(),
+        }
+    }
 }
 
 #[cfg(test)]
@@ -157,7 +176,7 @@ mod tests {
     use super::*;
 
     fn probes(missing: &[Capability]) -> ProbeSettings<'_> {
-        ProbeSettings { out: Path::new("."), nodes: 3, missing }
+        ProbeSettings { out: Path::new("."), nodes: 3, missing, system: None }
     }
 
     #[test]
@@ -212,7 +231,7 @@ mod tests {
 
     #[test]
     fn unwritable_directory_is_named() {
-        let probes = ProbeSettings { out: Path::new("/proc/nowhere/runs"), nodes: 3, missing: &[] };
+        let probes = ProbeSettings { out: Path::new("/proc/nowhere/runs"), ..probes(&[]) };
         let why = probes.of(Capability::Sync).outcome.unwrap_err();
         assert!(why.starts_with("cannot write to /proc: "), "{why}");
     }

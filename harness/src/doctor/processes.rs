@@ -6,8 +6,10 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use faultline_os::ledger::ProcessIdentity;
-use faultline_os::processes::{OURSELVES, kernel};
-use rustix::process::{Pid, Signal, kill_process};
+use faultline_os::processes::{OURSELVES, kernel, namespace};
+use faultline_spec::capability::Capability;
+use rustix::process::{Pid, Signal, geteuid, kill_process};
+use rustix::thread::CapabilitySet;
 use vdso::{Clock, Measured, ProcessClocks};
 
 const POLLS: u32 = 5_000;
@@ -16,6 +18,17 @@ const POLL: Duration = Duration::from_millis(1);
 const FILES: u64 = 61;
 /// An hour, by which a clock is set forward to try it.
 const CLOCK_JUMP_NS: i64 = 3_600_000_000_000;
+
+/// Whether a capability works only on the processes of root itself, as in a default Docker
+/// container. The probes cannot show that, because their processes do not change user.
+pub(crate) fn excludes_other_users(capability: Capability) -> bool {
+    let privilege = match capability {
+        Capability::Clocks | Capability::FileCalls => CapabilitySet::SYS_PTRACE,
+        Capability::Limits => CapabilitySet::SYS_RESOURCE,
+        _ => return false,
+    };
+    geteuid().is_root() && !namespace::run_has(privilege)
+}
 
 /// A process of `faultline sleep`, killed when dropped.
 pub(crate) struct Sleeper {

@@ -69,6 +69,8 @@ fn a_run_that_needs_what_is_missing_is_refused_before_it_starts() {
     check(&place, &["run", "pause.yaml", "--pretend-missing", "stop"], 4, &words);
     assert!(!place.path().join("runs/latest").exists(), "nothing was started");
     assert!(place.read("runs/junit.xml").contains("`pause` needs stop"));
+    let as_json = ["run", "pause.yaml", "--pretend-missing", "stop", "--json"];
+    check(&place, &as_json, 4, &[r#""error":"`pause` needs stop"#]);
     // What no fault of it needs may be missing.
     check(
         &place,
@@ -83,7 +85,9 @@ fn refused_search_writes_its_summary_unless_it_has_results() {
     let place = Place::new();
     let search = ["search", "raft", "--resume", "search", "--pretend-missing", "udp"];
     check(&place, &search, 4, &["nothing was started"]);
-    assert!(place.read("search/summary.md").contains("every run needs udp"));
+    let summary = place.read("search/summary.md");
+    assert!(summary.contains("every run needs udp"), "{summary}");
+    assert!(summary.contains("faultline search raft"), "{summary}");
     place.file("search/search.jsonl", "");
     place.file("search/summary.md", "earlier results");
     check(&place, &search, 4, &["nothing was started"]);
@@ -92,9 +96,11 @@ fn refused_search_writes_its_summary_unless_it_has_results() {
 
 #[test]
 fn doctor_says_which_faults_are_limited_without_the_switch() {
-    let output = text(&Place::new().output(&["doctor", "--pretend-missing", "switch"]));
-    let output = crate::support::unwrapped(&output);
-    assert_eq!(output.matches("PARTLY").count(), 5, "{output}");
+    let (place, doctor) = (Place::new(), ["doctor", "--pretend-missing", "switch"]);
+    let json = text(&place.output(&[&doctor[..], &["--json"]].concat()));
+    let is_limit = |line: &&str| line.contains(r#""limit": "#) && line.contains("system file");
+    assert_eq!(json.lines().filter(is_limit).count(), 5, "{json}");
+    let output = crate::support::unwrapped(&text(&place.output(&doctor)));
     for row in ["PARTLY partition", "DOES NOT connections", "works kill", "seccomp=unconfined"] {
         assert!(output.contains(row), "{row}: {output}");
     }

@@ -8,7 +8,7 @@ use std::io;
 use std::os::unix::process::parent_id;
 use std::process::{Child, Command, Stdio};
 
-use rustix::thread::UnshareFlags;
+use rustix::thread::{CapabilitySet, UnshareFlags, capabilities};
 
 use super::program::OURSELVES;
 use super::user::User;
@@ -52,13 +52,21 @@ impl FirstProcess {
 ///
 /// Must be called while the process has a single thread.
 pub fn own_user_namespace() {
-    if may_make_pid_namespaces(&["first-process", "--try"]) {
-        return;
-    }
-    // There is no way back from a user namespace, so another process tries it first.
-    if may_make_pid_namespaces(&["first-process", "--try", "--as-user"]) {
+    if gains_from_user_namespace() {
         let _ = enter_user_namespace();
     }
+}
+
+/// Whether a run has this capability over its nodes. In its own user namespace it has them all.
+pub fn run_has(capability: CapabilitySet) -> bool {
+    capabilities(None).is_ok_and(|own| own.effective.contains(capability))
+        || gains_from_user_namespace()
+}
+
+/// There is no way back from a user namespace, so another process tries it first.
+fn gains_from_user_namespace() -> bool {
+    !may_make_pid_namespaces(&["first-process", "--try"])
+        && may_make_pid_namespaces(&["first-process", "--try", "--as-user"])
 }
 
 /// Tries in another process whether PID namespaces can be made.

@@ -64,6 +64,12 @@ impl SystemFile {
         self.node.iter().map(|node| (vec!["node"], node)).chain(of_roles).collect()
     }
 
+    /// Whether a node changes to another user of the host, if Faultline runs as root.
+    pub fn has_own_user(&self) -> bool {
+        let on_host = self.node_specs().into_iter().map(|it| it.1).filter(|it| it.image.is_none());
+        on_host.filter_map(|node| node.user.as_ref()).any(|user| user != "root")
+    }
+
     /// Returns how to tell that a node is ready.
     pub(in super::super) fn ready_of(&self, node: &str) -> &Asked<ReadyRules> {
         let own = self.role_of(node).and_then(|role| role.ready.as_ref());

@@ -123,9 +123,9 @@ impl Capability {
                  kernel.apparmor_restrict_unprivileged_userns=0; elsewhere, allow user namespaces"
             }
             Self::LossyDisk => {
-                "in Docker, add --device /dev/fuse --security-opt seccomp=unconfined, and on a host \
-                 with AppArmor also --security-opt apparmor=unconfined; elsewhere, let this user open \
-                 /dev/fuse (chmod 666 /dev/fuse), and allow user namespaces or run as root; or use \
+                "let this user open /dev/fuse (chmod 666 /dev/fuse), and allow user namespaces or run \
+                 as root; in Docker, also add --device /dev/fuse --security-opt seccomp=unconfined, \
+                 and on a host with AppArmor --security-opt apparmor=unconfined; or use \
                  `faultline simulate`, for the reference system only"
             }
         }

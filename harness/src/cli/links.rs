@@ -3,7 +3,7 @@
 use faultline_base::console::err;
 use faultline_search::runner::default_jobs;
 use faultline_spec::capability::Capability;
-use faultline_spec::workload::Workload;
+use faultline_spec::workload::{LinkKind, Workload};
 use faultline_spec::yaml::Setting;
 use faultline_systems::system_file::file::SystemFile;
 
@@ -19,9 +19,10 @@ pub(super) fn adapt_links<E>(
     load: impl Fn(&[Setting]) -> Result<Workload, E>,
 ) -> Vec<Setting> {
     let is_default = workload.system.links.is_none() && workload.needs_switch();
-    let file = SystemFile::of(&workload.system);
-    let is_portable = file.is_some_and(|it| !it.needs_namespaces(&workload.system));
-    if !is_default || !is_portable || assumed.has_switch() {
+    let file = SystemFile::of(&workload.system).filter(|_| is_default && !assumed.has_switch());
+    let Some(file) = file else { return settings.to_vec() };
+    if let Some(key) = file.key_that_needs_namespaces(&workload.system) {
+        err!("faultline: cannot run without namespaces, because the system file has `{key}`");
         return settings.to_vec();
     }
     for links in ["proxy", "loopback"] {
@@ -30,7 +31,7 @@ pub(super) fn adapt_links<E>(
         let Ok(adapted) = load(&settings) else { continue };
         // A command could reach such a server instead of a node. `loopback` checks that itself.
         if links == "proxy"
-            && let Some(address) = file.and_then(|it| it.shared_listener(&workload.system))
+            && let Some(address) = file.shared_listener(&workload.system)
         {
             err!("faultline: cannot fall back to `links: proxy`, because {address} is in use");
             continue;
@@ -51,11 +52,16 @@ pub(super) fn adapt_links<E>(
 
 /// Many servers fail to start when they share the host's ports, and have no host names.
 pub(super) fn suggest_switch(workload: &Workload) {
-    if workload.system.uses_host_network() && !AssumedMissing::default().has_switch() {
-        err!(
-            "faultline: the nodes shared the network of this machine. If their ports collide, make \
-             each listen only on `node.address`, or give each its own network: {}",
-            Capability::Switch.remedy()
-        );
+    let system = &workload.system;
+    if !system.uses_host_network() || AssumedMissing::default().has_switch() {
+        return;
+    }
+    err!(
+        "faultline: the nodes shared the network of this machine. If their ports collide, make \
+         each listen only on `node.address`, or give each its own network: {}",
+        Capability::Switch.remedy()
+    );
+    if system.links == Some(LinkKind::Proxy) && system.node_names().len() == 1 {
+        err!("faultline: a single node may listen on 0.0.0.0 with --set system.links=loopback");
     }
 }

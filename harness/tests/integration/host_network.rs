@@ -1,6 +1,7 @@
 //! System files on a machine that allows no network namespaces, such as a default Docker container.
 
 use std::net::TcpListener;
+use std::sync::atomic::{AtomicU16, Ordering};
 
 use rustix::process::Signal;
 
@@ -37,8 +38,11 @@ fn single_node(place: &Place, fault: &str) -> u16 {
     mended(place, "", fault);
     place.file("toy.yaml", &place.read("toy.yaml").replace("nodes: 3", "nodes: 1"));
     place.file("mended.py", &place.read("mended.py").replace(r#"sys.argv[2].split(",")"#, "[]"));
-    // Below the ephemeral ports, which any connection of another test can take.
-    let port = (18_000..).find(|port| TcpListener::bind(("0.0.0.0", *port)).is_ok()).unwrap();
+    // Below the ephemeral ports, which any connection of another test can take. Each case gets a
+    // new one, because the closed connections of the case before stay listed for a minute.
+    static NEXT_PORT: AtomicU16 = AtomicU16::new(18_000);
+    let mut ports = std::iter::repeat_with(|| NEXT_PORT.fetch_add(1, Ordering::Relaxed));
+    let port = ports.find(|port| TcpListener::bind(("0.0.0.0", *port)).is_ok()).unwrap();
     use_unmentioned_port(place, port);
     port
 }
@@ -53,6 +57,9 @@ fn run_takes_the_links_that_support_its_faults() {
     assert!(output.contains("`partition` is omitted: `links: loopback`"), "{output}");
 
     let system = place.read("system.yaml");
+    place.file("system.yaml", &format!("{system}\ntmp: per-node\n"));
+    check(&place, &RUN, 4, &["because the system file has `tmp: per-node`"]);
+
     let other_server = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = port_of(&other_server);
     place.file("system.yaml", &system.replace("8000", &port.to_string()));

@@ -136,12 +136,16 @@ impl HostNetwork {
 }
 
 impl SystemFile {
-    /// Whether it asks for something that only namespaces provide.
-    pub fn needs_namespaces(&self, system: &SystemSection) -> bool {
-        let mut programs =
-            self.node_specs().into_iter().map(|it| it.1).chain(self.setup_programs());
-        let separates_nodes = self.tmp == Tmp::PerNode && system.node_names().len() > 1;
-        separates_nodes || programs.any(|it| it.image.is_some() || !it.aliases.is_empty())
+    /// Returns a key that asks for something that only namespaces provide.
+    pub fn key_that_needs_namespaces(&self, system: &SystemSection) -> Option<&'static str> {
+        let nodes = self.node_specs().into_iter().map(|it| it.1);
+        let programs = Vec::from_iter(nodes.chain(self.setup_programs()));
+        let keys = [
+            ("image", programs.iter().any(|it| it.image.is_some())),
+            ("aliases", programs.iter().any(|it| !it.aliases.is_empty())),
+            ("tmp: per-node", self.tmp == Tmp::PerNode && system.node_names().len() > 1),
+        ];
+        keys.into_iter().find_map(|(key, is_used)| is_used.then_some(key))
     }
 
     /// Finds a server on 0.0.0.0 or 127.0.0.1 at a port that this file mentions.

@@ -1,14 +1,14 @@
-//! A shortcut to the hidden subcommands through which programs start.
+//! A shortcut to the hidden subcommands, which start programs and probe the machine.
 //!
-//! A test command passes up to four of them, and building the parser of the whole command line
-//! takes longer than all their work.
+//! Each run starts about ten of them, and each test command up to four. Building the parser of the
+//! whole command line takes longer than all their work.
 
 use std::ffi::OsString;
 
 use checker::verdict::ExitCode;
 use clap::{Args, Command};
 
-use super::{enter, guard, intercept, keeper};
+use super::{enter, first_process, guard, intercept, keeper, sleep};
 
 /// Runs such a subcommand, whose name is the first word. None if the words are anything else.
 pub(super) fn run(words: &[OsString]) -> Option<ExitCode> {
@@ -17,6 +17,8 @@ pub(super) fn run(words: &[OsString]) -> Option<ExitCode> {
         "guard" => guard::guard(parse(words)?),
         "intercept" => intercept::intercept(parse(words)?),
         "enter" => enter::enter(&parse(words)?),
+        "first-process" => first_process::first_process(&parse(words)?),
+        "sleep" => sleep::sleep(&parse(words)?).unwrap_or_else(|code| code),
         _ => return None,
     })
 }

@@ -24,7 +24,19 @@ step_tests() {
 # A dev-dependency that enables a feature of a dependency would make users compile everything twice.
 expect_same_build() { cmp "$faultline" "$1" || fail "a command of the README built another binary"; }
 
-step_debug() { cargo test --workspace --locked --no-run; }
+with_checks=(--workspace --release --config .ci/tests.toml)
+
+step_debug() {
+  copy_dependencies target/tests
+  cargo test "${with_checks[@]}" --target-dir target/tests --locked --no-run
+}
+
+# Cargo locks a target directory while it compiles, so tests and linters each have their own.
+copy_dependencies() {
+  needs compile
+  mkdir -p "$1/release"
+  flock target/release/.cargo-lock cp -au target/release/{deps,build,.fingerprint} "$1/release"
+}
 
 step_integration() {
   needs systems build
@@ -33,7 +45,7 @@ step_integration() {
 
 step_suite() {
   needs systems browser debug
-  without_skips cargo test --workspace --no-fail-fast
+  without_skips cargo test "${with_checks[@]}" --target-dir target/tests --no-fail-fast
 }
 
 # Nothing may be skipped, except that a public clone lacks the histories of other projects.
@@ -54,12 +66,11 @@ step_bare() {
   ln -s "$(command -v cc)" "$(command -v as)" "$(command -v ld)" "$bare"
   local test=(env --unset=FAULTLINE_REQUIRE_SYSTEMS --unset=FAULTLINE_REQUIRE_BROWSER
     PATH="$bare:$(dirname "$(rustup which cargo)")" cargo test)
-  local names=(clients::tests redis:: postgres:: protocols:: systems:: system_file:: maelstrom::
-    raft::requests own_system readme report_page static go_program memory_maps network_of_a_system_file
-    host_network::)
+  local names=(redis:: postgres:: protocols:: systems:: system_file:: maelstrom:: raft::requests
+    own_system readme report_page static go_program memory_maps network_of_a_system_file host_network::)
   {
     "${test[@]}" --release --test acceptance --test integration -- "${names[@]}"
-    "${test[@]}" --workspace -- "${names[@]}"
+    "${test[@]}" "${with_checks[@]}" --target-dir target/tests -- "${names[@]}"
   } 2>&1 | tee "$out/bare"
   grep -q 'skipped: .* needs etcd' "$out/bare" || fail "no test said that it lacks etcd"
   grep -q 'skipped: .* needs chromium' "$out/bare" || fail "no test said that it lacks chromium"
@@ -78,15 +89,16 @@ step_static() {
 }
 
 step_docs() {
-  RUSTDOCFLAGS="-D warnings" cargo doc --workspace --no-deps --document-private-items --locked
-  .ci/api
+  needs clippy
+  # `--examples` enables the features of dev-dependencies, so that what clippy has checked fits.
+  RUSTDOCFLAGS="-D warnings" with_clippy cargo doc "${with_checks[@]}" --lib --bins --examples \
+    --no-deps --document-private-items --locked
+  with_clippy .ci/api "${with_checks[@]}" --examples
 }
 
-# With the profile and the versions of the workspace, they can use much that is compiled already.
 # Tests run the fuzz targets' entry points; CONTRIBUTING.md has the command to fuzz them.
 step_outside() {
   local package
-  local -x CARGO_PROFILE_DEV_DEBUG=false
   local -x CUSTOM_LIBFUZZER_PATH=unused/libfuzzer.a # nothing is linked, so its C++ need not be built
   cargo clippy --manifest-path checker/bench/Cargo.toml --target-dir target --locked -- -D warnings
   for package in {checker,node}/fuzz; do

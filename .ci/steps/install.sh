@@ -27,9 +27,11 @@ step_systems() {
   from_conda seaweedfs==4.18 weed
   local rabbitmq=rabbitmq-server==4.2.5
   from_conda $rabbitmq rabbitmq-server
-  python3 -m pip install --quiet pymongo==4.20.3
+  # The tests start Python thousands of times. Debian's starts three times as fast as pyenv's.
+  /usr/bin/python3 -m venv --without-pip "$systems/python"
+  pip_install "$systems/python/lib/python3.11/site-packages" pymongo==4.20.3
   # RabbitMQ needs its Erlang, whose other programs must not hide those of the machine.
-  PATH=$systems:$PATH:$(home_of $rabbitmq)/bin
+  PATH=$systems:$systems/python/bin:$PATH:$(home_of $rabbitmq)/bin
 }
 
 step_browser() {
@@ -59,6 +61,10 @@ install_kubernetes() {
 }
 
 systems=$(realpath -m target/systems)
+python=$(command -v python3) # the one with pip, which `systems` hides
+
+# pip_install DIRECTORY PACKAGE...
+pip_install() { "$python" -m pip install --quiet --upgrade --target "$@"; }
 
 # A directory for each version, so that a new pin is installed where `target` is cached.
 home_of() { echo "$systems/packages/${1/==/-}"; }
@@ -67,7 +73,7 @@ home_of() { echo "$systems/packages/${1/==/-}"; }
 from_pypi() {
   local home
   home=$(home_of "$1")
-  [ -x "$home/$2" ] || python3 -m pip install --quiet --upgrade --target "$home" "$1"
+  [ -x "$home/$2" ] || pip_install "$home" "$1"
   ln -sfr "$home/$2" "$systems/$3"
 }
 

@@ -3,9 +3,16 @@
 step_format() { cargo fmt --all --check; }
 
 step_clippy() {
-  cargo clippy --workspace --all-targets --locked -- -D warnings
-  # "All" leaves out the tests that run only by name.
-  cargo clippy --workspace --test acceptance --test integration --locked -- -D warnings
+  copy_dependencies target/clippy
+  local check=(with_clippy cargo check "${with_checks[@]}" --locked)
+  "${check[@]}" --all-targets
+  "${check[@]}" --test acceptance --test integration # "all" leaves out those that run only by name
+}
+
+# Does what `cargo clippy` does, for any command. So rustdoc need not check each crate again.
+with_clippy() {
+  RUSTC_WORKSPACE_WRAPPER=$(rustup which clippy-driver) CLIPPY_ARGS=-Dwarnings \
+    CARGO_TARGET_DIR=target/clippy "$@"
 }
 
 # Every Python and JavaScript file is checked, unless .ci/ruff.toml or .ci/eslint.config.cjs
@@ -19,7 +26,7 @@ step_lint() {
 }
 
 lint_python() {
-  python3 -m pip install --quiet --upgrade --target target/linters ruff==0.17.8 mypy==2.5.0
+  pip_install target/linters ruff==0.17.8 mypy==2.5.0
   local scripts file ruff=(target/linters/bin/ruff check --no-cache --config .ci/ruff.toml)
   # Ruff finds files by their extension only.
   mapfile -t scripts < <(grep -rlI --exclude='*.*' --exclude-dir={.git,target,runs,trial} \
@@ -28,7 +35,7 @@ lint_python() {
   # One by one, because many programs have the same name.
   "${ruff[@]}" --show-files . "${scripts[@]}" | sed "s|^$(pwd -P)/||" | grep -v /tests/ |
     while read -r file; do
-      PYTHONPATH=target/linters python3 -m mypy --disallow-untyped-defs --no-error-summary \
+      PYTHONPATH=target/linters "$python" -m mypy --disallow-untyped-defs --no-error-summary \
         --cache-dir target/mypy "$file"
     done
 }

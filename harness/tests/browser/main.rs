@@ -26,8 +26,7 @@ fn report_page_works_in_a_browser() {
 
 /// Returns the folder of the npm packages, if everything is installed.
 fn installed() -> Option<PathBuf> {
-    let target = Path::new(env!("CARGO_BIN_EXE_faultline")).ancestors().nth(2).unwrap();
-    let modules = target.join("browser");
+    let modules = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("target").join("browser");
     let runs = |program: &str| {
         Command::new(program).arg("--version").output().is_ok_and(|done| done.status.success())
     };

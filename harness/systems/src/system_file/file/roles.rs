@@ -64,10 +64,13 @@ impl SystemFile {
         self.node.iter().map(|node| (vec!["node"], node)).chain(of_roles).collect()
     }
 
-    /// Whether a node changes to another user of the host, if Faultline runs as root.
+    /// Whether every node changes to another user of the host, if Faultline runs as root.
     pub fn has_own_user(&self) -> bool {
-        let on_host = self.node_specs().into_iter().map(|it| it.1).filter(|it| it.image.is_none());
-        on_host.filter_map(|node| node.user.as_ref()).any(|user| user != "root")
+        let changes_user = |node: &NodeSpec| {
+            node.image.is_none() && node.user.as_ref().is_some_and(|user| user != "root")
+        };
+        let nodes = self.node_specs();
+        !nodes.is_empty() && nodes.iter().all(|(_, node)| changes_user(node))
     }
 
     /// Returns how to tell that a node is ready.

@@ -35,7 +35,7 @@ step_debug() {
 copy_dependencies() {
   needs compile
   mkdir -p "$1/release"
-  flock target/release/.cargo-lock cp -au target/release/{deps,build,.fingerprint} "$1/release"
+  flock target/release/.cargo-lock cp -a target/release/{deps,build,.fingerprint} "$1/release"
 }
 
 step_integration() {
@@ -118,7 +118,7 @@ step_packages() {
   {
     printf '[workspace]\nresolver = "3"\nmembers = ["faultline*"]\n[patch.crates-io]\n'
     (cd $packages && printf '%s\n' faultline-*-[0-9]*) | sed -E 's/(.*)-[0-9.]+$/\1 = { path = "&" }/'
-    sed -n '/^\[profile/,$p' Cargo.toml # with it, the dependencies are compiled already
+    sed -n '/^\[profile/,$p' Cargo.toml
   } >$packages/Cargo.toml
   cargo install --debug --locked --path $packages/faultline-[0-9]* --root target/installed \
     --target-dir target

@@ -6,6 +6,12 @@ clients: { count: 10, rate: 300/s, routing: leader, timeout: 400ms }
 workload: { kind: register, keys: 4, mix: { read: 1, write: 2 } }
 duration: 14s
 faults:
-  - { at: 1s, for: 1s, all_of: [members: { promote: n4 }] }
-  - { at: 5s, for: 1s, all_of: [wipe: { node: n4 }] }
+  # The heal makes n4 a learner again. The wipe waits for it, because wiping a voter is not safe.
+  - at: 1s
+    sequence:
+      - { inject: [members: { promote: n4 }] }
+      - { wait: 1s }
+      - { heal: all }
+      - { wait: 2s }
+      - { for: 1s, all_of: [wipe: { node: n4 }] }
 expect: { recovers_within: 5s }

@@ -199,12 +199,20 @@ expect_violations() {
   faultline=$faultline out=$out xargs -d '\n' -P 3 -n 1 bash -euc 'expect_violation "$0"'
 }
 
+# Only the first violation of a key is explained. If that lies among concurrent operations, its kind
+# is the general "impossible result", which says nothing about the expected one. Such a run is
+# repeated, at most twice.
 expect_violation() {
-  local workload seeds fingerprint
+  local workload seeds fingerprint found
   read -r workload seeds fingerprint <<<"$1"
-  expect 1 "$faultline" campaign "workloads/systems/$workload.yaml" --seeds "1..$seeds" --jobs 1 \
-    --until-failure --out "$out/$$"
-  grep -o '"violations":.*' "$out/$$/trials.jsonl" | grep -E "\"$fingerprint" >/dev/null ||
-    fail "$workload has no violation '$fingerprint': $(cat "$out/$$/trials.jsonl")"
-  rm -rf "${out:?}/$$"
+  for _ in 1 2 3; do
+    expect 1 "$faultline" campaign "workloads/systems/$workload.yaml" --seeds "1..$seeds" --jobs 1 \
+      --until-failure --out "$out/$$"
+    found=$(grep -o '"violations":.*' "$out/$$/trials.jsonl")
+    rm -rf "${out:?}/$$"
+    if grep -qE "\"$fingerprint" <<<"$found"; then return; fi
+    grep -qF '"violations":["linearizable: impossible result"]' <<<"$found" || break
+    echo "REPEATING, because the violation has no specific kind: $workload" >&2
+  done
+  fail "$workload has no violation '$fingerprint': $found"
 }

@@ -85,7 +85,7 @@ impl Scope {
 
     /// Not generic, so that it is optimised for every caller.
     fn with_item(mut self, name: &'static str, item: Item) -> Self {
-        debug_assert!(NAMES.contains(&name), "the file cannot use `{name}`");
+        assert!(NAMES.contains(&name), "the file cannot use `{name}`");
         Arc::make_mut(&mut self.0).insert(name, item);
         self
     }

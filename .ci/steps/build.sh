@@ -24,15 +24,13 @@ step_tests() {
 # A dev-dependency that enables a feature of a dependency would make users compile everything twice.
 expect_same_build() { cmp "$faultline" "$1" || fail "a command of the README built another binary"; }
 
-with_checks=(--workspace --release --config .ci/tests.toml)
-
-step_debug() {
-  copy_dependencies target/tests
-  cargo test "${with_checks[@]}" --target-dir target/tests --locked --no-run
+step_build_suite() {
+  copy_build target/tests
+  cargo test --workspace --release --target-dir target/tests --locked --no-run
 }
 
 # Cargo locks a target directory while it compiles, so tests and linters each have their own.
-copy_dependencies() {
+copy_build() {
   needs compile
   mkdir -p "$1/release"
   flock target/release/.cargo-lock cp -a target/release/{deps,build,.fingerprint} "$1/release"
@@ -44,8 +42,8 @@ step_integration() {
 }
 
 step_suite() {
-  needs systems browser debug
-  without_skips cargo test "${with_checks[@]}" --target-dir target/tests --no-fail-fast
+  needs systems browser build-suite
+  without_skips cargo test --workspace --release --target-dir target/tests --no-fail-fast
 }
 
 # Nothing may be skipped, except that a public clone lacks the histories of other projects.
@@ -57,7 +55,7 @@ without_skips() {
 
 # As on a machine with rustup and a C compiler only.
 step_bare() {
-  needs build debug
+  needs build build-suite
   local essential bare=$out/essential
   mkdir "$bare"
   essential=$(dpkg-query --show --showformat='${Essential} ${Package}\n' | sed -n 's/^yes //p')
@@ -70,7 +68,7 @@ step_bare() {
     own_system readme report_page static go_program memory_maps network_of_a_system_file host_network::)
   {
     "${test[@]}" --release --test acceptance --test integration -- "${names[@]}"
-    "${test[@]}" "${with_checks[@]}" --target-dir target/tests -- "${names[@]}"
+    "${test[@]}" --workspace --release --target-dir target/tests -- "${names[@]}"
   } 2>&1 | tee "$out/bare"
   grep -q 'skipped: .* needs etcd' "$out/bare" || fail "no test said that it lacks etcd"
   grep -q 'skipped: .* needs chromium' "$out/bare" || fail "no test said that it lacks chromium"
@@ -90,10 +88,9 @@ step_static() {
 
 step_docs() {
   needs clippy
-  # `--examples` enables the features of dev-dependencies, so that what clippy has checked fits.
-  RUSTDOCFLAGS="-D warnings" with_clippy cargo doc "${with_checks[@]}" --lib --bins --examples \
-    --no-deps --document-private-items --locked
-  with_clippy .ci/api "${with_checks[@]}" --examples
+  RUSTDOCFLAGS="-D warnings" with_clippy cargo doc --workspace --release --no-deps \
+    --document-private-items --locked
+  with_clippy .ci/api --workspace --release
 }
 
 # Tests run the fuzz targets' entry points; CONTRIBUTING.md has the command to fuzz them.

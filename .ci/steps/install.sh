@@ -120,7 +120,8 @@ upstream_version() {
 apt_install() {
   # A run level of 1 keeps the packages from starting their services.
   local -x DEBIAN_FRONTEND=noninteractive RUNLEVEL=1
-  [ "${has_package_lists-}" ] || apt-get -qq update
+  local apt=(flock "$scratch/apt.lock" apt-get -qq) # steps may run at the same time
+  [ "${has_package_lists-}" ] || "${apt[@]}" update
   has_package_lists=1
-  apt-get -qq install -y --no-install-recommends "$@" >/dev/null
+  "${apt[@]}" install -y --no-install-recommends "$@" >/dev/null
 }

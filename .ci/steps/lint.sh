@@ -2,9 +2,15 @@
 
 step_format() { cargo fmt --all --check; }
 
+# Tests are linted while they are compiled: see .ci/rustc.
 step_clippy() {
-  copy_dependencies target/clippy
-  local check=(with_clippy cargo check "${with_checks[@]}" --locked)
+  copy_build target/clippy
+  with_clippy cargo check --workspace --release --locked
+}
+
+step_clippy_tests() {
+  copy_build target/clippy
+  local check=(with_clippy cargo check --workspace --release --locked)
   "${check[@]}" --all-targets
   "${check[@]}" --test acceptance --test integration # "all" leaves out those that run only by name
 }

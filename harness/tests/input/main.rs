@@ -1,4 +1,4 @@
-//! Wrong and hostile input. These tests use the debug binary, in which an overflow panics.
+//! Wrong and hostile input. In debug builds and in CI, an overflow makes the binary panic.
 
 mod bad_input;
 mod hostile_input;

@@ -217,7 +217,7 @@ fn out_of_order(
         } else {
             (collection.first_observer(a), collection.last_observer(b), "was at the front")
         };
-        debug_assert!(is_added_before(a, b) || is_front_before(a, b));
+        assert!(is_added_before(a, b) || is_front_before(a, b));
         shown.extend([first, then]);
         steps.push(if b.is_left() && then == b.add && !is_added_before(a, b) {
             let first = describe_at(history, first);

@@ -156,7 +156,7 @@ impl Raft {
 /// uses it.
 fn loopback() -> Ipv4Addr {
     let [high, rest @ ..] = std::process::id().to_be_bytes();
-    debug_assert_eq!(high, 0, "Linux has at most 2²² processes");
+    assert_eq!(high, 0, "Linux has at most 2²² processes");
     Ipv4Addr::new(127, rest[0], rest[1], rest[2])
 }
 

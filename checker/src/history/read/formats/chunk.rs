@@ -268,7 +268,7 @@ impl Chunk {
             pairing.take(&rename.apply(event), fields, next_line())?;
         }
         for (before, event) in nemesis {
-            debug_assert!(before <= count);
+            assert!(before <= count);
             pairing.take_nemesis(event, next_line())?;
         }
         match self.wrong {

@@ -78,8 +78,8 @@ fn append(collection: &Collection<'_>, elements: &[Element], values: &[u32], ord
         let may_add = adds.get(added).is_some_and(|add| add.from < front_ends[front]);
         let may_front =
             fronts.get(front).is_some_and(|step| step.rank < added && step.from < add_ends[added]);
-        debug_assert!(may_add || may_front, "one of two heads can always go");
-        if may_add || (!may_front && added < adds.len()) {
+        assert!(may_add || may_front, "one of two heads can always go");
+        if may_add {
             order.push(adds[added].place);
             added += 1;
         } else {

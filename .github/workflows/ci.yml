@@ -5,7 +5,7 @@ on:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # Debian 12 has the pinned versions of the systems. Privileged, for namespaces and FUSE.
     container:
       image: rust:1.95.0-bookworm

@@ -12,13 +12,21 @@ jobs:
           - { machine: x86_64, runner: ubuntu-24.04 }
           - { machine: aarch64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
-    timeout-minutes: 60
+    timeout-minutes: 90
     env:
       BINARY: faultline-${{ matrix.machine }}-linux
       STATIC_BINARY: target/${{ matrix.machine }}-unknown-linux-gnu/dist/faultline
     steps:
       - uses: actions/checkout@v7
         with: { persist-credentials: false }
+      - name: The tests of the README
+        # They skip what needs Redis, namespaces or FUSE, unless the machine has them.
+        run: |
+          sudo apt-get -qq update
+          sudo apt-get -qq install -y redis-server
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          sudo chmod 666 /dev/fuse
+          cargo test --release --locked --test acceptance
       - run: bash .ci/run installed
       - run: cargo static
       - name: Smoke test

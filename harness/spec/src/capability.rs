@@ -106,7 +106,7 @@ impl Capability {
             Self::Clocks if !cfg!(target_arch = "x86_64") => "leave out `clock`, or use x86-64",
             Self::Clocks => {
                 "allow ptrace(2) of own children: sysctl -w kernel.yama.ptrace_scope=1 or 0, in Docker \
-                 --cap-add SYS_PTRACE; needs Linux on x86-64"
+                 --cap-add SYS_PTRACE; if /proc is read-only, mount -o remount,bind,rw /proc"
             }
             Self::UdpBatches => "optional: without it, relays make one system call per datagram",
             Self::Wake => "use a less loaded machine, or one with more CPUs",

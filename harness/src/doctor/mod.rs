@@ -95,8 +95,8 @@ pub(crate) fn needed_by(capability: Capability) -> Vec<&'static str> {
         return vec!["every run"];
     }
     let needing = Fault::requirements().filter(|fault| fault.needs.contains(&capability));
-    let systems = (capability == Capability::Switch).then_some("some system files");
-    needing.map(|fault| fault.name).chain(systems).collect()
+    let systems = (capability == Capability::Switch).then_some("custom systems");
+    systems.into_iter().chain(needing.map(|fault| fault.name)).collect()
 }
 
 /// Returns the missing capabilities of a run with this fault.

@@ -100,6 +100,7 @@ fn doctor_says_which_faults_are_limited_without_the_switch() {
     let json = text(&place.output(&[&doctor[..], &["--json"]].concat()));
     let is_limit = |line: &&str| line.contains(r#""limit": "#) && line.contains("system file");
     assert_eq!(json.lines().filter(is_limit).count(), 5, "{json}");
+    assert!(json.contains(r#""custom systems""#), "a released value of `needed_by`: {json}");
     let output = crate::support::unwrapped(&text(&place.output(&doctor)));
     for row in ["PARTLY partition", "DOES NOT connections", "works kill", "seccomp=unconfined"] {
         assert!(output.contains(row), "{row}: {output}");

@@ -51,17 +51,28 @@ pub(super) fn adapt_links<E>(
 }
 
 /// Many servers fail to start when they share the host's ports, and have no host names.
-pub(super) fn suggest_switch(workload: &Workload) {
+pub(super) fn explain_shared_network(workload: &Workload) {
     let system = &workload.system;
-    if !system.uses_host_network() || AssumedMissing::default().has_switch() {
+    if !system.uses_host_network() {
         return;
     }
+    let remedy = match AssumedMissing::default().has_switch() {
+        true => "use `links: switch`",
+        false => Capability::Switch.remedy(),
+    };
     err!(
         "faultline: the nodes shared the network of this machine. If their ports collide, make \
-         each listen only on `node.address`, or give each its own network: {}",
-        Capability::Switch.remedy()
+         each listen only on `node.address`, or give each its own network: {remedy}"
     );
-    if system.links == Some(LinkKind::Proxy) && system.node_names().len() == 1 {
+    if system.links != Some(LinkKind::Proxy) {
+        return;
+    }
+    if system.node_names().len() == 1 {
         err!("faultline: a single node may listen on 0.0.0.0 with --set system.links=loopback");
+    } else {
+        err!(
+            "faultline: with `links: proxy`, each node sees its peers at different addresses. If \
+             all need the same list of members, as in etcd, remove `ports` from the system file"
+        );
     }
 }

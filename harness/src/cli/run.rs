@@ -251,7 +251,7 @@ pub(super) async fn perform(
         }
         Err(error) => {
             explain_failure(&error, &options.command);
-            super::links::suggest_switch(workload);
+            super::links::explain_shared_network(workload);
             Outcome::Failed(sanitize::line(&format!("{error:#}")))
         }
     };

@@ -18,6 +18,8 @@ pub(crate) fn toy() -> Option<Place> {
         let from = repository(&format!("workloads/systems/toy/{name}"));
         std::fs::copy(from, place.path().join(name)).unwrap();
     }
+    // Like the file of a new user, it has no `ports`.
+    place.file("system.yaml", &place.read("system.yaml").replace("  ports: [8000]", ""));
     place.file("toy.yaml", WORKLOAD);
     Some(place)
 }
@@ -82,7 +84,7 @@ fn request_that_cannot_be_filled_in_is_an_error_of_the_file() {
         "system.yaml",
         &(first.to_string() + &clients.replace("node.address", "node.adress")),
     );
-    let wrong = ["system.yaml:16:21", "has no field `adress`; did you mean `address`?"];
+    let wrong = ["system.yaml:17:21", "has no field `adress`; did you mean `address`?"];
     check(&place, &["run", "toy.yaml"], 2, &wrong);
     // A server would take the text `null` for a value, and be convicted for it.
     let cas = "cas: { http: { url: 'http://x/', text: '{{ old }}' }, ok: status == 200 }";

@@ -6,6 +6,7 @@ install: apt install nodejs
 node:
   program: node
   arguments: ["{{ here }}/server.js", "{{ node.address }}", "{{ nodes | map(attribute='address') | join(',') }}"]
+  ports: [7000]   # for `links: proxy`
 ready: { log: '^I am ' }
 leader: { log: '^I am the primary' }   # without a term: it is always the same node
 clients:

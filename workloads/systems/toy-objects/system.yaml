@@ -9,6 +9,7 @@ node:
     - "{{ node.address }}"
     - "{{ peers | map(attribute='address') | join(',') }}"
     - "{{ with.mistake }}"
+  ports: [8000]   # for `links: proxy`
 ready: { tcp: { port: 8000 } }
 leader: none
 clients:

@@ -8,6 +8,7 @@ node:
     - "{{ here }}/{{ with.server }}"
     - "{{ node.address }}"
     - "{{ peers | map(attribute='address') | join(',') }}"
+  ports: [8000]   # for `links: proxy`
 ready: { tcp: { port: 8000 } }
 leader: none
 clients:

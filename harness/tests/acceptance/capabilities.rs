@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use crate::support::{Place, can_lose_power, can_skew_clocks, check, text};
+use crate::support::{Place, can_lose_power, can_skew_clocks, check, has_namespaces, text};
 
 /// In its fifth line, a fault that needs more than every run does.
 const PAUSE: &str = "system: { kind: raft, nodes: 3 }\nclients: { count: 2, rate: 50/s }\n\
@@ -32,11 +32,11 @@ fn the_doctor_says_of_each_fault_whether_it_works_here() {
         "limits",
         "ecn",
         "refusal",
-        "switch",
         "file-calls",
     ] {
         assert_eq!(works("capabilities", capability), true, "{capability}: {found}");
     }
+    assert_eq!(works("capabilities", "switch"), has_namespaces(), "{found}");
     assert_eq!(works("capabilities", "lossy-disk"), has_fuse, "{found}");
     assert_eq!(works("capabilities", "clocks"), has_clocks, "{found}");
     assert!(

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use crate::installed::installed;
 use crate::scheduler::run_cluster;
-use crate::support::{PATH, Place, can_lose_power, repository, text};
+use crate::support::{PATH, Place, can_lose_power, has_namespaces, repository, text};
 
 #[test]
 fn example_of_the_readme_fails_unless_redis_syncs_every_write() {
@@ -44,7 +44,7 @@ fn tutorial_finds_three_bugs() {
 
 #[test]
 fn own_system_is_put_on_trial() {
-    if !installed("bash") || !installed("python3") {
+    if !installed("bash") || !installed("python3") || !has_namespaces() {
         return;
     }
     let output = follow("your-system.md");

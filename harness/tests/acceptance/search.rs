@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::scheduler::{CLUSTER, Permit};
 use crate::sequences::store;
-use crate::support::{Place, check, expect, signal};
+use crate::support::{Place, check, expect, has_namespaces, signal};
 
 /// Leaves the crashes and the crash points, so that a short search gets to them.
 fn with_few_faults(place: &Place, skipped: &str) {
@@ -113,7 +113,7 @@ fn system_that_does_not_start_or_serve_gets_the_reason() {
 
 #[test]
 fn outage_of_a_healthy_majority_is_a_finding_and_pointless_faults_are_skipped() {
-    let Some(place) = store() else { return };
+    let Some(place) = store().filter(|_| has_namespaces()) else { return };
     place.file("system.yaml", include_str!("majority_outage/system.yaml"));
     place.file("server.py", include_str!("majority_outage/server.py"));
     let limits = "--set=expect={ recovers_within: 14s, stall_limit: 14s }";

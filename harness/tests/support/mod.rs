@@ -241,6 +241,20 @@ pub(crate) fn can_lose_power() -> bool {
     if !works {
         skip_without("/dev/fuse");
     }
+    works && has_namespaces()
+}
+
+/// Whether this user may create network namespaces, which Docker and Ubuntu 24.04 forbid by
+/// default. If not, the test is skipped. `doctor` is not asked, because its bugs would skip tests.
+pub(crate) fn has_namespaces() -> bool {
+    let is_refused = |flags| {
+        let output = Command::new("unshare").args([flags, "true"]).output();
+        output.is_ok_and(|output| !output.status.success())
+    };
+    let works = !is_refused("-n") || !is_refused("-rn");
+    if !works {
+        skip_without("user namespaces");
+    }
     works
 }
 

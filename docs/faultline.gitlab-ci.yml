@@ -45,6 +45,6 @@
     - faultline run $FAULTLINE_WORKLOADS $FAULTLINE_ARGUMENTS
   artifacts:
     when: always
-    paths: [runs]
+    paths: [runs, campaign*]
     exclude: [runs/latest, runs/latest/**/*] # a link to one of the others
-    reports: { junit: runs/junit.xml }
+    reports: { junit: [runs/junit.xml, campaign/junit.xml] }

@@ -40,7 +40,7 @@ runs:
           cd "$GITHUB_ACTION_PATH/../../.."
           hash=$({
             getconf GNU_LIBC_VERSION || :
-            find Cargo.* rust-toolchain.toml checker harness node workloads -type f -print0 |
+            find -L Cargo.* rust-toolchain.toml checker harness node workloads -type f -print0 |
               LC_ALL=C sort -z | xargs -0 sha256sum
           } | sha256sum)
           echo "key=faultline-$(uname -m)-${hash%% *}" >>"$GITHUB_OUTPUT"

@@ -16,11 +16,12 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from typing import Any
 
 from runners import ACTION, ROOT, GitHub, GitLab, Job, parse
 
 BLOCKS = re.findall(r"```\w+\n(.*?)```", (ROOT / "docs/ci.md").read_text(), re.DOTALL)
-COMMAND, GITHUB, GITLAB, NIGHTLY, SHARDED = BLOCKS  # a new block needs a test
+COMMAND, GITHUB, GITLAB, NIGHTLY, SHARDED, PARALLEL = BLOCKS  # a new block needs a test
 FAULTLINE = f'#!/bin/sh\nexec "{Path(sys.argv[1]).resolve()}" "$@"\n'
 TOOLS = "bash cat curl find getconf git grep install mkdir mktemp rm sh sha256sum sort xargs"
 
@@ -85,6 +86,9 @@ class Site(unittest.TestCase):
             "expect": {"recovers_within": "2m"},
         }
         write(self.site / "project/workloads" / name, json.dumps(workload))
+
+    def pipeline(self, text: str) -> Any:
+        return parse(replace(text, "https://github.com", (self.site / "server").as_uri()))
 
     def expect(self, code: int, job: Job, builds: bool | None = None) -> Job:
         self.assertEqual(job.code, code, job.log)
@@ -167,20 +171,26 @@ class Action(Gate):
 
 class Template(Gate):
     def gate(self, ref: str = "main", cancel: bool = False, **inputs: str) -> Job:
-        pipeline = parse(replace(GITLAB, "https://github.com", (self.site / "server").as_uri()))
+        pipeline = self.pipeline(GITLAB)
         for name, value in (inputs | {"ref": ref}).items():
             pipeline["faults"]["variables"][f"FAULTLINE_{name.upper()}"] = value
-        return GitLab(self.site, cancel).run(pipeline)
+        return GitLab(self.site, cancel).run(pipeline, "faults")
 
     def test_cancelled_job_writes_its_reports(self) -> None:
         self.workload("ci.yaml", duration="1h")
         job = self.gate(cancel=True)
         self.assertTrue(list(job.work.glob("runs/ci-*/report.html")), job.log)
 
+    def test_red_job_uploads_its_runs(self) -> None:
+        self.workload("ci.yaml", "bug")
+        (report,) = self.expect(1, self.gate()).junit
+        self.assertIn("<failure", report)
+        self.assertTrue(list(self.site.glob("artifacts/faults-1/runs/ci-*/report.html")))
+
 
 class Examples(Site):
     def nightly(self, cancel: bool = False) -> Job:
-        workflow = parse(replace(NIGHTLY, "--time", "--seeds 1..1 --time"))
+        workflow = parse(replace(NIGHTLY, "}99", "}00"))
         job = GitHub(self.site, cancel).run(workflow["jobs"]["nightly"])
         self.assertTrue((job.home / "summary").read_text(), job.log)
         self.assertFalse((job.work / "runs").exists())
@@ -200,6 +210,7 @@ class Examples(Site):
         self.expect(0, self.nightly())
         self.workload("ci.yaml", "bug")
         self.expect(1, self.nightly())
+        self.assertIn("--seed=700", (self.site / "artifacts/campaign/summary.md").read_text())
         self.workload("ci.yaml", duration="1h")
         self.expect(3, self.nightly(cancel=True))
 
@@ -214,6 +225,16 @@ class Examples(Site):
         for part in jobs["part"]["strategy"]["matrix"]["part"]:
             self.expect(1, GitHub(self.site).run(jobs["part"], part))
         self.expect(1, GitHub(self.site).run(jobs["whole"]))
+
+    def test_parallel_jobs_of_gitlab_are_merged_into_one_report(self) -> None:
+        pipeline = self.pipeline(replace(PARALLEL, "1..200", "1..4"))
+        for code, bug in enumerate(["", "bug"]):
+            self.workload("ci.yaml", bug)
+            for part in range(1, 5):
+                job = self.expect(code, GitLab(self.site).run(pipeline, "part", part))
+                self.assertFalse(job.junit)
+            (report,) = self.expect(code, GitLab(self.site).run(pipeline, "whole")).junit
+            self.assertEqual("<failure" in report, bool(bug))
 
 
 if __name__ == "__main__":

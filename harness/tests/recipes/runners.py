@@ -1,6 +1,7 @@
 """Imitates as much of GitHub's and GitLab's runners as the recipes use.
 
-Scripts run in bash. The actions `actions/*` and GitLab's cache are stand-ins that copy directories.
+Scripts run in bash. The actions `actions/*`, and GitLab's cache and artifacts, are stand-ins that
+copy directories.
 """
 
 import os
@@ -42,6 +43,7 @@ class Job:
         self.work.mkdir()
         self.env = {"PATH": str(site / "bin"), "HOME": str(self.home), "CI": "true"}
         self.status, self.code, self.log = "success", 0, ""
+        self.junit: list[str] = []  # the reports that the runner has collected
 
     def checkout(self) -> None:
         copy(self.site / "project", self.work)
@@ -90,6 +92,7 @@ class GitHub(Job):
     def run(self, job: Any, part: str = "") -> Job:
         self.env |= {
             "GITHUB_ACTIONS": "true",
+            "GITHUB_RUN_NUMBER": "7",
             "GITHUB_SERVER_URL": (self.site / "server").as_uri(),
             "GITHUB_STEP_SUMMARY": str(self.home / "summary"),
             "GITHUB_WORKSPACE": str(self.work),
@@ -165,16 +168,35 @@ class GitLab(Job):
     def interrupt(self, shell: int) -> None:
         os.killpg(shell, signal.SIGTERM)  # as the shell executor does
 
-    def run(self, pipeline: Any) -> Job:
-        own = pipeline["faults"]
+    def run(self, pipeline: Any, name: str, part: int = 1) -> Job:
+        own = pipeline[name]
         template = parse((ROOT / "docs" / pipeline["include"]["local"]).read_text())[own["extends"]]
         job = template | own
         env = template["variables"] | own["variables"] | {"CI_PROJECT_DIR": str(self.work)}
+        if "parallel" in job:
+            env |= {"CI_NODE_INDEX": str(part), "CI_NODE_TOTAL": job["parallel"]}
         (cached,) = job["cache"]["paths"]
         self.checkout()
+        for needed in job.get("needs", []):
+            for artifact in self.site.glob(f"artifacts/{needed}-*"):
+                copy(artifact, self.work)
         copy(self.site / "cache", self.work / cached)
         self.bash("\n".join(job["before_script"] + job["script"]), env)
-        if self.status == "success" or job["cache"].get("when") == "always":
+        if self.saves(job["cache"]):
             shutil.rmtree(self.site / "cache", ignore_errors=True)
             copy(self.work / cached, self.site / "cache")
+        if self.saves(job["artifacts"]):
+            self.upload(job["artifacts"], self.site / f"artifacts/{name}-{part}")
         return self
+
+    def saves(self, section: Any) -> bool:
+        return self.status == "success" or section.get("when") == "always"
+
+    def upload(self, artifacts: Any, target: Path) -> None:
+        def matches(patterns: list[str]) -> list[Path]:
+            return [path for pattern in patterns for path in self.work.glob(pattern)]
+
+        shutil.rmtree(target, ignore_errors=True)
+        for path in matches(artifacts["paths"]):
+            copy(path, target / path.name)
+        self.junit = [path.read_text() for path in matches(artifacts["reports"]["junit"])]

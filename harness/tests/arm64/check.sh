@@ -1,5 +1,5 @@
 #!/bin/bash
-# What run.sh executes in the guest.
+# What run.sh executes in the guest, as an ordinary user.
 failed=0
 
 # expect CODE WORDS ARGUMENTS...

@@ -52,8 +52,10 @@ mount -t devtmpfs none /dev
 mkdir /dev/pts /dev/shm && mount -t devpts none /dev/pts
 ip link set lo up
 echo "127.0.0.1 localhost" >/etc/hosts
+chmod 666 /dev/fuse && chmod 1777 /tmp /dev/shm && chown -R 1000:1000 /check
 cd /check
-(bash check.sh && echo "arm64: passed") </dev/null 2>&1 | cat
+as_user=(/usr/sbin/chroot --userspec=1000:1000 --skip-chdir /)
+("${as_user[@]}" bash check.sh && echo "arm64: passed") </dev/null 2>&1 | cat
 poweroff -f
 END
 chmod +x root/init

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use faultline_base::console::{Screen, out};
+use faultline_base::console::{Screen, err, out};
 use faultline_results::report::campaign_summary;
 use faultline_search::campaign::{Archive, Known, Summary};
 use faultline_search::search::is_search;
@@ -55,5 +55,12 @@ fn merged(
     parts.iter().try_for_each(|part| archive.merge(part))?;
     let summary = report(out, archive.results(), known, None, warnings)?;
     warn_of_unmatched(known, archive.results());
+    if summary.trials.missing > 0 && archive.results().has_different_cases() {
+        err!(
+            "faultline: the shards ran different workloads, binaries or settings, so they do not \
+             complete each other. If only some machines allow namespaces, give all shards the same \
+             --set system.links (docs/campaigns.md#several-machines)"
+        );
+    }
     Ok(summary)
 }

@@ -91,6 +91,10 @@ fn parts_merge_to_the_whole_and_a_lost_part_is_missing() {
     }
     check(&place, &["merge", "1", "--out", "half"], 3, &["UNKNOWN  1 passed, 1 missing"]);
     check(&place, &["merge", "2", "1", "2", "--out", "whole"], 0, &["PASS  2 passed"]);
+    let other = ["campaign", "w.yaml", "--seeds=1..2", "--shard=2/2", "--simulate", "--out=other"];
+    check(&place, &other, 0, &["PASS  1 passed"]);
+    let words = ["2 passed, 2 missing", "the shards ran different workloads"];
+    check(&place, &["merge", "1", "other", "--out", "mixed"], 3, &words);
     check(&place, &["diff", "whole", "whole"], 3, &["too few"]);
     check(&place, &["diff", "whole", "nothing"], 2, &["nothing/trials.jsonl"]);
     check(&place, &["campaign", "w.yaml", "--shard", "3/2"], 2, &["no shard 3 of 2"]);

@@ -63,6 +63,11 @@ impl Results {
         trials
     }
 
+    /// Whether the plans differ in more than their seeds.
+    pub fn has_different_cases(&self) -> bool {
+        BTreeSet::from_iter(self.plans.iter().map(|plan| &plan.cases)).len() > 1
+    }
+
     /// Whether a run has ended.
     pub(super) fn has(&self, plan: &RunPlan) -> bool {
         self.trials.contains_key(&plan.id())

@@ -30,7 +30,8 @@ const EVERY_RUN: &[Capability] = &[
 /// Why a capability that works for other nodes is missing.
 pub(crate) const OTHER_USER: &str = "not for nodes with `user`, because root is restricted here";
 /// As an unprivileged user, Faultline ignores `user`, and so needs no privilege over its nodes.
-pub(crate) const OTHER_USER_REMEDY: &str = "run as an unprivileged user, in Docker with --user";
+pub(crate) const OTHER_USER_REMEDY: &str =
+    "run as an unprivileged user, in Docker with --user nobody";
 
 /// Settings for the probes.
 #[derive(Clone, Debug)]

@@ -110,7 +110,7 @@ impl Installation<'_> {
             // The folder around them stays ours, so that nobody else can replace them.
             folders.iter().try_for_each(|folder| user.take_over(folder)).context(
                 "cannot give the node's files to its `user` (run `faultline` as an unprivileged \
-                 user instead, in Docker with --user)",
+                 user instead, in Docker with --user nobody)",
             )?;
         }
         Ok(site)

@@ -332,6 +332,9 @@ impl RunOptions {
         let report = |mut refused: Refused| {
             for run in &mut refused.0 {
                 run.seed = self.seed.unwrap_or(run.seed);
+                if let Some((file, workload)) = workloads().find(|(file, _)| *file == run.file) {
+                    run.command = (request.command)(file, workload, run.seed);
+                }
                 self.output.json(&run.json());
             }
             refused.report(self.planned(request), self.report_files())

@@ -71,6 +71,10 @@ fn a_run_that_needs_what_is_missing_is_refused_before_it_starts() {
     assert!(place.read("runs/junit.xml").contains("`pause` needs stop"));
     let as_json = ["run", "pause.yaml", "--pretend-missing", "stop", "--json"];
     check(&place, &as_json, 4, &[r#""error":"`pause` needs stop"#]);
+    let changed = ["--seed=7", "--set=clients.count=3", "--summary=summary.md"];
+    check(&place, &[&as_json[..], &changed].concat(), 4, &[]);
+    let summary = place.read("summary.md");
+    assert!(summary.contains("--seed 7") && summary.contains("clients.count=3"), "{summary}");
     // What no fault of it needs may be missing.
     check(
         &place,

@@ -224,7 +224,8 @@ class Examples(Site):
         self.workload("ci.yaml", "bug")
         for part in jobs["part"]["strategy"]["matrix"]["part"]:
             self.expect(1, GitHub(self.site).run(jobs["part"], part))
-        self.expect(1, GitHub(self.site).run(jobs["whole"]))
+        job = self.expect(1, GitHub(self.site).run(jobs["whole"]))
+        self.assertIn("4 with a violation", (job.home / "summary").read_text())
 
     def test_parallel_jobs_of_gitlab_are_merged_into_one_report(self) -> None:
         pipeline = self.pipeline(replace(PARALLEL, "1..200", "1..4"))

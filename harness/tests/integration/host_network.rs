@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 
 use rustix::process::Signal;
 
-use crate::support::{Place, check, expect, signal, text};
+use crate::support::{Place, check, expect, repository, signal, text};
 use crate::systems::{mended, toy};
 
 const RUN: [&str; 6] = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "switch"];
@@ -14,7 +14,7 @@ const RUN: [&str; 6] = ["run", "toy.yaml", "--seed", "1", "--pretend-missing", "
 #[test]
 fn nodes_share_the_network_of_the_host() {
     run_takes_the_links_that_support_its_faults();
-    built_in_example_is_partitioned_through_the_proxy();
+    example_is_partitioned_through_the_proxy();
     other_server_that_passes_the_probe_gets_no_operation();
     other_server_on_localhost_is_found_at_the_port_of_a_node();
     port_of_a_node_is_reserved_while_it_is_down();
@@ -74,9 +74,10 @@ fn run_takes_the_links_that_support_its_faults() {
     check(&place, &RUN, 4, &["listen only on `node.address`", "remove `ports`"]);
 }
 
-fn built_in_example_is_partitioned_through_the_proxy() {
+fn example_is_partitioned_through_the_proxy() {
     let Some(place) = toy() else { return };
-    let run = [&["run", "systems/toy-objects/account"], &RUN[2..]].concat();
+    let workload = repository("workloads/systems/toy-objects/account.yaml");
+    let run = [&["run", &workload], &RUN[2..]].concat();
     check(&place, &run, 0, &["runs with `links: proxy`", "data kept waiting"]);
 }
 

@@ -52,7 +52,10 @@ fn merged(
     warnings: WarningArguments,
 ) -> anyhow::Result<Summary> {
     let mut archive = Archive::open(out, true)?;
-    parts.iter().try_for_each(|part| archive.merge(part))?;
+    // A shard that its machine refused has no log. The results of the others are still reported.
+    let (started, refused): (Vec<_>, Vec<_>) =
+        parts.iter().partition(|part| part.join("trials.jsonl").exists());
+    started.iter().try_for_each(|part| archive.merge(part))?;
     let summary = report(out, archive.results(), known, None, warnings)?;
     warn_of_unmatched(known, archive.results());
     if summary.trials.missing > 0 && archive.results().has_different_cases() {
@@ -60,6 +63,12 @@ fn merged(
             "faultline: the shards ran different workloads, binaries or settings, so they do not \
              complete each other. If only some machines allow namespaces, give all shards the same \
              --set system.links (docs/campaigns.md#several-machines)"
+        );
+    }
+    if let Some(part) = refused.first() {
+        let (part, out) = (part.display(), out.display());
+        anyhow::bail!(
+            "{part}/trials.jsonl does not exist, so the reports in {out} lack that shard"
         );
     }
     Ok(summary)

@@ -91,6 +91,8 @@ fn parts_merge_to_the_whole_and_a_lost_part_is_missing() {
     }
     check(&place, &["merge", "1", "--out", "half"], 3, &["UNKNOWN  1 passed, 1 missing"]);
     check(&place, &["merge", "2", "1", "2", "--out", "whole"], 0, &["PASS  2 passed"]);
+    check(&place, &["merge", "refused", "1", "--out", "rest"], 2, &["refused/trials.jsonl"]);
+    assert!(place.read("rest/summary.md").contains("1 passed, 1 missing"));
     let other = ["campaign", "w.yaml", "--seeds=1..2", "--shard=2/2", "--simulate", "--out=other"];
     check(&place, &other, 0, &["PASS  1 passed"]);
     let words = ["2 passed, 2 missing", "the shards ran different workloads"];

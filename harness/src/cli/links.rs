@@ -51,7 +51,7 @@ pub(super) fn adapt_links<E>(
 }
 
 /// Many servers fail to start when they share the host's ports, and have no host names.
-pub(super) fn explain_shared_network(workload: &Workload) {
+pub(super) fn explain_shared_network(workload: &Workload, is_start_failure: bool) {
     let system = &workload.system;
     if !system.uses_host_network() {
         return;
@@ -64,7 +64,7 @@ pub(super) fn explain_shared_network(workload: &Workload) {
         "faultline: the nodes shared the network of this machine. If their ports collide, make \
          each listen only on `node.address`, or give each its own network: {remedy}"
     );
-    if system.links != Some(LinkKind::Proxy) {
+    if system.links != Some(LinkKind::Proxy) || !is_start_failure {
         return;
     }
     if system.node_names().len() == 1 {

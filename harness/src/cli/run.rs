@@ -251,7 +251,8 @@ pub(super) async fn perform(
         }
         Err(error) => {
             explain_failure(&error, &options.command);
-            super::links::explain_shared_network(workload);
+            let is_start_failure = error.chain().any(|cause| cause.is::<StartError>());
+            super::links::explain_shared_network(workload, is_start_failure);
             Outcome::Failed(sanitize::line(&format!("{error:#}")))
         }
     };

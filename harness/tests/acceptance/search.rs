@@ -115,7 +115,10 @@ fn system_that_does_not_start_or_serve_gets_the_reason() {
 fn outage_of_a_healthy_majority_is_a_finding_and_pointless_faults_are_skipped() {
     let Some(place) = store().filter(|_| has_namespaces()) else { return };
     place.file("system.yaml", include_str!("majority_outage/system.yaml"));
-    place.file("server.py", include_str!("majority_outage/server.py"));
+    // If the host had this directory, all runs would share it, and the search would never end.
+    let state = format!("/tmp/faultline-mock-{}", std::process::id());
+    let server = include_str!("majority_outage/server.py").replace("/tmp/mock", &state);
+    place.file("server.py", &server);
     let limits = "--set=expect={ recovers_within: 14s, stall_limit: 14s }";
     let outage = "progress: a healthy majority does not serve";
     search_until(&place, limits, Signal::INT, |log| {

@@ -5,8 +5,10 @@
 //! Jepsen nemesis, has none of the effects.
 
 mod lines;
+mod process_end;
 
 pub use self::lines::{FaultLine, NodeLine, Note};
+pub use self::process_end::ProcessEnd;
 
 /// What is recorded as unsupported when a node exits with an `EINTR` that the harness may cause.
 pub const INTERRUPTED_CALLS: &str = "signals during intercepted calls (EINTR)";

@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
+use super::ProcessEnd;
 use crate::history::{Event, History};
 
 /// Declares the reader and the writer of a field.
@@ -159,7 +160,19 @@ lines! {
     }
 }
 
+impl NodeLine<&Value> {
+    /// Reads how the process ended, from `status`.
+    pub fn end(self) -> Option<ProcessEnd> {
+        self.status().map(ProcessEnd::parse)
+    }
+}
+
 impl NodeLine {
+    /// Writes how the process ended, as `status`.
+    pub fn end(self, end: &ProcessEnd) -> Self {
+        self.status(&end.to_string())
+    }
+
     /// Begins the entry of a node.
     pub fn new(node: &str) -> Self {
         Self::default().node(node)

@@ -1,4 +1,7 @@
 //! Links between documents lead to files and headings that exist.
+//!
+//! A section that moves leaves a forwarding anchor (`<a id="…">`) behind, for links from outside
+//! the repository. Our own links must name the heading, or the reader needs a second click.
 
 use std::path::{Path, PathBuf};
 
@@ -8,7 +11,8 @@ use crate::{files, workspace};
 fn links_of_documents_lead_somewhere() {
     let documents = files(&workspace(), &["md"]);
     let broken: Vec<_> = documents.iter().flat_map(|path| broken_links(path)).collect();
-    assert!(broken.is_empty(), "these links lead nowhere:\n{}", broken.join("\n"));
+    let broken = broken.join("\n");
+    assert!(broken.is_empty(), "these links lead nowhere, or to a forwarding anchor:\n{broken}");
 }
 
 #[test]
@@ -44,6 +48,14 @@ fn missing_files_and_headings_are_found() {
     assert!(broken[1].ends_with("bad.md: other.md#kill"), "{broken:?}");
 }
 
+#[test]
+fn links_to_forwarding_anchors_are_found() {
+    let folder = tempfile::tempdir().unwrap();
+    let page = folder.path().join("page.md");
+    std::fs::write(&page, "<a id=\"old\"></a>\n\n# New\n\n[a](#new) [b](#old)\n").unwrap();
+    assert_eq!(broken_links(&page), [format!("  {}: #old", page.display())]);
+}
+
 /// The links of a document to files or headings that do not exist.
 fn broken_links(document: &Path) -> Vec<String> {
     let text = prose(&std::fs::read_to_string(document).unwrap());
@@ -70,9 +82,7 @@ fn headings(document: &Path) -> Vec<String> {
         let title = title.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
         title.chars().filter(|c| c.is_alphanumeric() || matches!(c, '-' | '_')).collect()
     };
-    // A section that has moved to another page leaves such an anchor behind.
-    let explicit = text.split("<a id=\"").skip(1).filter_map(|rest| rest.split('"').next());
-    titles.map(anchor).chain(explicit.map(String::from)).collect()
+    titles.map(anchor).collect()
 }
 
 /// The text without code.

@@ -18,7 +18,8 @@ const GROUPS: [(&str, &[&str]); 7] = [
 const START: &str = "\
 Start with:
   faultline run quickstart       a first run, on the built-in Raft store
-  faultline search system.yaml   find bugs in your own system (docs/your-system.md)
+  faultline run workload.yaml    test your own system (docs/your-system.md)
+  faultline search system.yaml   once that works, search it for more bugs
   faultline check history.jsonl  check a history that you already have";
 
 /// Makes the help of the program show its commands in groups.

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Writes are acknowledged by the primary alone. Those that an isolated primary acknowledged are
-# later rolled back. Expected verdict: fail (linearizable: lost writes).
+# later rolled back. Expected verdict: fail (linearizable), by lost writes.
 system: { file: system.yaml, nodes: 3, with: { write_concern: 1, read_concern: local } }
 clients: { count: 6, rate: 120/s, routing: leader, timeout: 2s }
 workload: { kind: register, keys: 3, mix: { read: 2, write: 1 } }

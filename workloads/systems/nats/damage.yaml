@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # Ten bits are flipped in each message file of one of three nodes, while it is down. Then the leader
 # is killed, and the corrupted node may be elected. Expected verdict: fail in some runs
-# (linearizable: lost writes), otherwise pass.
+# (linearizable), by lost writes; otherwise pass.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 150/s, routing: pinned, timeout: 2s }
 workload: { kind: register, keys: 50, mix: { read: 1, write: 1 } }

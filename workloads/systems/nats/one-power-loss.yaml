@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # One node misses writes that the other two acknowledge. Then one of those loses power and its
 # unsynced writes, while the other is down. The two remaining nodes elect a leader without the
-# writes (nats-server#7567). Expected verdict: fail (linearizable: lost writes); pass with
+# writes (nats-server#7567). Expected verdict: fail (linearizable), by lost writes; pass with
 # `system.with.sync=always`.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: any, timeout: 2s }

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # All nodes lose power at the same moment. JetStream acknowledges messages that reach the disk up to
-# two minutes later (`sync_interval`). Expected verdict: fail (linearizable: lost writes).
+# two minutes later (`sync_interval`). Expected verdict: fail (linearizable), by lost writes.
 system: { file: system.yaml, nodes: 3 }
 clients: { count: 6, rate: 120/s, routing: pinned, timeout: 2s }
 # With few keys, new writes can overwrite every loss before a client reads it.

@@ -6,10 +6,10 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::support::{Place, check, text};
+use crate::support::{Place, check, has_namespaces, text};
 
 /// The released commits.
-const RELEASES: [&str; 5] = ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec"];
+const RELEASES: [&str; 6] = ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd"];
 /// The recorded runs of each, with the exit code and the word for their verdicts.
 const RUNS: [(&str, i32, &str); 4] = [
     ("pass", 0, "valid"),
@@ -19,11 +19,16 @@ const RUNS: [(&str, i32, &str); 4] = [
 ];
 /// Recorded runs of system files, with their exit codes. The first two map a refused `cas` to
 /// `fail` and to `mismatch`.
-const SYSTEM_FILE_RUNS: [(&str, i32); 4] = [
+const SYSTEM_FILE_RUNS: [(&str, i32); 9] = [
     ("fe4d92ec/cas-fail", 0),
     ("fe4d92ec/cas-mismatch", 0),
     ("fe4d92ec/commands-pass", 0),
     ("fe4d92ec/commands-violation", 1),
+    ("d54aa7dd/cas-mismatch", 0),
+    ("d54aa7dd/commands-pass", 0),
+    ("d54aa7dd/commands-violation", 1),
+    ("d54aa7dd/with-pass", 0),
+    ("d54aa7dd/with-violation", 1),
 ];
 
 /// Copies the samples of a release, because commands write into the directories of runs.
@@ -171,6 +176,21 @@ fn released_runs_of_system_files_are_reported() {
 }
 
 #[test]
+fn released_run_of_with_is_replayed_with_the_fault_that_its_command_requests() {
+    if !has_namespaces() {
+        return;
+    }
+    let place = copy_of("d54aa7dd");
+    // A run does not store the script of its command, but the directory in which that ran.
+    let directory = place.path().join("d54aa7dd/with");
+    let info = place.read("d54aa7dd/with-pass/run.json");
+    let info = info.replace("/srv/w/with", directory.to_str().unwrap());
+    place.file("d54aa7dd/with-pass/run.json", &info);
+    let words = ["pause n1", "valid reproduced in 1 of 1 runs"];
+    check(&place, &["replay", "d54aa7dd/with-pass", "--trust"], 0, &words);
+}
+
+#[test]
 fn violation_of_a_released_run_is_looked_for_in_words_of_today() {
     let this = env!("CARGO_BIN_EXE_faultline");
     for release in RELEASES {
@@ -218,6 +238,7 @@ fn released_campaigns_are_merged_compared_and_reported() {
         ("8c82c0e", "3 passed, 3 with a violation"),
         ("a79d9cbd", "2 passed, 2 with a violation"),
         ("fe4d92ec", "2 passed, 2 with a violation"),
+        ("d54aa7dd", "3 passed, 1 with a violation"),
     ] {
         let (place, campaign) = (copy_of(release), &format!("{release}/campaign"));
         let then = json(&place.path().join(campaign).join("campaign.json"));
@@ -229,10 +250,28 @@ fn released_campaigns_are_merged_compared_and_reported() {
 }
 
 #[test]
+fn released_shards_are_resumed_and_merged() {
+    let place = copy_of("d54aa7dd");
+    place.file("small.yaml", &place.read("d54aa7dd/pass/workload.yaml"));
+    let [one, other] = ["d54aa7dd/part-1", "d54aa7dd/part-2"];
+    let log = place.read(&format!("{one}/trials.jsonl"));
+    let campaign = ["campaign", "small.yaml", "--seeds=7..10", "--plant=ack-before-commit"];
+    let resume = [&campaign[..], &["--shard=1/2", "--resume", one]].concat();
+    check(&place, &resume, 1, &["1 passed, 1 with a violation"]);
+    assert_eq!(place.read(&format!("{one}/trials.jsonl")), log, "no run is repeated");
+
+    check(&place, &["merge", other, "--out", "half"], 3, &["2 passed"]);
+    check(&place, &["merge", other, one, "--out", "whole"], 1, &["3 passed, 1 with a violation"]);
+    let then = json(&sample("d54aa7dd/campaign/campaign.json"));
+    assert_kept(&then, &json(&place.path().join("whole/campaign.json")), "campaign");
+}
+
+#[test]
 fn released_search_is_merged_with_its_finding() {
     for (release, conclusion) in [
         ("a79d9cbd", "1 finding in 19 of 25 scenarios"),
         ("fe4d92ec", "2 findings in 32 of 32 scenarios"),
+        ("d54aa7dd", "1 finding in 19 of 41 scenarios"),
     ] {
         let place = unpacked(&format!("{release}/searches.tar.gz"));
         let then = json(&place.path().join("store/search.json"));
@@ -245,8 +284,8 @@ fn released_search_is_merged_with_its_finding() {
 
 #[test]
 fn released_search_is_resumed() {
-    // They have used 66 s and 40 s.
-    for (release, longer) in [("a79d9cbd", "80s"), ("fe4d92ec", "54s")] {
+    // They have used 66 s, 40 s and 86 s.
+    for (release, longer) in [("a79d9cbd", "80s"), ("fe4d92ec", "54s"), ("d54aa7dd", "100s")] {
         let place = unpacked(&format!("{release}/searches.tar.gz"));
         let then = json(&place.path().join("raft/search.json"));
         // Its time is used up, so it only reads its log.
@@ -258,7 +297,7 @@ fn released_search_is_resumed() {
             place.output(&["search", "raft", "--resume", "raft", "--time", time, "--jobs=1"]);
             place.read("raft/search.jsonl").strip_prefix(&log).unwrap().to_string()
         };
-        let mut attempts = [longer, "2m", "4m"].into_iter().map(resume);
+        let mut attempts = [longer, "150s", "4m"].into_iter().map(resume);
         let added = attempts.find(|added| added.contains(r#""explore""#)).unwrap();
         assert!(!added.contains(r#""baseline""#), "{added}");
         assert_eq!(json(&place.path().join("raft/search.json"))["findings"], then["findings"]);

@@ -1,4 +1,4 @@
-//! What the releases aaf388e, 8c82c0e, 144655a, a79d9cbd and fe4d92ec stored and understand.
+//! What the releases from aaf388e to d54aa7dd stored and understand.
 
 mod data;
 mod limits;

@@ -5,6 +5,7 @@ mod capabilities;
 mod command_line;
 mod disk_faults;
 mod documentation;
+mod golden;
 #[path = "../installed/mod.rs"]
 mod installed;
 mod old_formats;

@@ -19,6 +19,7 @@ use checker::history::{Cause, Event, EventType, Process, Stage, operation_kind};
 use checker::nemesis::{FaultLine, Note};
 use checker::verdict::OutcomeCounts;
 use rustix::time::{ClockId, clock_gettime};
+use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -108,6 +109,15 @@ pub struct Line {
     pub cause: Option<Cause>,
     pub fault: Option<String>,
     pub stage: Option<Stage>,
+}
+
+/// A line of the history file. [`Event`] is released and cannot grow, so later fields are here.
+#[derive(Serialize)]
+struct StoredLine<'a> {
+    #[serde(flatten)]
+    event: &'a Event,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cause: Option<&'static str>,
 }
 
 impl Line {
@@ -323,12 +333,8 @@ impl State {
         if self.failed.is_some() || self.is_closed {
             return;
         }
-        let mut line = serde_json::to_vec(event).expect("an event always serialises");
-        if let Some(cause) = cause {
-            // `Event` is released and cannot have the field, so it replaces the closing brace.
-            line.pop();
-            line.extend(format!(r#","{}":"{}"}}"#, Cause::FIELD, cause.name()).bytes());
-        }
+        let line = StoredLine { event, cause: cause.map(Cause::name) };
+        let mut line = serde_json::to_vec(&line).expect("an event always serialises");
         line.push(b'\n');
         if let Err(error) = self.file.write_all(&line) {
             self.failed = Some(error);
@@ -389,4 +395,18 @@ impl State {
 pub fn monotonic() -> u64 {
     let now = clock_gettime(ClockId::Monotonic);
     now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cause_is_the_last_field_of_its_line() {
+        let text = r#"{"index":1,"time":2,"process":3,"type":"info","f":"read","value":null"#;
+        let event = &serde_json::from_str(&format!("{text}}}")).unwrap();
+        let stored = |cause| serde_json::to_string(&StoredLine { event, cause }).unwrap();
+        assert_eq!(stored(None), format!("{text}}}"));
+        assert_eq!(stored(Some("timeout")), format!(r#"{text},"{}":"timeout"}}"#, Cause::FIELD));
+    }
 }

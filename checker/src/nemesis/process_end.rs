@@ -30,7 +30,7 @@ pub enum ProcessEnd {
     Exited(i32),
     /// This signal ended it.
     Signaled(i32),
-    /// Any other `status` of a stored history. No predicate holds for it.
+    /// Any other `status`, such as `alive` or one of another tool. No predicate holds for it.
     Other(String),
 }
 

@@ -108,6 +108,15 @@ fn heal_waits_for_a_driver_that_requests_faults() {
 }
 
 #[test]
+fn refused_fault_does_not_excuse_a_crash_that_a_shell_reports() {
+    let place = with_script(
+        r#"grep -q '"phase":"heal"' "$(dirname "$0")/runs/latest/history.jsonl" || exit 0
+        faultline fault 'kill: { node: n1 }' || exit 139"#,
+    );
+    place.run(&workload("drivers: [[./test.sh]]", ""), 1, &["failed with exit code 139"]);
+}
+
+#[test]
 fn stop_faults_heals_and_withholds_scheduled_faults() {
     let place =
         with_script(r#"if is n1 down; then "$ANTITHESIS_STOP_FAULTS" 99; is n1 running; fi"#);

@@ -29,6 +29,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use checker::nemesis::ProcessEnd;
 use faultline_base::run_directory::RunDirectory;
 use faultline_base::sabotage::Sabotage;
 use faultline_net::Links;
@@ -49,7 +50,6 @@ pub(crate) use self::log_watch::{LogWatch, LogWatches};
 pub(crate) use self::power::PowerLost;
 use self::process::Process;
 pub use self::process::{Exit, StartError};
-pub(crate) use self::starter::{describe, is_crash};
 pub(crate) use self::starting::StartingNodes;
 use self::starve::Starvation;
 pub(crate) use self::starve::Starved;
@@ -59,9 +59,6 @@ use crate::simulation::Simulation;
 pub const ELECTION_TIMEOUT_MS: u64 = 250;
 /// How long a process may take to end after SIGKILL. One that takes longer counts as alive.
 const KILL_LIMIT: Duration = Duration::from_secs(5);
-/// The exit status of one of our own nodes that cannot continue, by our table of exit codes. Any
-/// other exit is a crash.
-pub(crate) const COULD_NOT_GO_ON: &str = "exit status: 4";
 /// How often a node is started whose address is in use, and the pause in between.
 const RESTART_ATTEMPTS: u32 = 5;
 const RESTART_PAUSE: Duration = Duration::from_millis(100);
@@ -103,8 +100,14 @@ impl State {
 #[derive(Clone, Debug)]
 pub struct Ended {
     pub pid: u32,
-    /// Its wait status in words; `alive` if there is none.
-    pub status: String,
+    pub status: ProcessEnd,
+}
+
+impl Ended {
+    /// Describes a process that has survived SIGKILL.
+    fn alive(pid: u32) -> Self {
+        Self { pid, status: ProcessEnd::Other("alive".into()) }
+    }
 }
 
 #[derive(Debug, Default)]

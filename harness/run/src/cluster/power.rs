@@ -63,7 +63,7 @@ impl Cluster {
             let (pid, status) = (process.pid(), process.ended_within(KILL_LIMIT).await);
             let Some(status) = status else {
                 self.links.power_on(name);
-                let ended = Ended { pid, status: "alive".into() };
+                let ended = Ended::alive(pid);
                 lost.push(PowerLost { node: name.clone(), ended, loss: None, spared });
                 continue;
             };

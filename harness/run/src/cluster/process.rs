@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::process::ExitStatus;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::nemesis::NodeLine;
+use checker::nemesis::{NodeLine, ProcessEnd};
 use faultline_os::container::{Container, ENTER_FAILED, runs_image};
 use faultline_os::processes::Family;
 use faultline_os::processes::kernel::{output_files, runs};
@@ -18,7 +17,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::control::Control;
 use super::node_log::{LastOutput, last_lines};
-use super::starter::{Fate, Starter, describe};
+use super::starter::{Fate, Starter};
 use crate::simulation::SimulatedProcess;
 
 /// The hint for a program that exits as if all were well.
@@ -29,10 +28,13 @@ const SECOND_GRACE: Duration = Duration::from_secs(5);
 /// The unexpected end of a node.
 #[derive(Clone, Debug)]
 pub struct Exit {
+    /// The node, or its sidecar, which is called `n1 (name)`.
     pub node: String,
+    /// The node, if only a sidecar of it has ended.
+    pub sidecar_of: Option<String>,
     pub incarnation: u64,
     pub pid: u32,
-    pub status: String,
+    pub status: ProcessEnd,
     pub(crate) last_lines: Vec<String>,
 }
 
@@ -50,7 +52,7 @@ pub struct StartError {
 #[derive(Debug, thiserror::Error)]
 enum Unready {
     #[error("its program ended before it was ready ({status})")]
-    Ended { status: String },
+    Ended { status: ProcessEnd },
     #[error("{0}")]
     Refused(String),
     #[error("it was not ready within {} s", limit.as_secs())]
@@ -61,7 +63,7 @@ impl StartError {
     /// Quotes the output of the program, and states what is expected of it.
     pub fn explanation(&self) -> String {
         let hint = match &self.why {
-            Unready::Ended { status } if status == "exit status: 0" => FOREGROUND,
+            Unready::Ended { status } if status.is_success() => FOREGROUND,
             _ => "",
         };
         format!("{}{hint}{}", self.output, self.hint)
@@ -70,17 +72,27 @@ impl StartError {
     /// Describes for the history how the node itself failed. None if something else may have
     /// prevented the start.
     pub fn evidence(&self) -> Option<NodeLine> {
+        let line = NodeLine::default().log(&self.output.lines);
         match &self.why {
-            Unready::Ended { .. } if self.is_address_in_use() => None,
-            _ if self.output.lines.iter().any(|line| line.starts_with(ENTER_FAILED)) => None,
-            Unready::Ended { status } => {
-                Some(NodeLine::default().status(status).log(&self.output.lines))
-            }
-            Unready::TimedOut { limit } => {
-                Some(NodeLine::default().waited_ns(*limit).log(&self.output.lines))
-            }
+            _ if self.may_have_other_cause() => None,
+            Unready::Ended { status } => Some(line.end(status)),
+            Unready::TimedOut { limit } => Some(line.waited_ns(*limit)),
             Unready::Refused(_) => None,
         }
+    }
+
+    /// Returns how its program ended, if the node itself failed in that way.
+    pub(super) fn own_end(&self) -> Option<&ProcessEnd> {
+        match &self.why {
+            Unready::Ended { status } if !self.may_have_other_cause() => Some(status),
+            _ => None,
+        }
+    }
+
+    /// A node is not to blame for a taken address, or for a container that could not be entered.
+    fn may_have_other_cause(&self) -> bool {
+        self.is_address_in_use()
+            || self.output.lines.iter().any(|line| line.starts_with(ENTER_FAILED))
     }
 
     /// Whether the node failed because its address is in use.
@@ -109,9 +121,9 @@ pub(crate) struct Process {
     control: Control,
     /// Whether the system has said that the node is ready.
     is_ready: bool,
-    status: watch::Receiver<Option<ExitStatus>>,
+    status: watch::Receiver<Option<ProcessEnd>>,
     /// The status of each sidecar, by name.
-    sidecars: Vec<(String, watch::Receiver<Option<ExitStatus>>)>,
+    sidecars: Vec<(String, watch::Receiver<Option<ProcessEnd>>)>,
 }
 
 impl Process {
@@ -157,17 +169,15 @@ impl Process {
     ) -> Self {
         let (node, incarnation, pid) = (start.node.to_string(), start.incarnation, process.pid);
         let fate = Arc::new(Fate { expected: true.into(), ..Fate::default() });
-        let mut ended = process.status.clone();
+        let ended = process.status.clone();
         tokio::spawn({
             let (node, fate, log) = (node.clone(), fate.clone(), log.to_path_buf());
             async move {
-                let Ok(status) = ended.wait_for(Option::is_some).await.map(|status| *status) else {
-                    return;
-                };
+                let Some(status) = await_end(ended).await else { return };
                 if !fate.expected.load(Ordering::SeqCst) {
-                    let status = status.map_or_else(String::new, describe);
-                    let last_lines = last_lines(&log);
-                    let _ = exits.send(Exit { node, incarnation, pid, status, last_lines });
+                    let (sidecar_of, last_lines) = (None, last_lines(&log));
+                    let _ =
+                        exits.send(Exit { node, sidecar_of, incarnation, pid, status, last_lines });
                 }
             }
         });
@@ -221,7 +231,6 @@ impl Process {
 
     /// Waits until the system says that the node is ready.
     pub(super) async fn ready(&mut self, system: &dyn System) -> Result<(), StartError> {
-        let mut status = self.status.clone();
         // A node may need others to be ready, and those may be down or cut off when it comes back.
         let grace = system.restart_limit().filter(|_| self.incarnation > 1);
         let limit = grace.unwrap_or_else(|| system.ready_limit_of(&self.node));
@@ -234,17 +243,15 @@ impl Process {
                     // From here on an end is reported as a death. An end just before is noticed
                     // here.
                     self.is_ready = true;
-                    match (*self.status.borrow(), self.ended_sidecar()) {
+                    match (self.status.borrow().clone(), self.ended_sidecar()) {
                         (None, None) => return Ok(()),
-                        (Some(status), _) => Unready::Ended { status: describe(status) },
+                        (Some(status), _) => Unready::Ended { status },
                         (None, Some(sidecar)) => Unready::Refused(sidecar),
                     }
                 }
                 Err(why) => Unready::Refused(why),
             },
-            Ok(status) = status.wait_for(Option::is_some) => {
-                Unready::Ended { status: status.map_or_else(String::new, describe) }
-            }
+            Some(status) = await_end(self.status.clone()) => Unready::Ended { status },
             () = tokio::time::sleep(limit) => match self.ended_sidecar() {
                 None if may_be_late => {
                     self.expect_running();
@@ -270,15 +277,15 @@ impl Process {
     /// Says which sidecar has ended, if one has.
     fn ended_sidecar(&self) -> Option<String> {
         let mut sidecars = self.sidecars.iter();
-        let ended = |(name, status): &(String, watch::Receiver<Option<ExitStatus>>)| {
-            let status = describe((*status.borrow())?);
+        let ended = |(name, status): &(String, watch::Receiver<Option<ProcessEnd>>)| {
+            let status = status.borrow().clone()?;
             Some(format!("its sidecar {name} has ended ({status})"))
         };
         sidecars.find_map(ended)
     }
 
     /// Kills all processes and waits for their end. Returns the exit status.
-    pub(super) async fn kill(self) -> String {
+    pub(super) async fn kill(self) -> ProcessEnd {
         self.end_by(Signal::KILL);
         self.ended().await
     }
@@ -291,12 +298,12 @@ impl Process {
     }
 
     /// Waits for the end, at most for `limit`. Returns the exit status.
-    pub(super) async fn ended_within(&self, limit: Duration) -> Option<String> {
+    pub(super) async fn ended_within(&self, limit: Duration) -> Option<ProcessEnd> {
         tokio::time::timeout(limit, self.ended()).await.ok()
     }
 
     /// Asks the processes to shut down, and waits for that. Returns the exit status.
-    pub(super) async fn terminate(&self, grace: Duration) -> Option<String> {
+    pub(super) async fn terminate(&self, grace: Duration) -> Option<ProcessEnd> {
         self.end_by(self.stop.signal);
         match self.ended_within(grace).await {
             // A wrapper may be waiting for a server to which it has not passed the signal on.
@@ -308,7 +315,7 @@ impl Process {
     }
 
     /// Returns a receiver of its exit status.
-    pub(super) fn status(&self) -> watch::Receiver<Option<ExitStatus>> {
+    pub(super) fn status(&self) -> watch::Receiver<Option<ProcessEnd>> {
         self.status.clone()
     }
 
@@ -350,18 +357,19 @@ impl Process {
         Ok(state)
     }
 
-    async fn ended(&self) -> String {
-        let mut status = self.status.clone();
-        let told = match status.wait_for(Option::is_some).await {
-            Ok(status) => status.map_or_else(String::new, describe),
-            Err(_) => "unknown".into(),
-        };
+    async fn ended(&self) -> ProcessEnd {
+        let status = await_end(self.status.clone()).await;
         // The sidecars are gone, too, but the report of a crash may still be on its way.
         for (_, sidecar) in &self.sidecars {
-            let _ = sidecar.clone().wait_for(Option::is_some).await;
+            await_end(sidecar.clone()).await;
         }
-        told
+        status.unwrap_or_else(|| ProcessEnd::Other("unknown".into()))
     }
+}
+
+/// Waits for the end of a process. None if nothing watches it any more.
+async fn await_end(mut status: watch::Receiver<Option<ProcessEnd>>) -> Option<ProcessEnd> {
+    status.wait_for(Option::is_some).await.ok()?.clone()
 }
 
 fn sidecar_log(log: &Path, name: &str) -> PathBuf {
@@ -392,7 +400,7 @@ mod tests {
         assert!(output.to_string().len() < 2_000);
         let ended = |output| StartError {
             pid: 7,
-            why: Unready::Ended { status: String::new() },
+            why: Unready::Ended { status: ProcessEnd::Exited(1) },
             output,
             hint: String::new(),
         };

@@ -79,9 +79,9 @@ impl Cluster {
     /// Whether a start failed because the node needs an operator, or its disk is still bad. That is
     /// then reported like the exit of a node that has run longer.
     pub(super) fn failed_as_expected(&mut self, name: &str, error: &StartError) -> bool {
-        let exit = self.failed_start(name, error);
+        let Some(exit) = self.failed_start(name, error) else { return false };
         let met_bad_disk = self.intercepted.get(name).is_some_and(|it| it.has_disturbed_start());
-        let is_expected = self.is_expected(&exit) || met_bad_disk && !exit.status.is_empty();
+        let is_expected = self.is_expected(&exit) || met_bad_disk;
         if is_expected {
             self.set_down(name);
             let _ = self.exits.send(exit);
@@ -89,16 +89,16 @@ impl Cluster {
         is_expected
     }
 
-    /// Describes a start that failed as an exit of the node.
-    pub(super) fn failed_start(&self, name: &str, error: &StartError) -> Exit {
-        let evidence = error.evidence().unwrap_or_default();
-        Exit {
+    /// Describes a start that failed as an exit of the node, if its program ended by itself.
+    pub(super) fn failed_start(&self, name: &str, error: &StartError) -> Option<Exit> {
+        Some(Exit {
             node: name.into(),
+            sidecar_of: None,
             incarnation: self.incarnation(name),
             pid: error.pid,
-            status: evidence.read().status().unwrap_or_default().into(),
-            last_lines: evidence.read().log().map(Into::into).collect(),
-        }
+            status: error.own_end()?.clone(),
+            last_lines: error.output.lines.clone(),
+        })
     }
 }
 

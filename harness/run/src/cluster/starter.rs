@@ -1,14 +1,13 @@
 //! Starts the processes of a node, and waits for their end.
 
-use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
-use std::process::ExitStatus;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+use checker::nemesis::ProcessEnd;
 use faultline_os::keeper::{Kept, Report};
 use faultline_os::processes::Family;
 use faultline_os::spawner::Spawner;
@@ -26,8 +25,6 @@ const LOG_GRACE: Duration = Duration::from_millis(200);
 const LOG_POLL: Duration = Duration::from_millis(2);
 /// How often to look for processes that have not got the signal that ends their node.
 const END_POLL: Duration = Duration::from_millis(10);
-/// The signals with which a program crashes.
-const CRASHES: [Signal; 5] = [Signal::SEGV, Signal::ABORT, Signal::BUS, Signal::ILL, Signal::FPE];
 
 /// What the processes of a node share.
 #[derive(Debug, Default)]
@@ -61,7 +58,7 @@ impl Starter<'_> {
         sidecar: Option<&str>,
         log: &Path,
         fate: &Arc<Fate>,
-    ) -> anyhow::Result<(u32, watch::Receiver<Option<ExitStatus>>)> {
+    ) -> anyhow::Result<(u32, watch::Receiver<Option<ProcessEnd>>)> {
         let NodeStart { node, incarnation, memory, .. } = self.start;
         let (mut command, invocation) = program.kept_command();
         command.stdin(program.stdin()?);
@@ -70,13 +67,13 @@ impl Starter<'_> {
             Kept::start(self.spawner, placement, command, &invocation, &fate.family)
                 .with_context(|| format!("cannot start {}", program.path.display()))?;
         let pid = kept.pid();
-        let name = sidecar.map_or_else(|| node.to_string(), |name| format!("{node} ({name})"));
-        let (status, last_lines) = (String::new(), Vec::new());
         let waiter = Waiter {
             logging: follow_output(stdout, stderr, log, self)?,
-            exit: Exit { node: name, incarnation, pid, status, last_lines },
+            node: node.into(),
+            sidecar: sidecar.map(String::from),
+            incarnation,
+            pid,
             log: log.into(),
-            is_sidecar: sidecar.is_some(),
             fate: fate.clone(),
             exits: self.exits.clone(),
             status: None,
@@ -89,35 +86,23 @@ impl Starter<'_> {
     }
 }
 
-pub(crate) fn describe(status: ExitStatus) -> String {
-    match status.signal() {
-        Some(signal) => format!("signal {signal}"),
-        None => status.to_string(),
-    }
-}
-
-/// Whether a status is that of a crash, or that of a shell whose child crashed. Other exit codes
-/// prove nothing: Consul, for one, exits with 1 when it is terminated.
-pub(crate) fn is_crash(status: &str) -> bool {
-    CRASHES.map(Signal::as_raw).into_iter().any(|signal| {
-        status == format!("signal {signal}") || status == format!("exit status: {}", 128 + signal)
-    })
-}
-
 /// Waits for the end of a program in a thread of its own.
 struct Waiter {
     logging: Vec<JoinHandle<()>>,
-    exit: Exit,
+    node: String,
+    /// The name of the program, unless it is the main one.
+    sidecar: Option<String>,
+    incarnation: u64,
+    pid: u32,
     log: PathBuf,
-    is_sidecar: bool,
     fate: Arc<Fate>,
     exits: mpsc::UnboundedSender<Exit>,
     /// The status of the program, or of the first of its processes that crashed.
-    status: Option<ExitStatus>,
+    status: Option<ProcessEnd>,
 }
 
 impl Waiter {
-    fn wait(mut self, mut kept: Kept, status_sender: &watch::Sender<Option<ExitStatus>>) {
+    fn wait(mut self, mut kept: Kept, status_sender: &watch::Sender<Option<ProcessEnd>>) {
         while self.status.is_none() && self.note(kept.next_report(None)) {}
         // Read now: if the harness ends the node a moment later, this end was still unexpected.
         let uninvited = !self.is_expected();
@@ -128,15 +113,15 @@ impl Waiter {
             std::thread::sleep(LOG_POLL);
         }
         // The kernel kills a program whose keeper was killed.
-        let status = self.status.unwrap_or_else(|| ExitStatus::from_raw(Signal::KILL.as_raw()));
+        let status = self.status.clone().unwrap_or(ProcessEnd::KILLED);
         // Report first, so that the code that stops the node sees the crash with the status.
         let is_reported =
             self.fate.is_ended_by_us.load(Ordering::SeqCst) && (uninvited || self.has_crashed());
         if is_reported {
-            self.report(status);
+            self.report(status.clone());
         }
         // This comes first, because `ready` clears `expected` before it looks at the status.
-        let _ = status_sender.send(Some(status));
+        let _ = status_sender.send(Some(status.clone()));
         if !is_reported && (uninvited || !self.is_expected()) {
             self.report(status);
         }
@@ -147,8 +132,10 @@ impl Waiter {
         match report {
             Report::Done => return false,
             _ if self.has_crashed() => {}
-            Report::Program(status) => self.status = Some(status),
-            Report::Orphan(status) if is_crash(&describe(status)) => self.status = Some(status),
+            Report::Program(status) => self.status = Some(status.into()),
+            Report::Orphan(status) if ProcessEnd::from(status).is_crash() => {
+                self.status = Some(status.into());
+            }
             Report::Orphan(_) | Report::Nothing => {}
         }
         true
@@ -161,7 +148,7 @@ impl Waiter {
         loop {
             match family.ending() {
                 Some(_) => family.repeat_signal(),
-                None if self.is_sidecar => kept.kill(),
+                None if self.sidecar.is_some() => kept.kill(),
                 None => family.end_by(Signal::KILL),
             }
             if !self.note(kept.next_report(Some(END_POLL))) {
@@ -169,24 +156,28 @@ impl Waiter {
             }
         }
         drop(kept);
-        while !self.is_sidecar && !family.is_gone() {
+        while self.sidecar.is_none() && !family.is_gone() {
             family.repeat_signal();
             std::thread::sleep(END_POLL);
         }
     }
 
     fn has_crashed(&self) -> bool {
-        self.status.is_some_and(|status| is_crash(&describe(status)))
+        self.status.as_ref().is_some_and(ProcessEnd::is_crash)
     }
 
     /// Whether the harness ended the process, or a sidecar's node has ended.
     fn is_expected(&self) -> bool {
         self.fate.expected.load(Ordering::SeqCst)
-            || self.is_sidecar && self.fate.family.ending().is_some()
+            || self.sidecar.is_some() && self.fate.family.ending().is_some()
     }
 
-    fn report(&self, status: ExitStatus) {
-        let (status, last_lines) = (describe(status), last_lines(&self.log));
-        let _ = self.exits.send(Exit { status, last_lines, ..self.exit.clone() });
+    fn report(&self, status: ProcessEnd) {
+        let (node, sidecar_of) = match &self.sidecar {
+            Some(name) => (format!("{} ({name})", self.node), Some(self.node.clone())),
+            None => (self.node.clone(), None),
+        };
+        let (incarnation, pid, last_lines) = (self.incarnation, self.pid, last_lines(&self.log));
+        let _ = self.exits.send(Exit { node, sidecar_of, incarnation, pid, status, last_lines });
     }
 }

@@ -23,7 +23,7 @@ impl Cluster {
             process.end_by(Signal::KILL);
         }
         let Some(status) = process.ended_within(KILL_LIMIT).await else {
-            return Ok(Ended { pid, status: "alive".into() });
+            return Ok(Ended::alive(pid));
         };
         self.set_down(name);
         self.disks.evict_unwritten(name)?;
@@ -60,15 +60,17 @@ impl Cluster {
 
     /// Returns the exit of a sidecar as that of its node, if the node still runs.
     pub(crate) fn as_exit_of_node(&self, exit: &Exit) -> Option<Exit> {
-        let (name, _) = exit.node.split_once(" (")?;
+        let name = exit.sidecar_of.as_ref()?;
         let node = self.nodes.get(name).filter(|node| node.incarnation == exit.incarnation)?;
-        Some(Exit { node: name.into(), pid: node.state.process()?.pid(), ..exit.clone() })
+        let pid = node.state.process()?.pid();
+        Some(Exit { node: name.clone(), sidecar_of: None, pid, ..exit.clone() })
     }
 
     /// Reports the death of a node whose last start failed with this error, if it exited.
     pub(crate) fn report_failed_start(&self, name: &str, error: &anyhow::Error) {
-        let exit = error.downcast_ref::<StartError>().map(|error| self.failed_start(name, error));
-        if let Some(exit) = exit.filter(|exit| !exit.status.is_empty()) {
+        if let Some(error) = error.downcast_ref::<StartError>()
+            && let Some(exit) = self.failed_start(name, error)
+        {
             let _ = self.exits.send(exit);
         }
     }

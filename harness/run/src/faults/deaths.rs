@@ -3,12 +3,12 @@
 //! A fault of the disk may end a node on purpose, at once or later. While the fault is in force, it
 //! tells of that and starts the node again when it ends. Nodes that end later are started here.
 
-use checker::nemesis::{FaultLine, NodeLine, Note};
+use checker::nemesis::{FaultLine, NodeLine, Note, ProcessEnd};
 use faultline_base::recorder::Line;
 
 use super::injection::Threat;
 use super::injector::FaultInjector;
-use crate::cluster::{COULD_NOT_GO_ON, Exit};
+use crate::cluster::Exit;
 
 impl FaultInjector {
     /// Records all deaths so far.
@@ -32,19 +32,19 @@ impl FaultInjector {
         let is_explained = self.is_explained(of_node.as_ref().unwrap_or(exit));
         let of_node = of_node.filter(|it| is_explained || self.system.cluster.had_errors(it.pid));
         let exit = of_node.as_ref().unwrap_or(exit);
-        let node = exit.node.split(' ').next().unwrap_or_default();
+        let node = exit.sidecar_of.as_ref().unwrap_or(&exit.node);
         self.system.cluster.note_interrupted_call(node, &exit.last_lines);
         let was_up = self.system.cluster.died(exit);
         let follows_contract = self.system.system.follows_node_contract();
         if !is_explained {
             let value = NodeLine::default().pid(exit.pid).incarnation(exit.incarnation);
-            let value = value.status(&exit.status).log(&exit.last_lines);
+            let value = value.end(&exit.status).log(&exit.last_lines);
             let note = if self.leave_to_operator(exit) { Note::NodeExited } else { Note::NodeDied };
             let line = Line::note(note, value);
             self.system.recorder.record(Line { node: Some(exit.node.clone()), ..line });
             let is_late = was_up
                 && self.system.cluster.had_errors(exit.pid)
-                && (exit.status == COULD_NOT_GO_ON || !follows_contract);
+                && (exit.status == ProcessEnd::COULD_NOT_GO_ON || !follows_contract);
             self.ended_late.extend(is_late.then(|| exit.clone()));
         }
         self.note_conditions();

@@ -19,7 +19,6 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::injector::FaultInjector;
-use super::process::is_orderly;
 use crate::cluster::{Exit, StartError};
 
 const INTERRUPTED: &str = "the run was interrupted";
@@ -83,7 +82,7 @@ impl FaultInjector {
                 bail!("{} exited ({})", exit.node, exit.status);
             }
             let status = self.system.cluster.shut_down(node, true).await?.status;
-            ensure!(is_orderly(&status), "{node} did not shut down cleanly ({status})");
+            ensure!(status.is_orderly_shutdown(), "{node} did not shut down cleanly ({status})");
         }
         Ok(())
     }
@@ -212,9 +211,10 @@ impl<'a> Intervention<'a> {
             outages.iter_mut().for_each(|it| it.look(&system.cluster));
             let holds_data = outages.as_ref().is_none_or(|it| it.holds_data(&system.cluster, node));
             let ended = system.cluster.shut_down(node, holds_data).await?;
-            self.nodes.push(NodeLine::new(node).pid(ended.pid).status(&ended.status));
+            self.nodes.push(NodeLine::new(node).pid(ended.pid).end(&ended.status));
             let status = ended.status;
-            let is_stopped = if holds_data { is_orderly(&status) } else { !self.is_up(node) };
+            let is_stopped =
+                if holds_data { status.is_orderly_shutdown() } else { !self.is_up(node) };
             ensure!(is_stopped, "{node} did not shut down cleanly ({status})");
             self.injector.note_conditions();
         }
@@ -266,7 +266,7 @@ impl<'a> Intervention<'a> {
             };
             if exit.node == node && exit.incarnation == incarnation {
                 self.injector.system.cluster.died(&exit);
-                let evidence = NodeLine::default().status(&exit.status).log(&exit.last_lines);
+                let evidence = NodeLine::default().end(&exit.status).log(&exit.last_lines);
                 self.nodes.push(NodeLine::new(node).did_not_start(evidence));
                 bail!("{node} exited before it was ready ({})", exit.status);
             }

@@ -5,12 +5,12 @@ use std::fs::File;
 use std::io::BufWriter;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
-use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use async_trait::async_trait;
+use checker::nemesis::ProcessEnd;
 use faultline_base::random::{Random, stream};
 use faultline_base::recorder::Recorder;
 use faultline_base::run_directory::RunDirectory;
@@ -281,7 +281,7 @@ pub struct SimulatedProcess {
     number: usize,
     pub pid: u32,
     /// What becomes of it.
-    pub status: watch::Receiver<Option<ExitStatus>>,
+    pub status: watch::Receiver<Option<ProcessEnd>>,
 }
 
 impl SimulatedProcess {

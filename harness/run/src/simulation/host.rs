@@ -2,14 +2,12 @@
 
 use std::fmt;
 use std::io::Write;
-use std::os::unix::process::ExitStatusExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::Duration;
 
-use checker::verdict::ExitCode;
+use checker::nemesis::ProcessEnd;
 use faultline_os::disk::FileCalls;
 use lossyfs::DirectoryEntries;
 use node::client::Request;
@@ -27,10 +25,8 @@ use super::disk::HostDisk;
 const INPUTS_MAX: usize = 8_192;
 /// The time limit for a leadership transfer at shutdown.
 const TRANSFER_MAX: Duration = Duration::from_millis(200);
-/// The wait status of a node that could not start, or not go on.
-const FAILED: i32 = (ExitCode::RunFailed as i32) << 8;
-/// The wait status of a process that has panicked.
-const PANICKED: i32 = 101 << 8;
+/// The end of a process that has panicked.
+const PANICKED: ProcessEnd = ProcessEnd::Exited(101);
 
 /// The machine of a node.
 #[derive(Debug)]
@@ -71,7 +67,7 @@ pub(super) struct HostProcess {
     /// When it ends at the latest, once it was asked to.
     ends: Option<Duration>,
     /// What has become of it.
-    status: watch::Sender<Option<ExitStatus>>,
+    status: watch::Sender<Option<ProcessEnd>>,
 }
 
 impl fmt::Debug for HostProcess {
@@ -92,7 +88,7 @@ impl Host {
         pid: u32,
         start: HostStart<'_>,
         now: Duration,
-    ) -> watch::Receiver<Option<ExitStatus>> {
+    ) -> watch::Receiver<Option<ProcessEnd>> {
         let HostStart { options, trace, calls, log } = start;
         self.clock.set(now);
         let (directory, clock) = (self.disk.directory(calls, now), &self.clock.shown);
@@ -117,9 +113,9 @@ impl Host {
             }
             Ok(Err(error)) => {
                 say(&log, &error.to_string());
-                status.send_replace(Some(ExitStatus::from_raw(FAILED)));
+                status.send_replace(Some(ProcessEnd::COULD_NOT_GO_ON));
             }
-            Err(_) => drop(status.send_replace(Some(ExitStatus::from_raw(PANICKED)))),
+            Err(_) => drop(status.send_replace(Some(PANICKED))),
         }
         ended
     }
@@ -162,12 +158,12 @@ impl Host {
                     sent.messages.extend(last.messages);
                     sent.answers.extend(last.answers);
                 }
-                process.status.send_replace(Some(ExitStatus::from_raw(0)));
+                process.status.send_replace(Some(ProcessEnd::Exited(0)));
                 sent
             }
             Ok(Err(error)) => {
                 say(&process.log, &error.to_string());
-                self.end(FAILED)
+                self.end(ProcessEnd::COULD_NOT_GO_ON)
             }
             Err(_) => self.end(PANICKED),
         }
@@ -177,7 +173,7 @@ impl Host {
     pub(super) fn signal(&mut self, signal: Signal, now: Duration) {
         let Some(process) = &mut self.process else { return };
         match signal {
-            Signal::KILL => drop(self.end(Signal::KILL.as_raw())),
+            Signal::KILL => drop(self.end(ProcessEnd::KILLED)),
             Signal::STOP => process.is_stopped = true,
             Signal::CONT => process.is_stopped = false,
             _ if process.ends.is_none() => {
@@ -189,10 +185,10 @@ impl Host {
         }
     }
 
-    /// Ends the process with a wait status. Nothing more is sent.
-    fn end(&mut self, status: i32) -> Sent {
+    /// Ends the process. Nothing more is sent.
+    fn end(&mut self, status: ProcessEnd) -> Sent {
         if let Some(process) = self.process.take() {
-            process.status.send_replace(Some(ExitStatus::from_raw(status)));
+            process.status.send_replace(Some(status));
         }
         Sent::default()
     }

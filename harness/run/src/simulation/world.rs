@@ -1,10 +1,10 @@
 //! Everything that a simulation consists of: machines, the network and clients that wait.
 
 use std::collections::BTreeMap;
-use std::process::ExitStatus;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use checker::nemesis::ProcessEnd;
 use faultline_net::{Counters, LinkName, Links, MessageLinks, Rule, Tally};
 use faultline_spec::plan::CLIENTS;
 use faultline_systems::raft::messages::described;
@@ -91,7 +91,7 @@ impl World {
         &mut self,
         number: usize,
         start: HostStart<'_>,
-    ) -> (u32, watch::Receiver<Option<ExitStatus>>) {
+    ) -> (u32, watch::Receiver<Option<ProcessEnd>>) {
         self.last_pid += 1;
         (self.last_pid, self.hosts[number].start(self.last_pid, start, self.now))
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
+use checker::nemesis::ProcessEnd;
 use checker::properties::commands::{End, Execution, LEFTOVERS};
 use faultline_base::recorder::Line;
 use faultline_systems::system_file::suite::{Command, Prefix};
@@ -111,7 +112,7 @@ impl Job {
     /// Faults are refused after `duration`, so a driver that asks for one then may exit with an
     /// error. It still may not crash.
     fn failed_for_lack_of_fault(&self, status: Option<ExitStatus>, execution: &Execution) -> bool {
-        let has_exited = status.is_some_and(|it| it.code().is_some());
+        let has_exited = status.is_some_and(|it| ProcessEnd::from(it).signal().is_none());
         if execution.end != End::Failed || !has_exited {
             return false;
         }

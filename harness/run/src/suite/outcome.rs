@@ -4,13 +4,11 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::sync::LazyLock;
 
+use checker::nemesis::ProcessEnd;
 use checker::properties::commands::End;
 use faultline_spec::workload::{MayFail, Suite};
 use regex::{Regex, RegexBuilder};
-use rustix::process::Signal;
 
-/// The signals that come from outside, as from the OOM killer. Any other is a crash.
-const EXTERNAL: [Signal; 4] = [Signal::KILL, Signal::TERM, Signal::INT, Signal::HUP];
 /// How the programs that start a command begin their errors.
 const STARTERS: [&str; 3] = ["faultline guard: ", "faultline intercept: ", "faultline enter: "];
 
@@ -98,7 +96,7 @@ impl Rules {
         output: &str,
         circumstances: Circumstances,
     ) -> (End, String) {
-        let (end, cause) = self.cause(status, output, circumstances);
+        let (end, cause) = self.cause(&status.into(), output, circumstances);
         match status.code() {
             Some(code) => (end, format!("exit code {code}{cause}")),
             None => (end, format!("signal {}{cause}", status.signal().unwrap_or_default())),
@@ -106,30 +104,31 @@ impl Rules {
     }
 
     /// `Failed` fails the run, `Disturbed` makes it unknown, and `Excused` does neither.
-    fn cause(&self, status: ExitStatus, output: &str, given: Circumstances) -> (End, &'static str) {
-        // A shell adds 128 to the signal of its child.
-        let of_child =
-            status.code().filter(|code| (129..160).contains(code)).map(|code| code - 128);
-        let signal = status.signal().or(of_child).and_then(Signal::from_named_raw);
+    fn cause(
+        &self,
+        status: &ProcessEnd,
+        output: &str,
+        given: Circumstances,
+    ) -> (End, &'static str) {
         let says = |words| output.to_lowercase().contains(words);
-        let is_listed = self.info_exits.iter().any(|code| status.code() == Some((*code).into()));
-        if status.success() {
+        let is_listed =
+            self.info_exits.iter().any(|code| *status == ProcessEnd::Exited((*code).into()));
+        if status.is_success() {
             return (End::Ok, "");
         }
         // `info_exits` can declare such a kill, as for a driver that runs under `timeout`.
-        if signal.is_some_and(|signal| EXTERNAL.contains(&signal)) && !is_listed {
+        if status.is_external_kill() && !is_listed {
             return (End::Disturbed, ", a kill that did not come from Faultline");
         }
-        // A program may exit or abort when its disk fails, but these signals are always bugs.
-        let is_bug = matches!(signal, Some(Signal::SEGV | Signal::ILL | Signal::FPE));
-        if given.had_disk_error && !is_bug {
+        // A program may exit or abort when its disk fails, as a node may.
+        if given.had_disk_error && !status.is_never_deliberate() {
             return (End::Excused, " after an injected disk error");
         }
         if given.may_be_limited && says("too many open files") {
             return (End::Excused, " at an injected limit of open files");
         }
         // A command that never started has tested nothing, so no declaration below may excuse it.
-        let shell_cannot_start = matches!(status.code(), Some(126 | 127));
+        let shell_cannot_start = matches!(status, ProcessEnd::Exited(126 | 127));
         if shell_cannot_start || STARTERS.iter().any(|it| output.starts_with(it)) {
             return (End::Disturbed, ", a program could not be started");
         }
@@ -137,7 +136,7 @@ impl Rules {
             return (End::Disturbed, ", its SDK cannot load libvoidstar.so: link it dynamically");
         }
         // The workload declares which failures it expects. A crash is one only by its exit code.
-        let has_crashed = signal.is_some();
+        let has_crashed = status.signal().is_some();
         let has_info_output = self.info_output.as_ref().is_some_and(|it| it.is_match(output));
         let is_declared = is_listed || (has_info_output && !has_crashed);
         if given.may_lose_connection && is_declared {
@@ -212,6 +211,9 @@ mod tests {
             (exit(1), "a\nrefused\r\nb", driver, End::Excused),
             (exit(1), "", on_bad_disk, End::Excused),
             (signal(6), "", on_bad_disk, End::Excused),
+            (signal(4), "", on_bad_disk, End::Excused),
+            (signal(4), "refused", driver, End::Failed),
+            (exit(136), "", on_bad_disk, End::Failed),
             (signal(11), "refused", on_bad_disk, End::Failed),
             (exit(139), "refused", driver, End::Failed),
             (signal(9), "refused", on_bad_disk, End::Disturbed),

@@ -5,6 +5,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::{Duration, Instant};
 
+use checker::nemesis::ProcessEnd;
 use faultline_os::keeper::{Kept, Report};
 use faultline_os::processes::Family;
 use faultline_os::spawner::{Placement, Spawner};
@@ -14,7 +15,6 @@ use rustix::io::{Errno, ioctl_fionbio, read};
 use rustix::process::Signal;
 
 use super::output::Output;
-use crate::cluster::{describe, is_crash};
 
 /// The most reads of a pipe in a row. They empty the largest one.
 const READS_MAX: usize = 16;
@@ -100,7 +100,9 @@ impl Processes {
         if poll(&mut polled, Some(&POLL)).is_ok() && !polled[0].revents().is_empty() {
             match self.kept.next_report(None) {
                 Report::Program(status) => self.status = Some(status),
-                Report::Orphan(status) => self.has_crashed_orphan |= is_crash(&describe(status)),
+                Report::Orphan(status) => {
+                    self.has_crashed_orphan |= ProcessEnd::from(status).is_crash()
+                }
                 Report::Nothing => {}
                 Report::Done => {
                     self.are_gone = true;

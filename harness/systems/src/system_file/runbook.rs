@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use checker::nemesis::ProcessEnd;
 use faultline_spec::template::{Expression, Scope};
 use faultline_spec::workload::units;
 use schemars::JsonSchema;
@@ -110,12 +111,11 @@ impl Runbook {
         self.rules.bootstrap.is_none()
     }
 
-    /// Whether a node ended on purpose, because it lacks its peers. Of the signals, only SIGABRT
-    /// can mean that.
-    pub fn expects_exit(&self, node: &str, status: &str, last_lines: &[String]) -> bool {
+    /// Whether a node ended on purpose, because it lacks its peers.
+    pub fn expects_exit(&self, node: &str, status: &ProcessEnd, last_lines: &[String]) -> bool {
         let explains = |pattern: &Pattern| last_lines.iter().any(|line| pattern.matches(line));
         self.nodes.iter().any(|name| name == node)
-            && (status.starts_with("exit status") || status == "signal 6")
+            && status.may_be_deliberate()
             && self.rules.exits.as_ref().is_some_and(explains)
     }
 

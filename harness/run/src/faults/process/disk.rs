@@ -5,13 +5,13 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use checker::nemesis::NodeLine;
+use checker::nemesis::{NodeLine, ProcessEnd};
 use faultline_base::console::counted;
 use faultline_os::disk::{Counts, FileCalls};
 use faultline_spec::workload::{Disk, DiskError, FileOperation};
 
 use super::report::Report;
-use crate::cluster::{COULD_NOT_GO_ON, Exit};
+use crate::cluster::Exit;
 use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use crate::faults::system::TestedSystem;
@@ -105,7 +105,7 @@ impl Injected for DisturbedNodes {
             node.name == exit.node && is_affected && node.calls.counts(id).disturbed_since_start > 0
         };
         match self.nodes.iter_mut().find(struck) {
-            Some(node) if exit.status == COULD_NOT_GO_ON || !follows_contract => {
+            Some(node) if exit.status == ProcessEnd::COULD_NOT_GO_ON || !follows_contract => {
                 (node.pid, node.gave_up) = (exit.pid, Some(exit.clone()));
                 true
             }
@@ -195,8 +195,9 @@ mod tests {
         let node = Node { name: "n1".into(), pid: 7, calls: calls.clone(), gave_up: None };
         let mut disturbed = DisturbedNodes { id: "f1".into(), fault, nodes: vec![node] };
         let mut explains = |pid| {
-            let (node, status) = ("n1".to_string(), "signal: 6 (SIGABRT)".to_string());
-            let exit = Exit { node, incarnation: 1, pid, status, last_lines: vec![] };
+            let (node, status) = ("n1".to_string(), ProcessEnd::Signaled(6));
+            let exit =
+                Exit { node, sidecar_of: None, incarnation: 1, pid, status, last_lines: vec![] };
             disturbed.explains(&exit, false)
         };
         assert!(!explains(7), "nothing was disturbed");

@@ -7,11 +7,11 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::PathBuf;
 
 use async_trait::async_trait;
-use checker::nemesis::NodeLine;
+use checker::nemesis::{NodeLine, ProcessEnd};
 use faultline_spec::workload::Limit;
 
 use super::report::Report;
-use crate::cluster::{COULD_NOT_GO_ON, Exit, Limited};
+use crate::cluster::{Exit, Limited};
 use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use crate::faults::system::TestedSystem;
@@ -85,7 +85,8 @@ impl Injected for LimitedNodes {
         let limited = |node: &&mut Node| node.name == exit.node && node.limited.pid == exit.pid;
         match self.nodes.iter_mut().find(limited) {
             Some(node)
-                if exit.status == COULD_NOT_GO_ON || !follows_contract && node.complaints() > 0 =>
+                if exit.status == ProcessEnd::COULD_NOT_GO_ON
+                    || !follows_contract && node.complaints() > 0 =>
             {
                 node.gave_up = Some(exit.clone());
                 true

@@ -13,5 +13,3 @@ mod restart;
 mod starve;
 mod upgrade;
 mod wipe;
-
-pub(super) use self::report::is_orderly;

@@ -1,20 +1,10 @@
 //! Reports the effects of process faults, node by node.
 
-use checker::nemesis::{FaultLine, NodeLine};
+use checker::nemesis::{FaultLine, NodeLine, ProcessEnd};
 use faultline_spec::workload::EndedBy;
 
-use crate::cluster::{Cluster, Ended, Exit, StartError, is_crash};
+use crate::cluster::{Cluster, Ended, Exit, StartError};
 use crate::faults::effect::Effect;
-
-/// Whether a process shut down in an orderly way. Some programs end by the signal itself, or exit
-/// with 128 and its number, as shells report it: etcd does the one, Java the other.
-pub(crate) fn is_orderly(status: &str) -> bool {
-    const SIGNALS: [i32; 4] = [1, 2, 3, 15]; // SIGHUP, SIGINT, SIGQUIT and SIGTERM.
-    let by_signal = |signal| {
-        status == format!("signal {signal}") || status == format!("exit status: {}", 128 + signal)
-    };
-    status == "exit status: 0" || SIGNALS.into_iter().any(by_signal)
-}
 
 /// The effect of a fault, collected node by node.
 pub(super) struct Report {
@@ -88,7 +78,7 @@ impl Report {
         done: &str,
         line: NodeLine,
     ) {
-        let line = line.status(&exit.status).log(&exit.last_lines);
+        let line = line.end(&exit.status).log(&exit.last_lines);
         let done = format!("{done}, gave up ({})", exit.status);
         self.bring_back(cluster, &exit.node, done, line).await;
     }
@@ -96,14 +86,14 @@ impl Report {
 
 /// Returns the evidence that a fault ended the process of a node.
 pub(super) fn exit_line(node: &str, ended: &Ended) -> NodeLine {
-    NodeLine::new(node).pid(ended.pid).status(&ended.status)
+    NodeLine::new(node).pid(ended.pid).end(&ended.status)
 }
 
 /// Whether a fault has ended a process. A crash during the shutdown is reported as a death.
-pub(super) fn is_wanted(how: EndedBy, status: &str) -> bool {
+pub(super) fn is_wanted(how: EndedBy, status: &ProcessEnd) -> bool {
     match how {
-        EndedBy::Kill => status == "signal 9",
-        EndedBy::Terminate => is_orderly(status) || is_crash(status),
+        EndedBy::Kill => *status == ProcessEnd::KILLED,
+        EndedBy::Terminate => status.is_orderly_shutdown() || status.is_crash(),
     }
 }
 
@@ -111,20 +101,5 @@ pub(super) fn past(how: EndedBy) -> &'static str {
     match how {
         EndedBy::Kill => "killed",
         EndedBy::Terminate => "terminated",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn programs_that_end_by_the_signal_shut_down_in_an_orderly_way() {
-        for status in ["exit status: 0", "signal 15", "signal 2", "exit status: 143"] {
-            assert!(is_orderly(status), "{status}");
-        }
-        for status in ["signal 9", "signal 11", "exit status: 1", "exit status: 139", "alive"] {
-            assert!(!is_orderly(status), "{status}");
-        }
     }
 }

@@ -130,7 +130,7 @@ impl Injected for RestartedNodes {
 impl Restarted {
     fn line(&self) -> NodeLine {
         let rounds = self.rounds.iter().map(|Round { ended, started }| {
-            let mut line = NodeLine::default().pid(ended.pid).status(&ended.status);
+            let mut line = NodeLine::default().pid(ended.pid).end(&ended.status);
             match started {
                 Ok((pid, incarnation)) => {
                     line = line.new_pid(*pid);

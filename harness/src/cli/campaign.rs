@@ -109,7 +109,7 @@ pub(super) fn report(
 ) -> anyhow::Result<Summary> {
     let mut summary = Summary::of(results, known, shard);
     let code = summary.exit_code();
-    summary.denies_warnings = warnings.exit_code(code, !summary.warnings.is_empty()) != code;
+    summary.denies_warnings = warnings.exit_code(summary.conclusion()) != code;
     write_campaign(folder, results, known, &summary)?;
     Ok(summary)
 }

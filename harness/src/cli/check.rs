@@ -14,6 +14,7 @@ use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::output_file;
 use faultline_results::report;
+use faultline_search::runner::Conclusion;
 use faultline_spec::{map_file, objects};
 
 use super::follow::{FollowOutcome, follow};
@@ -204,7 +205,7 @@ fn write_beside(
         output_file::write(path, |out| certificate.write_to(out))
             .map_err(|error| run_failed(format!("cannot write {}: {error}", path.display())))?;
     }
-    Ok(arguments.warnings.exit_code(verdict.verdict.into(), !verdict.warnings.is_empty()))
+    Ok(arguments.warnings.exit_code(Conclusion::of(verdict)))
 }
 
 fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {

@@ -12,6 +12,7 @@ use faultline_base::console::{Screen, err, out};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_results::report::{self, Invocation, Outcome, RunRecord};
+use faultline_search::runner::Conclusion;
 use serde::Serialize;
 
 /// What to print.
@@ -48,12 +49,12 @@ pub(super) struct WarningArguments {
 
 impl WarningArguments {
     /// Returns the exit code of a command, and says so if warnings have changed it.
-    pub(super) fn exit_code(self, code: ExitCode, has_warnings: bool) -> ExitCode {
-        if !self.deny_warnings || !has_warnings || code != ExitCode::Valid {
-            return code;
+    pub(super) fn exit_code(self, conclusion: Conclusion) -> ExitCode {
+        let conclusion = conclusion.denying_warnings(self.deny_warnings);
+        if conclusion.is_denied() {
+            err!("faultline: {}", Conclusion::DENIED);
         }
-        err!("faultline: the checks hold, but --deny-warnings allows no warning");
-        ExitCode::Undecided
+        conclusion.exit_code()
     }
 }
 

@@ -397,8 +397,8 @@ impl RunOptions {
         let mut earlier = Vec::new();
         loop {
             let run = perform(workload, case, options, interrupt, held).await;
-            let may_repeat = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
-            if !may_repeat || !run.only_lacks_evidence() {
+            let has_retries = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
+            if !has_retries || !run.may_repeat() {
                 return RunRecord { earlier, denies_warnings: self.warnings.deny_warnings, ..run };
             }
             let (number, reason) = (earlier.len() + 1, sanitize::line(&run.reason()));

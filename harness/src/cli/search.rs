@@ -15,7 +15,7 @@ use faultline_base::sanitize;
 use faultline_os::processes::executable;
 use faultline_results::report::{self, GitHub, search_line, search_summary, write_search};
 use faultline_search::campaign::{Known, Shard};
-use faultline_search::runner::{MESSAGES, RunPlan, Runner, Variant, default_jobs};
+use faultline_search::runner::{Conclusion, MESSAGES, RunPlan, Runner, Variant, default_jobs};
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
@@ -169,7 +169,8 @@ fn finish(
             err!("faultline: no report of a suspicion: {}", sanitize::line(&format!("{error:#}")));
         }
     }
-    summary.exit_code = warnings.exit_code(summary.exit_code, !summary.warnings.is_empty());
+    let conclusion = Conclusion::new(summary.exit_code, !summary.warnings.is_empty());
+    summary.exit_code = warnings.exit_code(conclusion);
     write_search(folder, &summary)?;
     GitHub::warn(summary.warnings.iter().map(ToString::to_string));
     for warning in known.not_among(&summary.known_lines().iter().map(String::as_str).collect()) {

@@ -12,7 +12,7 @@ use faultline_base::sanitize;
 use faultline_os::processes::Programs;
 use faultline_results::report::{self, Outcome, RunRecord};
 use faultline_run::{Finished, Options, Simulated, simulation};
-use faultline_search::runner::Runner;
+use faultline_search::runner::{Conclusion, Runner};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
@@ -217,11 +217,9 @@ impl Summary<'_> {
     fn add(&mut self, seed: u64, simulated: &Simulated) -> bool {
         let (judgement, before) = (&simulated.finished.judgement, self.code());
         self.runs += 1;
-        self.invalid += u64::from(judgement.verdict == Verdict::Invalid);
-        let is_denied = self.denies_warnings
-            && judgement.verdict == Verdict::Valid
-            && !judgement.warnings.is_empty();
-        self.undecided += u64::from(judgement.verdict == Verdict::Unknown || is_denied);
+        let code = Conclusion::of(judgement).denying_warnings(self.denies_warnings).exit_code();
+        self.invalid += u64::from(code == ExitCode::Violation);
+        self.undecided += u64::from(code == ExitCode::Undecided);
         for check in judgement.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
             self.violated.entry(check.name.clone()).or_insert((0, seed)).0 += 1;
         }

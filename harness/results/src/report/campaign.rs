@@ -15,12 +15,13 @@ use faultline_search::campaign::{Assertions, Gap, Known, Record, Results, RunOut
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::junit::rerun;
+use super::run_record::conclusion_word;
 use super::terminal::{painted_rows, table};
 use super::{code_word, html};
 
 /// Returns a trial in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
 pub fn record_line(record: &Record, screen: &Screen) -> String {
-    let word = if record.is_flaky() { "FLAKY" } else { code_word(record.outcome.into()) };
+    let word = conclusion_word(record.conclusion());
     let title = record.plan.title();
     let mut text = format!("{word}  {title}, seed {}", record.plan.seed);
     let first = record.earlier.first().filter(|_| record.is_flaky()).map(|it| &it.reason);

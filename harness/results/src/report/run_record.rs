@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use checker::judge::{RunVerdict, Unknown};
+use checker::judge::RunVerdict;
 use checker::properties::warnings::Warning;
 use checker::verdict::{ExitCode, Judgement, Verdict};
 use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
+use faultline_search::runner::{Conclusion, may_repeat};
 use serde_json::{Value, json};
 
 use super::terminal::painted_rows;
@@ -61,20 +62,26 @@ impl RunRecord {
     }
 
     /// Whether another attempt may take its place.
-    pub fn only_lacks_evidence(&self) -> bool {
-        self.judgement().and_then(Unknown::of).is_some_and(|it| it.only_lacks_evidence())
-            && !self.warnings().iter().any(Warning::is_outage)
+    pub fn may_repeat(&self) -> bool {
+        matches!(&self.outcome, Outcome::Judged { judgement, .. } if may_repeat(judgement))
+    }
+
+    fn conclusion(&self) -> Conclusion {
+        let conclusion = match &self.outcome {
+            Outcome::Judged { judgement, .. } => Conclusion::of(judgement),
+            Outcome::Failed(_) => Conclusion::new(ExitCode::RunFailed, false),
+        };
+        conclusion.after_attempts(self.earlier.len()).denying_warnings(self.denies_warnings)
     }
 
     /// Whether it passed, but not at the first attempt.
     pub fn is_flaky(&self) -> bool {
-        !self.earlier.is_empty() && self.exit_code() == ExitCode::Valid
+        self.conclusion().is_flaky()
     }
 
     /// Whether only its warnings keep it from passing.
     pub fn is_denied(&self) -> bool {
-        let has_passed = self.judgement().is_some_and(|it| it.verdict == Verdict::Valid);
-        has_passed && self.denies_warnings && !self.warnings().is_empty()
+        self.conclusion().is_denied()
     }
 
     /// Describes its earlier attempts and its warnings.
@@ -86,24 +93,17 @@ impl RunRecord {
     }
 
     pub fn exit_code(&self) -> ExitCode {
-        match &self.outcome {
-            _ if self.is_denied() => ExitCode::Undecided,
-            Outcome::Judged { judgement, .. } => judgement.verdict.into(),
-            Outcome::Failed(_) => ExitCode::RunFailed,
-        }
+        self.conclusion().exit_code()
     }
 
-    /// Returns the word for the result: PASS, FLAKY, FAIL, UNKNOWN, or ERROR if the run failed.
     pub(super) fn word(&self) -> &'static str {
-        if self.is_flaky() { "FLAKY" } else { code_word(self.exit_code()) }
+        conclusion_word(self.conclusion())
     }
 
     /// Summarises the reason for the result in a line.
     pub fn reason(&self) -> String {
         match &self.outcome {
-            _ if self.is_denied() => {
-                "the checks hold, but --deny-warnings allows no warning".into()
-            }
+            _ if self.is_denied() => Conclusion::DENIED.into(),
             _ if self.is_flaky() => format!("passed at attempt {}", self.earlier.len() + 1),
             Outcome::Judged { judgement, .. } => reason(judgement),
             Outcome::Failed(reason) => reason.clone(),
@@ -158,6 +158,11 @@ impl RunRecord {
         }
         record
     }
+}
+
+/// Returns the word for a result: PASS, FLAKY, FAIL, UNKNOWN, or ERROR if the run failed.
+pub(super) fn conclusion_word(conclusion: Conclusion) -> &'static str {
+    if conclusion.is_flaky() { "FLAKY" } else { code_word(conclusion.exit_code()) }
 }
 
 /// Returns a judgement in one line. `subject` names what was judged.

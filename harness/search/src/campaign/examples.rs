@@ -37,6 +37,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         recording: None,
         warnings: Vec::new(),
         earlier: Vec::new(),
+        unknown_check: None,
     }
 }
 

@@ -13,7 +13,7 @@ use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::runner::{Attempt, Run, RunPlan};
+use crate::runner::{Attempt, Conclusion, Run, RunPlan, cause_of_old_reason};
 
 /// The result of a run, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -67,6 +67,9 @@ pub struct Record {
     /// The attempts before this one.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub earlier: Vec<Attempt>,
+    /// The check that gave the `reason`. Builds up to d54aa7dd did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unknown_check: Option<String>,
 }
 
 impl Record {
@@ -93,26 +96,36 @@ impl Record {
             recording,
             warnings: warnings.unwrap_or_default(),
             earlier: run.earlier.clone(),
+            unknown_check: run.unknown_check(),
         }
+    }
+
+    /// Returns its result. `--deny-warnings` is not stored, because each merge may choose anew.
+    pub fn conclusion(&self) -> Conclusion {
+        Conclusion::new(self.outcome.into(), !self.warnings.is_empty())
+            .after_attempts(self.earlier.len())
     }
 
     /// Whether it passed, but not at the first attempt.
     pub fn is_flaky(&self) -> bool {
-        self.outcome == RunOutcome::Valid && !self.earlier.is_empty()
+        self.conclusion().is_flaky()
     }
 
     /// Returns what the run has in common with others of the same cause: the fingerprint of its
     /// first violation, or the check that was unknown in this or the first attempt.
     pub fn cause(&self) -> &str {
-        let check = |reason: &'_ String| reason.split(':').next().map(str::len).unwrap_or_default();
-        match (self.violations.first(), &self.reason) {
-            (Some(violation), _) => violation,
-            (None, Some(reason)) if self.outcome == RunOutcome::Undecided => {
-                &reason[..check(reason)]
-            }
-            (None, Some(reason)) => reason,
-            (None, None) => self.earlier.first().map_or("", |it| &it.reason[..check(&it.reason)]),
+        if let Some(violation) = self.violations.first() {
+            return violation;
         }
+        let (check, reason) = match (&self.reason, self.earlier.first()) {
+            (Some(reason), _) if self.outcome == RunOutcome::Undecided => {
+                (&self.unknown_check, reason)
+            }
+            (Some(error), _) => return error,
+            (None, Some(attempt)) => (&attempt.unknown_check, &attempt.reason),
+            (None, None) => return "",
+        };
+        check.as_deref().unwrap_or_else(|| cause_of_old_reason(reason))
     }
 }
 
@@ -174,5 +187,20 @@ impl From<RunOutcome> for ExitCode {
             RunOutcome::Failed => Self::RunFailed,
             RunOutcome::Violation => Self::Violation,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::examples::record;
+    use super::*;
+
+    #[test]
+    fn cause_of_an_unknown_run_is_its_check_whatever_the_reason_says() {
+        let released = record(1, RunOutcome::Undecided, &[]);
+        assert_eq!(released.cause(), "host");
+        let reason = Some("too slow: 3 s".into());
+        let reworded = Record { reason, unknown_check: Some("host".into()), ..released };
+        assert_eq!(reworded.cause(), "host");
     }
 }

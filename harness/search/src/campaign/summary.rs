@@ -18,6 +18,7 @@ use super::record::{Record, RunOutcome};
 use super::results::Results;
 use super::shard::Shard;
 use crate::detection::{Detection, Kind};
+use crate::runner::Conclusion;
 
 /// Version of `campaign.json`.
 const FORMAT: u32 = 1;
@@ -124,18 +125,23 @@ impl Summary {
         }
     }
 
-    /// Returns the exit code of the campaign: the worst of its trials. A trial without a result is
+    /// Returns the result of the campaign: the worst of its trials. A trial without a result is
     /// undecided, and so is a campaign without trials.
-    pub fn exit_code(&self) -> ExitCode {
+    pub fn conclusion(&self) -> Conclusion {
         let Counts { valid, violation, known, undecided, failed, missing, .. } = self.trials;
         let codes = [
             (violation, ExitCode::Violation),
             (failed, ExitCode::RunFailed),
             (undecided + missing + u64::from(valid + known == 0), ExitCode::Undecided),
-            (u64::from(self.denies_warnings && !self.warnings.is_empty()), ExitCode::Undecided),
         ];
         let codes = codes.into_iter().filter(|(trials, _)| *trials > 0).map(|(_, code)| code);
-        codes.fold(ExitCode::Valid, ExitCode::merge)
+        let worst = codes.fold(ExitCode::Valid, ExitCode::merge);
+        Conclusion::new(worst, !self.warnings.is_empty()).denying_warnings(self.denies_warnings)
+    }
+
+    /// Returns the exit code of the campaign.
+    pub fn exit_code(&self) -> ExitCode {
+        self.conclusion().exit_code()
     }
 
     /// Returns how frequent a failure may be and still have been missed, as a share of trials. None

@@ -8,6 +8,7 @@
 
 mod archive;
 mod capacity;
+mod conclusion;
 mod log;
 mod ordered;
 mod pace;
@@ -24,8 +25,10 @@ use faultline_spec::workload::{LinkKind, Workload};
 use tokio_util::sync::CancellationToken;
 
 pub use archive::{Archive, Contents, Owner, TRIALS};
+pub use conclusion::{Conclusion, may_repeat};
 pub(crate) use log::Log;
 pub use plan::{RunPlan, Variant};
+pub(crate) use process::cause_of_old_reason;
 pub use process::{Attempt, MESSAGES, Run, RunResult};
 pub(crate) use progress::Progress;
 

@@ -8,7 +8,7 @@ use checker::verdict::ExitCode;
 
 use super::capacity::Capacity;
 use super::process::PREPARED;
-use super::{Planner, Run, RunPlan, Runner};
+use super::{Planner, Run, RunPlan, Runner, may_repeat};
 
 /// After so many runs that could be judged, one more may run at a time.
 const JUDGED_BEFORE_FASTER: u32 = 10;
@@ -20,7 +20,7 @@ impl Runner {
     /// in parallel because the kernel chooses their ports and addresses.
     ///
     /// A run that only lacked evidence on a slow host is repeated with fewer beside it, and the
-    /// planner gets all attempts together. One that missed a deadline is never repeated.
+    /// planner gets all attempts together. [`may_repeat`] says which runs those are.
     pub(crate) fn run_processes(
         &self,
         planner: &mut dyn Planner,
@@ -74,7 +74,7 @@ impl Planner for Paced<'_> {
         }
         let can_repeat = !run.was_interrupted
             && !self.runner.is_past_deadline()
-            && run.unknown().is_some_and(|unknown| unknown.only_lacks_evidence());
+            && run.result.as_ref().is_some_and(|result| may_repeat(&result.judgement));
         if self.runner.fits_host && run.is_unknown_on_slow_host() {
             // A slow disk, for example, shows in no measurement of `Capacity`.
             self.pace.jobs = self.pace.jobs.min(self.running + 1);
@@ -196,8 +196,17 @@ mod tests {
         let flaky = seen(vec![lacking(), lacking(), attempt(None, false)]);
         assert_eq!((flaky.exit_code, flaky.earlier.len()), (ExitCode::Valid, 2));
         assert_eq!(flaky.earlier[0].reason, "operations: why");
+        assert_eq!(flaky.earlier[0].unknown_check.as_deref(), Some("operations"));
         assert_eq!(seen(vec![attempt(Some("recovery"), false)]).exit_code, ExitCode::Undecided);
         assert!(!seen(vec![lacking(), attempt(Some("run-complete"), true)]).was_interrupted);
+    }
+
+    #[test]
+    fn run_with_a_write_outage_is_not_repeated() {
+        let mut run = attempt(Some("operations"), false);
+        let outage = json!([{ "name": "write-outage", "message": "", "advice": "" }]);
+        run.result.as_mut().unwrap().judgement.warnings = serde_json::from_value(outage).unwrap();
+        assert_eq!(seen(vec![run]).exit_code, ExitCode::Undecided);
     }
 
     #[test]

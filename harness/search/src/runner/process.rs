@@ -66,6 +66,9 @@ pub struct Attempt {
     /// Why it was unknown.
     pub reason: String,
     pub took_ms: u64,
+    /// The check that gave the reason. Builds up to d54aa7dd did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unknown_check: Option<String>,
 }
 
 /// What `faultline run --json` says of a run.
@@ -141,6 +144,11 @@ impl Run {
         Unknown::of(&self.result.as_ref()?.judgement)
     }
 
+    /// Returns the name of the check that made the verdict unknown, if one did.
+    pub(crate) fn unknown_check(&self) -> Option<String> {
+        Some(self.unknown()?.check.name.clone())
+    }
+
     /// Whether the verdict is unknown, and fewer parallel runs might have helped.
     pub(super) fn is_unknown_on_slow_host(&self) -> bool {
         let mut checks = self.result.iter().flat_map(|result| &result.judgement.checks);
@@ -154,7 +162,8 @@ impl Run {
     /// Returns all attempts up to this one.
     pub(super) fn into_attempts(mut self) -> Vec<Attempt> {
         let reason = self.unknown().map(|it| it.to_string()).unwrap_or_default();
-        self.earlier.push(Attempt { reason, took_ms: self.took.as_millis() as u64 });
+        let (took_ms, unknown_check) = (self.took.as_millis() as u64, self.unknown_check());
+        self.earlier.push(Attempt { reason, took_ms, unknown_check });
         self.earlier
     }
 
@@ -178,6 +187,12 @@ impl Run {
     pub(crate) fn discard(&self) -> io::Result<()> {
         std::fs::remove_dir_all(&self.folder)
     }
+}
+
+/// Reads the cause from why a run was unknown, for records of builds up to d54aa7dd. They have only
+/// that sentence, which begins with the cause.
+pub(crate) fn cause_of_old_reason(reason: &str) -> &str {
+    reason.split_once(':').map_or(reason, |(cause, _)| cause)
 }
 
 /// Ends the processes that a killed run left, and removes its folder.

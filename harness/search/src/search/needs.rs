@@ -11,10 +11,28 @@ use crate::shrink::{FAULT_KEYS, list};
 /// What a power loss needs if it spares nothing of the first start.
 const NEW_CLUSTER: &str = "(new cluster)";
 
-/// Kinds of faults, each with what distinguishes it: `kill of all nodes`, `disk error`. Conditions
-/// are in parentheses.
+/// Kinds of faults, and the conditions under which they are injected.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) struct Needs(BTreeSet<String>);
+pub(super) struct Needs(BTreeSet<Need>);
+
+/// One of them. It is stored and sorted as its text.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+struct Need {
+    /// `kill of all nodes`, `disk error`. Conditions are in parentheses.
+    text: String,
+    role: Role,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Role {
+    /// A fault of this kind, as workloads name it.
+    Fault(String),
+    /// The file operation at which a fault begins.
+    CrashPoint,
+    /// A property of the cluster.
+    Condition,
+}
 
 impl Needs {
     pub(super) fn of(workload: &Value) -> Self {
@@ -30,9 +48,11 @@ impl Needs {
         let system = &workload["system"];
         let spares_nothing = system["writeback"].is_string() && system["sync_after_start"] != true;
         if spares_nothing && needs.has("power_loss") {
-            needs.0.insert(NEW_CLUSTER.into());
+            needs.0.insert(Need { text: NEW_CLUSTER.into(), role: Role::Condition });
         }
-        needs.0.extend(system["version"].as_str().map(|version| format!("(version {version})")));
+        if let Some(version) = system["version"].as_str() {
+            needs.0.insert(Need { text: format!("(version {version})"), role: Role::Condition });
+        }
         needs
     }
 
@@ -41,19 +61,22 @@ impl Needs {
         for step in steps {
             let faults = FAULT_KEYS.iter().flat_map(|key| list(&step[key]));
             let faults = faults.filter_map(Value::as_object).flatten();
-            needs.extend(faults.filter(|(kind, _)| *kind != "weight").map(describe));
+            for (kind, fault) in faults.filter(|(kind, _)| *kind != "weight") {
+                needs.insert(Need { text: describe(kind, fault), role: Role::Fault(kind.clone()) });
+            }
             if let [Some(on), Some(files)] =
                 ["on", "files"].map(|key| step["on"]["file"][key].as_str())
             {
                 let end = if step["on"]["file"]["after"] == true { "the end of " } else { "" };
-                needs.insert(format!("(at {end}{on} of {files})"));
+                let text = format!("(at {end}{on} of {files})");
+                needs.insert(Need { text, role: Role::CrashPoint });
             }
         }
         Self(needs)
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().map(String::as_str)
+        self.0.iter().map(|need| need.text.as_str())
     }
 
     pub(super) fn has(&self, kind: &str) -> bool {
@@ -67,15 +90,12 @@ impl Needs {
 
     /// Returns the kinds of faults, as workloads name them.
     pub(super) fn kinds(&self) -> impl Iterator<Item = &str> {
-        self.0
-            .iter()
-            .filter(|need| !need.starts_with('('))
-            .filter_map(|need| need.split(' ').next())
+        self.0.iter().filter_map(Need::kind)
     }
 
     /// Returns the file operation at which a fault begins, without the faults.
     pub(super) fn crash_point(&self) -> Option<Self> {
-        let point = self.0.iter().find(|need| need.starts_with("(at "))?;
+        let point = self.0.iter().find(|need| need.role == Role::CrashPoint)?;
         Some(Self([point.clone()].into()))
     }
 
@@ -86,26 +106,81 @@ impl Needs {
 
 impl fmt::Display for Needs {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (conditions, faults): (Vec<_>, Vec<_>) =
-            self.0.iter().map(String::as_str).partition(|it| it.starts_with('('));
+        let (faults, conditions): (Vec<_>, Vec<_>) =
+            self.0.iter().partition(|it| it.kind().is_some());
+        let faults = Vec::from_iter(faults.iter().map(|fault| fault.text.as_str()));
         f.write_str(&if faults.is_empty() { "no fault".into() } else { faults.join(" + ") })?;
-        conditions.iter().try_for_each(|condition| write!(f, " {condition}"))
+        conditions.iter().try_for_each(|condition| write!(f, " {}", condition.text))
     }
 }
 
-fn describe((kind, fault): (&String, &Value)) -> String {
-    match kind.as_str() {
+impl Need {
+    fn kind(&self) -> Option<&str> {
+        match &self.role {
+            Role::Fault(kind) => Some(kind),
+            Role::CrashPoint | Role::Condition => None,
+        }
+    }
+}
+
+/// Reads the log of a search. The texts never change, because `--allow-known` matches them.
+impl From<String> for Need {
+    fn from(text: String) -> Self {
+        let role = match text.split(' ').next().unwrap_or_default() {
+            "(at" => Role::CrashPoint,
+            word if word.starts_with('(') => Role::Condition,
+            kind => Role::Fault(kind.into()),
+        };
+        Self { text, role }
+    }
+}
+
+impl From<Need> for String {
+    fn from(need: Need) -> Self {
+        need.text
+    }
+}
+
+fn describe(kind: &str, fault: &Value) -> String {
+    match kind {
         "hook" => format!("hook {}", fault["name"].as_str().unwrap_or_default()),
         "disk" if fault["error"].is_string() => "disk error".into(),
         "disk" if fault["short"] == true => "disk with short writes".into(),
         "disk" => "disk latency".into(),
         "power_loss" if fault["torn"].is_object() => "power_loss with torn writes".into(),
         _ if fault["node"] == "all" => format!("{kind} of all nodes"),
-        _ => kind.clone(),
+        _ => kind.into(),
     }
 }
 
 /// Returns the steps of a rule. One without a sequence is its own step.
 pub(super) fn steps(rule: &Value) -> &[Value] {
     rule["sequence"].as_array().map_or_else(|| std::slice::from_ref(rule), Vec::as_slice)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn needs_are_stored_as_texts_and_read_back() {
+        let needs = Needs::of(&json!({
+            "system": { "writeback": "30s", "version": "2" },
+            "faults": [{
+                "on": { "file": { "on": "fsync", "files": "*.wal" } },
+                "inject": [{ "power_loss": { "node": "all" } }, { "disk": { "error": "EIO" } }],
+            }],
+        }));
+        let stored = json!([
+            "(at fsync of *.wal)",
+            "(new cluster)",
+            "(version 2)",
+            "disk error",
+            "power_loss of all nodes"
+        ]);
+        assert_eq!(json!(needs), stored);
+        assert_eq!(serde_json::from_value::<Needs>(stored).unwrap(), needs);
+    }
 }

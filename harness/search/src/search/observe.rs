@@ -19,7 +19,7 @@ use serde_json::Value;
 
 use super::job::Job;
 use super::needs::Needs;
-use super::record::{Outcome, Played, Purpose, Record};
+use super::record::{Outcome, Played, Purpose, Record, UnknownCause};
 use super::scenario::{Family, Scenario};
 use super::sightings::sightings;
 use super::stalls::Stall;
@@ -48,6 +48,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         purpose: job.purpose,
         setup: job.setup.clone(),
         outcome: Outcome::Failed(run.error.clone().unwrap_or_default()),
+        unknown_cause: None,
         ended,
         took: run.took.as_secs_f64(),
         discarded: run.earlier.iter().map(|attempt| attempt.took_ms).sum::<u64>() as f64 / 1e3,
@@ -73,6 +74,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
     }
     if run.was_interrupted {
         (record.outcome, record.scenarios) = (Outcome::Interrupted, Vec::new());
+        record.unknown_cause = None;
         record.suspicions.clear();
         record.violations.retain(|it| Stall::of(&it.fingerprint).is_none());
     } else if record.scenarios.is_empty() {
@@ -110,7 +112,7 @@ fn seconds(nanoseconds: u64) -> f64 {
 impl Observed<'_> {
     fn fill(&self, record: &mut Record) {
         record.violations = sightings(self.job, self.judgement, &self.history, &self.spans);
-        record.outcome = self.final_outcome(record);
+        (record.outcome, record.unknown_cause) = self.final_outcome(record);
         record.timing = self.timing();
         self.fill_scenarios(record);
         record.assertions = commands::reached(self.judgement);
@@ -131,13 +133,15 @@ impl Observed<'_> {
         }
     }
 
-    fn final_outcome(&self, record: &Record) -> Outcome {
+    fn final_outcome(&self, record: &Record) -> (Outcome, Option<UnknownCause>) {
         let is_violated = !record.violations.is_empty() || self.is_violated(progress::NAME);
-        let outcome = if is_violated { Outcome::Checked } else { self.outcome() };
+        let (outcome, cause) = if is_violated { (Outcome::Checked, None) } else { self.outcome() };
         let mut checks = self.judgement.checks.iter();
         match checks.find_map(|it| verdict::withheld(it, self.is_users_limit(it))) {
-            Some(why) if !matches!(outcome, Outcome::Failed(_)) => Outcome::Unknown(why),
-            _ => outcome,
+            Some(why) if !matches!(outcome, Outcome::Failed(_)) => {
+                (Outcome::Unknown(why), Some(UnknownCause::PossibleViolation))
+            }
+            _ => (outcome, cause),
         }
     }
 
@@ -225,8 +229,8 @@ impl Observed<'_> {
         faults.iter().map(|fault| fault.kind.clone()).filter(is_pointless).collect()
     }
 
-    /// Returns the outcome of a run without a violation.
-    fn outcome(&self) -> Outcome {
+    /// Returns the outcome of a run without a violation, and the cause if that is unknown.
+    fn outcome(&self) -> (Outcome, Option<UnknownCause>) {
         let is_open = |check: &&CheckReport| {
             check.verdict != Verdict::Valid && check.name != durable_copies::NAME
         };
@@ -240,21 +244,21 @@ impl Observed<'_> {
             )
         };
         let Some(check) = self.judgement.checks.iter().filter(is_open).min_by_key(rank) else {
-            return Outcome::Checked;
+            return (Outcome::Checked, None);
         };
         let mut operations = self.judgement.operations.iter();
         if operations.any(|(name, counts)| Access::of(name).may_write() && counts.ok > 0) {
-            return Outcome::Unknown(match self.gave_up() {
-                true => format!("{}: {STALLED}", recovery::NAME),
-                false => format!("{}: {}", check.name, check.detail),
-            });
+            let (name, detail) = match self.gave_up() {
+                true => (recovery::NAME, STALLED),
+                false => (check.name.as_str(), check.detail.as_str()),
+            };
+            let why = format!("{name}: {detail}");
+            return (Outcome::Unknown(why), Some(UnknownCause::Check(name.into())));
         }
         let problem = self.lines(Note::Problem).find_map(|event| FaultLine::of(event).what());
         let error = self.judgement.failures.first().map(|failure| failure.reason.as_str());
-        Outcome::Failed(format!(
-            "no write succeeded: {}",
-            error.or(problem).unwrap_or(&check.detail)
-        ))
+        let why = error.or(problem).unwrap_or(&check.detail);
+        (Outcome::Failed(format!("no write succeeded: {why}")), None)
     }
 
     fn timing(&self) -> Timing {

@@ -12,7 +12,7 @@ use super::scenario::Family;
 use super::setup::Setup;
 use super::timing::Timing;
 use crate::campaign::Shard;
-use crate::runner::Variant;
+use crate::runner::{Variant, cause_of_old_reason};
 
 /// The version of the log and of `search.json`.
 pub(super) const FORMAT: u32 = 1;
@@ -94,6 +94,33 @@ pub(super) enum Outcome {
     Interrupted,
 }
 
+/// What made a run unknown.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum UnknownCause {
+    /// A check saw a violation that may have another cause than a bug.
+    PossibleViolation,
+    /// The check of this name did not pass.
+    Check(String),
+}
+
+impl UnknownCause {
+    /// Returns the name under which such runs are grouped.
+    pub(super) fn name(&self) -> &str {
+        match self {
+            Self::PossibleViolation => "possible violation",
+            Self::Check(name) => name,
+        }
+    }
+
+    fn of_old_reason(reason: &str) -> Self {
+        match cause_of_old_reason(reason) {
+            "possible violation" => Self::PossibleViolation,
+            check => Self::Check(check.into()),
+        }
+    }
+}
+
 /// The result of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Record {
@@ -102,6 +129,9 @@ pub(super) struct Record {
     pub(super) purpose: Purpose,
     pub(super) setup: Setup,
     pub(super) outcome: Outcome,
+    /// What made the outcome unknown. Builds up to d54aa7dd did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) unknown_cause: Option<UnknownCause>,
     /// When it ended, in seconds since the search began.
     pub(super) ended: f64,
     /// How long it took, in seconds.
@@ -135,6 +165,19 @@ pub(super) struct Record {
     pub(super) assertions: BTreeMap<String, bool>,
     /// The run directory within that of the search, if it was kept.
     pub(super) directory: Option<PathBuf>,
+}
+
+impl Record {
+    /// Returns why it is unknown, also in words. None if it only found that faults have no effect,
+    /// which is what it was to find out.
+    pub(super) fn unknown(&self) -> Option<(UnknownCause, &str)> {
+        let Outcome::Unknown(why) = &self.outcome else { return None };
+        if !self.pointless.is_empty() {
+            return None;
+        }
+        let cause = self.unknown_cause.clone();
+        Some((cause.unwrap_or_else(|| UnknownCause::of_old_reason(why)), why))
+    }
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use checker::properties::nodes_alive;
+use checker::properties::{evidence, nodes_alive};
 
 use super::crash_points::CrashPoint;
 use super::findings::Findings;
 use super::needs::Needs;
-use super::record::{Ending, Header, Line, Outcome, Played, Purpose, Record, Sighting, Suspicion};
+use super::record::{
+    Ending, Header, Line, Outcome, Played, Purpose, Record, Sighting, Suspicion, UnknownCause,
+};
 use super::scenario::Family;
 use super::setup::CLIENT;
 use super::stalls::Stall;
@@ -65,6 +67,9 @@ pub struct State {
     pub(super) suspicions: BTreeMap<String, Tally>,
     /// Why runs had no verdict.
     pub(super) reasons: BTreeMap<String, Tally>,
+    /// The first reasons of the two kinds that keep a search from passing, however rare they are.
+    pub(super) possible_violation: Option<String>,
+    pub(super) missing_evidence: Option<String>,
 }
 
 /// The runs of one purpose.
@@ -208,6 +213,7 @@ impl State {
         for reason in reasons(record) {
             tally(&mut self.reasons, reason, record);
         }
+        self.note_unknown(record);
         self.learn(record);
         if !self.add_choices(record) {
             (0..record.scenarios.len()).for_each(|rule| self.add_played(record, rule));
@@ -215,6 +221,16 @@ impl State {
         if record.violations.iter().any(|it| it.is_timeout) {
             self.blame_outages();
         }
+    }
+
+    fn note_unknown(&mut self, record: &Record) {
+        let Some((cause, why)) = record.unknown() else { return };
+        let first = match cause {
+            UnknownCause::PossibleViolation => &mut self.possible_violation,
+            UnknownCause::Check(name) if name == evidence::NAME => &mut self.missing_evidence,
+            UnknownCause::Check(_) => return,
+        };
+        first.get_or_insert_with(|| why.into());
     }
 
     /// Counts a scenario as played and failed once its outage has become a finding.
@@ -319,14 +335,12 @@ fn reasons(record: &Record) -> impl Iterator<Item = Suspicion> {
 
 /// Returns why a run has no verdict. Those of one check, or with one error, form a group.
 fn reason(record: &Record) -> Option<Suspicion> {
-    let (group, text) = match &record.outcome {
-        Outcome::Checked | Outcome::Interrupted => return None,
-        // That is what the run was to find out.
-        Outcome::Unknown(_) if !record.pointless.is_empty() => return None,
-        Outcome::Unknown(why) => (why.split(':').next()?.to_string(), why),
-        Outcome::Failed(why) => (why.replace(|c: char| c.is_ascii_digit(), ""), why),
-    };
-    Some(Suspicion { group, text: text.clone() })
+    if let Outcome::Failed(why) = &record.outcome {
+        let group = why.replace(|c: char| c.is_ascii_digit(), "");
+        return Some(Suspicion { group, text: why.clone() });
+    }
+    let (cause, why) = record.unknown()?;
+    Some(Suspicion { group: cause.name().into(), text: why.into() })
 }
 
 fn tally(

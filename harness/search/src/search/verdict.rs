@@ -2,21 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use checker::properties::host;
 use checker::properties::warnings::Warning;
-use checker::properties::{evidence, host};
 use checker::verdict::{CheckReport, ExitCode, POSSIBLE_VIOLATION, Verdict};
 use faultline_base::console::counted;
 
 use super::findings::Group;
-use super::record::Purpose;
+use super::record::{Purpose, UnknownCause};
 use super::stalls::Stall;
 use super::state::State;
 use crate::campaign::Known;
 
 /// An exceeded time limit that was seen so often is a finding, even if it never reproduces.
 const FREQUENT: u64 = 3;
-/// The group of runs with a violation that may have another cause than a bug.
-const WITHHELD: &str = "possible violation";
 
 /// Returns the exit code with its reason.
 pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitCode, String) {
@@ -86,7 +84,9 @@ pub(super) fn withheld(check: &CheckReport, is_users_limit: bool) -> Option<Stri
     let is_late = is_users_limit && check.figures.contains_key(host::EXCUSED);
     (check.verdict == Verdict::Unknown
         && (is_late || check.figures.contains_key(POSSIBLE_VIOLATION)))
-    .then(|| format!("{WITHHELD}: {}: {}", check.name, check.detail))
+    .then(|| {
+        format!("{}: {}: {}", UnknownCause::PossibleViolation.name(), check.name, check.detail)
+    })
 }
 
 /// Returns why the runs of one shard prove too little, if so.
@@ -98,10 +98,9 @@ pub(super) fn why_unknown(state: &State) -> Option<String> {
         let why = "the nodes wrote nothing to `node.data`, so no disk fault can have an effect: keep \
                    their state there, or set `search: { skip: [disk, power_loss] }`";
         Some(why.into())
-    } else if let Some(lacking) =
-        [WITHHELD, evidence::NAME].iter().find_map(|it| state.reasons.get(*it))
+    } else if let Some(why) = state.possible_violation.as_ref().or(state.missing_evidence.as_ref())
     {
-        Some(lacking.text.clone())
+        Some(why.clone())
     } else if runs == 0 {
         Some("no scenario was played: raise --time".into())
     } else if 2 * checked <= runs {

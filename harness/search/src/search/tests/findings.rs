@@ -9,7 +9,7 @@ use super::{record, workload};
 use crate::campaign::Known;
 use crate::search::data_loss::{DATA_LOSS, STALE_READ};
 use crate::search::needs::Needs;
-use crate::search::record::{Line, Outcome, Played, Purpose};
+use crate::search::record::{Line, Outcome, Played, Purpose, Record, UnknownCause};
 use crate::search::scenario::Family;
 use crate::search::stalls::Stall;
 use crate::search::state::State;
@@ -219,6 +219,20 @@ fn one_withheld_violation_keeps_a_search_from_passing() {
     run.outcome = Outcome::Unknown(why.clone().unwrap());
     state.add(&Line::Run(Box::new(run)));
     assert_eq!(why_unknown(&state), why);
+}
+
+#[test]
+fn possible_violation_counts_whatever_its_words_and_however_many_reasons_came_before() {
+    let mut state = search(&vec![workload(&[]); 99], |_| vec![]);
+    let mut add = |outcome, unknown_cause| {
+        let run = Record { outcome, unknown_cause, ..record(EXPLORE, &Value::Null, &[]) };
+        state.add(&Line::Run(Box::new(run)));
+    };
+    for length in 1..=40 {
+        add(Outcome::Failed("x".repeat(length)), None);
+    }
+    add(Outcome::Unknown("n1 exited".into()), Some(UnknownCause::PossibleViolation));
+    assert_eq!(why_unknown(&state).unwrap(), "n1 exited");
 }
 
 #[test]

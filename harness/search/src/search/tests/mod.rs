@@ -46,6 +46,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         purpose,
         setup: Setup::default(),
         outcome: Outcome::Checked,
+        unknown_cause: None,
         ended: 1.0,
         took: 1.0,
         discarded: 0.0,

@@ -13,6 +13,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock};
 use faultline_net::Links;
 use faultline_os::processes::TcpSocket;
 use faultline_spec::workload::{LinkKind, SystemSection};
+use serde_yaml::Value;
 
 use super::clients::ClientSpec;
 use super::file::{SystemFile, Tmp};
@@ -154,13 +155,35 @@ impl SystemFile {
         shared_listeners(&TcpSocket::all()).map(|it| it.local).find(|it| ports.contains(&it.port()))
     }
 
-    /// Returns the numbers in this file and its options, and the default ports of its clients.
+    /// Returns the numbers in this file and its options, and the default ports of its clients. A
+    /// number in a comment is no port.
     fn mentioned_ports(&self, system: &SystemSection) -> BTreeSet<u16> {
-        let text = format!("{} {:?}", self.text, system.with);
-        let numbers = text.split(|it: char| !it.is_alphanumeric()).filter_map(|it| it.parse().ok());
+        let file = serde_yaml::from_str(&self.text).unwrap_or_default();
+        let options = serde_yaml::to_value(&system.with).unwrap_or_default();
+        let numbers = [file, options].into_iter().flat_map(|it| numbers_in(&it));
         let of_clients = self.clients.values().filter_map(ClientSpec::fixed_port);
         numbers.filter(|number| *number >= PORT_MIN).chain(of_clients).collect()
     }
+}
+
+fn numbers_in(value: &Value) -> Vec<u16> {
+    match value {
+        Value::Number(number) => numbers_in_line(&number.to_string()),
+        Value::String(text) => text.lines().flat_map(numbers_in_line).collect(),
+        Value::Sequence(items) => items.iter().flat_map(numbers_in).collect(),
+        Value::Mapping(all) => all.keys().chain(all.values()).flat_map(numbers_in).collect(),
+        Value::Tagged(tagged) => numbers_in(&tagged.value),
+        Value::Null | Value::Bool(_) => Vec::new(),
+    }
+}
+
+/// The scripts and configuration files within a system file have comments too.
+fn numbers_in_line(line: &str) -> Vec<u16> {
+    if line.trim_start().starts_with('#') {
+        return Vec::new();
+    }
+    let code = line.split_once(" # ").map_or(line, |(code, _)| code);
+    code.split(|it: char| !it.is_alphanumeric()).filter_map(|it| it.parse().ok()).collect()
 }
 
 fn shared_listeners(sockets: &[TcpSocket]) -> impl Iterator<Item = &TcpSocket> {
@@ -182,4 +205,19 @@ fn conflict(address: SocketAddr) -> String {
         "a program listens on {address}, and may have received requests that were meant for a \
          node. If it is a node, make it listen only on `node.address`; otherwise stop it"
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn numbers_in_comments_are_no_ports() {
+        let text = "# Gives up after 1001 ms.\n\
+            arguments: ['a # b', --port=8001, 'http://n1/#8002'] #1002\n\
+            ports: { 8003: 8004 }\n\
+            conf: |\n  #port 1003\n  port 8005 # not 1004\n";
+        let numbers = BTreeSet::from_iter(numbers_in(&serde_yaml::from_str(text).unwrap()));
+        assert_eq!(numbers, BTreeSet::from_iter(8001..=8005));
+    }
 }

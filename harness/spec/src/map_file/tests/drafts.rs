@@ -66,6 +66,36 @@ fn draft_asks_what_an_unknown_status_means() {
 }
 
 #[test]
+fn draft_asks_if_several_fields_fit_equally_well() {
+    for (operations, question) in [
+        (
+            "'op':'put','body':7,'attempt':1
+             'op':'put','body':9,'attempt':1
+             'op':'get','body':7,'attempt':1",
+            "Give it an `argument`. `attempt` and `body` fit equally well",
+        ),
+        (
+            "'op':'put','value':1
+             'op':'put','value':2
+             'op':'get','body':2,'attempt':1",
+            "Give it a `result`. `attempt` and `body` fit equally well",
+        ),
+        (
+            "'now':'put','before':'get','value':1
+             'now':'get','before':'put','value':1",
+            "`before` and `now` fit equally well",
+        ),
+    ] {
+        let history = lines(operations);
+        let map = drafted(&history);
+        assert!(map.split_once("undecided:").unwrap().1.contains(question), "{map}");
+        assert!(verdict(&history, &map).is_err(), "{map}");
+    }
+    let copies = lines("'op':'put','a':7,'b':7\n'op':'get','a':8,'b':8\n'op':'get','a':7,'b':7");
+    assert_eq!(verdict(&copies, &drafted(&copies)), Ok(Invalid));
+}
+
+#[test]
 fn draft_that_contradicts_check_is_unfinished() {
     let history = "op,value,output,start,end\nadd,1,true,1,2\nadd,1,true,3,4\nread,,[1],5,6\n";
     check_rejected(history, &drafted(history), "another verdict without this map");

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use serde_json::Value;
 
-use super::document::Draft;
+use super::document::{Draft, describe_tie};
 use super::layout::{Group, is_known, usual_name};
 use super::sample::{Field, fields, is_empty, with_role};
 use crate::history::read::interpretation::column::is_read;
@@ -32,6 +32,8 @@ pub(super) struct Places {
     may_be_reversed: bool,
     pub(super) argument: Option<Field>,
     pub(super) result: Option<Field>,
+    /// The fields whose values fit the argument or the result equally well, so that none is chosen.
+    tied: Vec<Field>,
     /// The fields of requests and of responses that may hold data.
     inputs: Vec<Field>,
     outputs: Vec<Field>,
@@ -47,7 +49,7 @@ impl<'a> Data<'a> {
         for (places, group) in data.all.iter_mut().zip(groups) {
             if is_read(&places.f) {
                 places.argument = None;
-                places.result = places.find_result(group, &data.written);
+                places.result = places.unless_tied(places.find_results(group, &data.written));
             } else if is_observer(&places.f) || places.f == "txn" {
                 places.result = places.named_results(group).first().map(|it| (*it).clone());
             }
@@ -102,7 +104,8 @@ impl<'a> Data<'a> {
             let lacks_argument = places.argument.is_none() && places.needs_argument();
             // A cas has two values, which `find_swapped_values` tells apart.
             if lacks_argument && !places.is_cas() {
-                places.argument = most_shared(&places.inputs, &group.requests, &returned);
+                let best = most_shared(&places.inputs, &group.requests, &returned);
+                places.argument = places.unless_tied(best);
             }
             if !is_read(&places.f) {
                 let values = places.argument.iter().flat_map(|it| it.distinct(&group.requests));
@@ -127,11 +130,15 @@ impl<'a> Data<'a> {
             own.retain(|it| !common.contains(it) && Some(it) != places.argument.as_ref());
             let named = own.iter().find(|it| names_expected_value(it)).cloned();
             let is_named = named.is_some();
-            places.old = places
-                .old
-                .take()
-                .or(named)
-                .or_else(|| most_shared(&own, &group.requests, &self.written));
+            places.old = places.old.take().or(named);
+            if places.old.is_none() {
+                let mut best = most_shared(&own, &group.requests, &self.written);
+                // These are the two values, and `may_be_reversed` asks for their order.
+                if places.argument.is_none() && own.len() == 2 {
+                    best.truncate(1);
+                }
+                places.old = places.unless_tied(best);
+            }
             own.retain(|field| Some(field) != places.old.as_ref());
             if let (None, [new]) = (&places.argument, &own[..]) {
                 // If both fields hold written values, either may be the expected one.
@@ -201,7 +208,17 @@ impl Places {
         Self { f, key, argument, inputs, outputs, ..Self::default() }
     }
 
-    fn find_result(&self, group: &Group<'_>, written: &HashSet<&Value>) -> Option<Field> {
+    /// Returns the only candidate. Several are kept for the question to the user.
+    fn unless_tied(&mut self, mut candidates: Vec<Field>) -> Option<Field> {
+        if candidates.len() > 1 {
+            self.tied = candidates;
+            return None;
+        }
+        candidates.pop()
+    }
+
+    /// Lists the fields that fit the result best.
+    fn find_results(&self, group: &Group<'_>, written: &HashSet<&Value>) -> Vec<Field> {
         let named = self.named_results(group);
         let has_written = |field: &&&Field| shared(field, &group.responses, written) > 0;
         // The elements of a set or a list are written values too, but its reads return all.
@@ -210,11 +227,11 @@ impl Places {
             field.distinct(&group.responses).iter().any(|it| !is_empty(it) && !it.is_object())
         };
         let by_name = named.iter().find(has_written).or_else(|| named.iter().find(is_filled));
-        let by_values = || most_shared(&whole, &group.responses, written);
-        by_name
-            .map(|it| (*it).clone())
-            .or_else(by_values)
-            .or_else(|| named.first().map(|it| (*it).clone()))
+        if let Some(field) = by_name {
+            return vec![(*field).clone()];
+        }
+        let by_values = most_shared(&whole, &group.responses, written);
+        if by_values.is_empty() { named.into_iter().take(1).cloned().collect() } else { by_values }
     }
 
     /// Lists the fields that the reader may take for the result, in its order of preference.
@@ -248,20 +265,21 @@ impl Draft {
                 let key = self.read(key);
                 self.add_to(group, "key", key);
             }
+            let tie = describe_tie(&places.tied);
             match self.argument(places, group, data) {
                 Some(argument) => self.add_to(group, "argument", argument),
                 None if places.is_cas() => self.ask(format!(
-                    "What does {op} expect and write? Give it an `argument` such as `[old, new]`"
+                    "What does {op} expect and write? Give it an `argument` such as `[old, new]`{tie}"
                 )),
                 None if places.needs_argument() => {
-                    self.ask(format!("What does {op} write? Give it an `argument`"))
+                    self.ask(format!("What does {op} write? Give it an `argument`{tie}"))
                 }
                 None => {}
             }
             match self.result(places, group, data) {
                 Some(result) => self.add_to(group, "result", result),
                 None if is_read(&places.f) => {
-                    self.ask(format!("What does {op} return? Give it a `result`"))
+                    self.ask(format!("What does {op} return? Give it a `result`{tie}"))
                 }
                 None => {}
             }
@@ -342,9 +360,18 @@ fn may_be_data(field: &Field, records: &[&Value]) -> bool {
     }
 }
 
-fn most_shared(fields: &[Field], records: &[&Value], values: &HashSet<&Value>) -> Option<Field> {
-    let counts = fields.iter().rev().map(|field| (shared(field, records, values), field));
-    counts.filter(|it| it.0 > 0).max_by_key(|it| it.0).map(|it| it.1.clone())
+/// Lists the fields that have the most of `values`. A field that only repeats another is left out.
+fn most_shared(fields: &[Field], records: &[&Value], values: &HashSet<&Value>) -> Vec<Field> {
+    let counts = Vec::from_iter(fields.iter().map(|field| shared(field, records, values)));
+    let most = counts.iter().copied().max().unwrap_or(0);
+    let mut best: Vec<Field> = Vec::new();
+    for (field, count) in fields.iter().zip(counts) {
+        let is_same = |other: &Field| records.iter().all(|it| other.of(it) == field.of(it));
+        if count > 0 && count == most && !best.iter().any(is_same) {
+            best.push(field.clone());
+        }
+    }
+    best
 }
 
 /// Counts the values of a field that are among `values`.

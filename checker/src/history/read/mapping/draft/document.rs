@@ -79,6 +79,15 @@ impl fmt::Display for Draft {
     }
 }
 
+/// Returns the end of a question, which names the fields that fit equally well.
+pub(super) fn describe_tie(fields: &[Field]) -> String {
+    if fields.is_empty() {
+        return String::new();
+    }
+    let names = Vec::from_iter(fields.iter().map(|field| format!("`{field}`")));
+    format!(". {} fit equally well", names.join(" and "))
+}
+
 /// Formats a string for YAML.
 fn scalar(text: &str) -> String {
     let text = escaped(text);

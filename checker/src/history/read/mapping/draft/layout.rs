@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value;
 
-use super::document::Draft;
+use super::document::{Draft, describe_tie};
 use super::sample::{Field, fields, time, with_role};
 use crate::history::read::interpretation::fields::Role;
 use crate::history::read::interpretation::moment;
@@ -141,16 +141,23 @@ impl Draft {
 
     fn add_op<'a>(&mut self, pairs: &[(&'a Value, &'a Value)]) -> Vec<Group<'a>> {
         let requests = Vec::from_iter(pairs.iter().map(|pair| pair.0));
-        let Some(op) = op_field(self.unused(&requests), &requests) else {
+        let best = op_fields(self.unused(&requests), &requests);
+        let Some(op) = best.first() else {
             self.ask(
                 "Which field names the operation? Add it as `op`, with `argument` and `result`"
                     .into(),
             );
             return Vec::new();
         };
+        if best.len() > 1 {
+            self.ask(format!(
+                "Does `{op}` name the operation? If not, correct `op`{}",
+                describe_tie(&best)
+            ));
+        }
         match requests.iter().any(|record| op.of(record).is_object()) {
             true => self.rules.push(("op", format!("{op} if {op} is string else {op} | first"))),
-            false => self.add_field("op", Some(&op)),
+            false => self.add_field("op", Some(op)),
         }
         let mut groups = BTreeMap::<_, Group<'_>>::new();
         for (request, response) in pairs {
@@ -183,7 +190,8 @@ pub(super) fn usual_name(op: &str) -> String {
 }
 
 /// Finds the field with the most known names of operations, or else one that is called like `op`.
-fn op_field(mut fields: Vec<Field>, requests: &[&Value]) -> Option<Field> {
+/// Others follow it if they have as many, and disagree on which operations write.
+fn op_fields(mut fields: Vec<Field>, requests: &[&Value]) -> Vec<Field> {
     let names = |field: &Field| {
         std::collections::BTreeSet::from_iter(
             requests.iter().filter_map(|it| op_name(field.of(it))),
@@ -196,7 +204,14 @@ fn op_field(mut fields: Vec<Field>, requests: &[&Value]) -> Option<Field> {
     };
     // With neither a known operation nor a fitting name, the user is asked.
     let has_evidence = |field: &&Field| rank(field) > (0, false);
-    fields.iter().rev().max_by_key(rank).filter(has_evidence).cloned()
+    let Some(best) = fields.iter().rev().max_by_key(rank).filter(has_evidence) else {
+        return Vec::new();
+    };
+    let access =
+        |field: &Field, record| op_name(field.of(record)).map(|op| Access::of(&usual_name(&op)));
+    let disagrees = |field: &Field| requests.iter().any(|it| access(field, it) != access(best, it));
+    let rivals = fields.iter().filter(|field| rank(field) == rank(&best) && disagrees(field));
+    [best].into_iter().chain(rivals).cloned().collect()
 }
 
 /// Rust writes a variant with data as a map of one entry: `{"Put":{"key":"a"}}`.

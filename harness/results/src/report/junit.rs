@@ -70,15 +70,17 @@ pub(super) fn of_history(path: &Path, judgement: &RunVerdict) -> anyhow::Result<
 }
 
 /// Describes an earlier attempt. It becomes a `flakyError` of a test that passed, and a
-/// `rerunError` of any other.
+/// `rerunError` of any other. The schema of Jenkins allows it no `time`, so that is its text.
 pub(super) fn rerun(reason: &str, took: Duration) -> TestRerun {
     let mut rerun = TestRerun::new(NonSuccessKind::Error);
-    rerun.set_type("unknown").set_message(sanitize::line(&reason)).set_time(took);
+    rerun.set_type("unknown").set_message(sanitize::line(&reason));
+    rerun.set_description(format!("the attempt took {:.3} s", took.as_secs_f64()));
     rerun
 }
 
-/// Formats a report. The schema of Jenkins allows no count of skipped tests at the top.
-fn text(report: &Report) -> anyhow::Result<String> {
+/// Formats a report. The schema of Jenkins allows no count of skipped tests at the top, and
+/// each suite has its own.
+pub(super) fn text(report: &Report) -> anyhow::Result<String> {
     Ok(report.to_string()?.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1))
 }
 
@@ -157,7 +159,8 @@ impl Recording<'_> {
     fn skipped_case(&self, check: &CheckReport) -> TestCase {
         let mut case = self.case(check);
         case.status = TestCaseStatus::skipped();
-        case.status.set_message(skipped::result(check));
+        // The older schema of Jenkins allows no `message` here.
+        case.status.set_description(skipped::result(check));
         case
     }
 
@@ -197,6 +200,15 @@ mod tests {
         assert_eq!(counts(Some(Verdict::Invalid)), (2, 1, 0));
         assert_eq!(counts(Some(Verdict::Unknown)), (2, 0, 1));
         assert_eq!(counts(None), (1, 0, 1));
+    }
+
+    #[test]
+    fn attempt_has_its_time_in_its_text_because_jenkins_allows_no_such_attribute() {
+        let mut run = record(Some(Verdict::Valid));
+        run.earlier.push(RunRecord { took: Duration::from_millis(1_500), ..record(None) });
+        let xml = junit(&[run], 0).unwrap();
+        let (tag, text) = xml.split_once("<flakyError").unwrap().1.split_once('>').unwrap();
+        assert!(!tag.contains("time=") && text.starts_with("the attempt took 1.500 s"), "{xml}");
     }
 
     #[test]

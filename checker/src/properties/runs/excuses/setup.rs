@@ -10,7 +10,9 @@ use std::collections::BTreeSet;
 
 use super::super::demands::Demands;
 use super::super::evidence::{self, SHARED_DISK_LOST, last_error};
-use super::super::{availability, convergence, nodes_alive, progress, recovery, state_digests};
+use super::super::{
+    availability, convergence, nodes_alive, operations, progress, recovery, state_digests,
+};
 use super::completed_between;
 use crate::history::{Event, History, View};
 use crate::nemesis::{FaultLine, INTERRUPTED_CALLS, Note, dropped};
@@ -39,7 +41,8 @@ pub(crate) fn attribute(
         return;
     }
     let is_outage = OF_OUTAGES.contains(&report.name.as_str());
-    let refusals = if is_outage || report.name == evidence::NAME {
+    let lacks_service = [evidence::NAME, operations::NAME].contains(&report.name.as_str());
+    let refusals = if is_outage || lacks_service {
         refusals_without_later_write(history)
     } else if is_eventual || shows_node_behind(report, history) {
         // For an eventual model this covers every violation, not only an update that is late.

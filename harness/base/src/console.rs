@@ -2,6 +2,8 @@
 //!
 //! A closed pipe (`| head`) or a full disk does not end a run, as it would with `println!`, which
 //! panics. What could not be written is remembered, and [`exit_code`] tells of it.
+//!
+//! Declared secrets are masked in all text.
 
 mod spelling;
 
@@ -13,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use checker::verdict::ExitCode;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 
-use crate::sanitize;
+use crate::sanitize::{self, secrets};
 
 pub use self::spelling::{nearest, suggest};
 
@@ -84,19 +86,20 @@ pub use crate::{err, out};
 
 /// Writes text and a line end to standard output; see [`out`].
 pub fn write_output(text: &str) {
-    let written = writeln!(std::io::stdout(), "{}", without_commands(sanitize::output(text)));
-    note_loss(written);
+    let text = without_commands(sanitize::output(&secrets::for_output(text)));
+    note_loss(writeln!(std::io::stdout(), "{text}"));
 }
 
 /// Writes text and a line end to standard error; see [`err`].
 pub fn write_error(text: &str) {
+    let text = without_commands(sanitize::message(&secrets::for_output(text)));
     // There is nobody left to tell if this fails.
-    let _ = writeln!(std::io::stderr(), "{}", without_commands(sanitize::message(text)));
+    let _ = writeln!(std::io::stderr(), "{text}");
 }
 
 /// Gives a command to GitHub Actions, which has been escaped for it.
 pub fn write_workflow_command(command: &str) {
-    let _ = writeln!(std::io::stderr(), "{command}");
+    let _ = writeln!(std::io::stderr(), "{}", secrets::for_output(command));
 }
 
 fn without_commands(text: String) -> String {

@@ -1,4 +1,4 @@
-//! Writes the files that a user names.
+//! Writes the files of runs and reports, with declared secrets masked.
 //!
 //! A plain file is replaced at once when its new content is complete, so an error leaves the old
 //! content in place. A device or a pipe is written in place. Links are followed.
@@ -8,7 +8,47 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// Writes a file. `content` writes all of it.
+use crate::sanitize::secrets::for_output;
+
+/// A file that grows by whole lines, in which declared secrets are masked.
+#[derive(Debug)]
+pub struct LineFile(File);
+
+impl LineFile {
+    pub fn create(path: &Path) -> io::Result<Self> {
+        File::create(path).map(Self)
+    }
+
+    /// Continues a file, or starts it.
+    pub fn append(path: &Path) -> io::Result<Self> {
+        File::options().append(true).create(true).open(path).map(Self)
+    }
+
+    /// Returns the file, to lock, measure or truncate it.
+    pub fn file(&self) -> &File {
+        &self.0
+    }
+}
+
+impl Write for LineFile {
+    fn write(&mut self, lines: &[u8]) -> io::Result<usize> {
+        self.0.write_all(for_output(&String::from_utf8_lossy(lines)).as_bytes())?;
+        Ok(lines.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        self.0.flush()
+    }
+}
+
+/// Writes a text file.
+pub fn write_text(path: &Path, text: &str) -> io::Result<()> {
+    write(path, |out| out.write_all(for_output(text).as_bytes()))
+}
+
+/// Writes a file without masking anything. `content` writes all of it.
+///
+/// `harness/tests/structure/writers.rs` lists who may do that.
 pub fn write<E: From<io::Error>>(
     path: &Path,
     content: impl FnOnce(&mut BufWriter<File>) -> Result<(), E>,
@@ -100,8 +140,14 @@ mod tests {
 
     use super::*;
 
-    fn write_text(path: &Path, text: &str) -> io::Result<()> {
-        write(path, |out| out.write_all(text.as_bytes()))
+    #[test]
+    fn declared_secret_is_masked_in_texts_and_lines() {
+        let place = tempfile::tempdir().unwrap();
+        let path = place.path().join("out");
+        crate::sanitize::secrets::declare("Numbat-161803");
+        write_text(&path, "a Numbat-161803\n").unwrap();
+        LineFile::append(&path).unwrap().write_all(b"b Numbat-161803\n").unwrap();
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), "a ***\nb ***\n");
     }
 
     #[test]

@@ -7,7 +7,6 @@ mod slow_time;
 mod writes;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -29,6 +28,7 @@ use self::service::Nodes;
 pub use self::service::{Leaders, Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
 pub use self::writes::WriteCount;
+use crate::output_file::LineFile;
 use crate::sabotage::Sabotage;
 use crate::sanitize::secrets;
 
@@ -58,7 +58,7 @@ pub struct Recorder {
 
 #[derive(Debug)]
 struct State {
-    file: BufWriter<File>,
+    file: BufWriter<LineFile>,
     /// Whether the history is complete, although the cluster may go on (`--hold`).
     is_closed: bool,
     next_index: u64,
@@ -153,7 +153,7 @@ impl Recorder {
     /// Creates a history of which so many bytes may be written later, and starts its clock.
     pub fn buffered(path: &Path, bytes: usize) -> anyhow::Result<Self> {
         let file =
-            File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
+            LineFile::create(path).with_context(|| format!("cannot write {}", path.display()))?;
         let state = State {
             file: BufWriter::with_capacity(bytes, file),
             is_closed: false,

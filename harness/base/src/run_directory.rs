@@ -17,6 +17,7 @@ use serde_json::Value;
 
 use crate::bounded_file::{RECORDED_MIB_MAX, read_text};
 use crate::lock::Lock;
+use crate::output_file;
 
 /// The content of `run.json`: how to judge and how to repeat the run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -217,7 +218,7 @@ impl RunDirectory {
 pub fn write_json<T: Serialize>(path: &Path, value: &T) -> anyhow::Result<()> {
     let mut text = serde_json::to_string_pretty(value)?;
     text.push('\n');
-    std::fs::write(path, text).with_context(|| format!("cannot write {}", path.display()))
+    output_file::write_text(path, &text).with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// Returns the time as `20261124-101500`, UTC.

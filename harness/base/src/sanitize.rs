@@ -17,9 +17,10 @@ const CHARS_MAX: usize = 2_000;
 /// Our own colours, which [`output`] passes on.
 const COLOURS: [&str; 4] = ["\x1b[1;31m", "\x1b[1;32m", "\x1b[1;33m", "\x1b[0m"];
 
-/// Shows a foreign text on one line, shortened to [`CHARS_MAX`] characters.
+/// Shows a foreign text on one line, shortened to [`CHARS_MAX`] characters. Declared secrets
+/// are masked already here, because a table may wrap the line.
 pub fn line(text: &dyn Display) -> String {
-    escaped(&text.to_string(), CHARS_MAX)
+    escaped(&secrets::for_output(&text.to_string()), CHARS_MAX)
 }
 
 /// Shows a foreign text on one line. Characters beyond `chars_max` are only counted. Secrets are
@@ -89,6 +90,8 @@ pub fn texts<T: Serialize + DeserializeOwned>(value: &T) -> T {
 }
 
 fn sanitized(value: Value) -> Value {
+    // The names of fields and variants must still be understood.
+    let line = |text: &String| if secrets::is_name(text) { text.clone() } else { line(text) };
     match value {
         Value::String(text) => Value::String(line(&text)),
         Value::Array(items) => items.into_iter().map(sanitized).collect(),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::out;
-use faultline_base::output_file;
+use faultline_base::run_directory::write_json;
 use faultline_results::reference::Group;
 use faultline_search::audit::{Audit, AuditList, markdown, summary};
 use faultline_search::campaign::seeds;
@@ -79,10 +79,7 @@ impl AuditArguments {
         show(&detection, list.is_of_reference_node());
         result.map_err(run_failed)?;
         let path = self.out.join("audit.json");
-        output_file::write(&path, |file| {
-            anyhow::Ok(serde_json::to_writer_pretty(file, &detection)?)
-        })
-        .map_err(run_failed)?;
+        write_json(&path, &detection).map_err(run_failed)?;
         let code = detection.exit_code();
         Ok(if stop.is_cancelled() { code.merge(ExitCode::Undecided) } else { code })
     }

@@ -1,6 +1,6 @@
 //! `faultline check PATH`
 
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -214,7 +214,7 @@ fn draw(directory: &Path, drawings: &[Drawing]) -> io::Result<()> {
         let file = directory.join(drawing.name);
         let write = |extension: &str, text: &str| {
             let path = file.with_extension(extension);
-            output_file::write(&path, |out| out.write_all(text.as_bytes()))
+            output_file::write_text(&path, text)
         };
         write("svg", &drawing.svg)?;
         write("dot", &drawing.dot)

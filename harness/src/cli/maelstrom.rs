@@ -8,6 +8,7 @@ use checker::judge::Limits;
 use clap::{Args, ValueEnum};
 use faultline_base::bounded_file;
 use faultline_base::console::{err, out};
+use faultline_base::output_file;
 use faultline_os::processes::Programs;
 use faultline_spec::workload::{LatencyDistribution, Topology};
 use faultline_systems::load::{self, MaelstromDraft, MaelstromWorkload, Nemesis};
@@ -142,7 +143,7 @@ pub(super) fn maelstrom(arguments: &MaelstromArguments) -> Exit {
     let text = arguments.draft().map_err(usage)?.text();
     let workload = load::check_text(&file, &text).map_err(diagnosed)?;
     if arguments.save.is_some() {
-        std::fs::write(&file, &text)
+        output_file::write_text(&file, &text)
             .map_err(|error| run_failed(format!("cannot write {}: {error}", file.display())))?;
         out!("faultline: the workload is in {}", file.display());
     }

@@ -68,6 +68,7 @@ use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use faultline_base::console::{self, err};
 use faultline_base::sanitize;
+use faultline_systems::load::declare_named;
 
 /// The commit that this binary was built from, if that is known (`build.rs`).
 const COMMIT: Option<&str> = option_env!("FAULTLINE_COMMIT");
@@ -195,7 +196,9 @@ pub(crate) fn main() -> ProcessExitCode {
     if let Some(code) = starter::run(&Vec::from_iter(std::env::args_os().skip(1))) {
         return ProcessExitCode::from(code as u8);
     }
-    let arguments = groups::grouped(Cli::command()).try_get_matches();
+    let cli = groups::grouped(Cli::command());
+    declare_secrets(&cli);
+    let arguments = cli.try_get_matches();
     let command = match arguments.and_then(|found| Cli::from_arg_matches(&found)) {
         Ok(cli) => cli.command,
         Err(answer) => return explain_usage(&without_set_value(answer)),
@@ -250,6 +253,17 @@ pub(crate) fn main() -> ProcessExitCode {
         Command::Sleep(arguments) => sleep::sleep(&arguments),
     };
     ProcessExitCode::from(console::exit_code(exit.unwrap_or_else(|code| code)) as u8)
+}
+
+/// Keeps the secrets of the files on the command line out of all output, whatever the command.
+fn declare_secrets(cli: &clap::Command) {
+    let words = std::env::args_os().skip(1).filter_map(|word| word.into_string().ok());
+    let own = Vec::from_iter(words.take_while(|word| word != "--"));
+    // The hidden commands only start other programs.
+    let command = own.first().and_then(|name| cli.find_subcommand(name));
+    if !command.is_some_and(clap::Command::is_hide_set) {
+        declare_named(&own);
+    }
 }
 
 /// Prints the help that was asked for (exit 0), or what is wrong with the arguments (exit 2).

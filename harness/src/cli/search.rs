@@ -10,6 +10,7 @@ use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::bounded_file::read_text;
 use faultline_base::console::{Screen, err, out};
+use faultline_base::output_file;
 use faultline_base::run_directory::{RunInfo, read_judgement};
 use faultline_base::sanitize;
 use faultline_os::processes::executable;
@@ -217,7 +218,7 @@ fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyho
         ["yaml", "tar.gz"].map(|end| Path::new(FINDINGS).join(format!("finding-{number}.{end}")));
     let workload = folder.join(&file);
     let written = std::fs::create_dir_all(folder.join(FINDINGS))
-        .and_then(|()| std::fs::write(&workload, &finding.workload));
+        .and_then(|()| output_file::write_text(&workload, &finding.workload));
     written.with_context(|| format!("cannot write {}", workload.display()))?;
     finding.workload_file = Some(file);
     let Some(run) = finding.run.as_ref().map(|run| folder.join(run)) else { return Ok(()) };

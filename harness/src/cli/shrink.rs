@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::fs::Permissions;
-use std::io::Write;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -149,7 +148,7 @@ fn finish(
         found.rate,
         after.text()
     );
-    output_file::write(file, |out| out.write_all(text.as_bytes()))
+    output_file::write_text(file, &text)
         .with_context(|| format!("cannot write {}", file.display()))?;
     let directory = found.example.as_ref().and_then(|example| example.result.as_ref());
     let result = json!({

@@ -39,7 +39,7 @@ pub(super) struct SimulateArguments {
     repeat: u64,
     /// Override a value in every workload, such as clients.rate=500/s or faults.0.for=2s;
     /// repeatable
-    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::parse)]
+    #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
     /// The directory of runs
     #[arg(long, value_name = "DIR", default_value = "runs")]

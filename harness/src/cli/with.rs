@@ -4,11 +4,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
-use faultline_spec::workload::{Fault, duration_words};
-use faultline_spec::yaml::Setting;
+use faultline_spec::workload::{Fault, SystemSection, duration_words};
+use faultline_spec::yaml::{Secrets, Setting, conceal};
 use faultline_systems::load::{self, Draft};
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
+use serde_yaml::Value;
 
 use super::binaries::BinaryArguments;
 use super::check::{LimitArguments, duration};
@@ -56,7 +57,13 @@ pub(super) fn with(arguments: &WithArguments) -> Exit {
         return Err(usage("`with` needs a system file, or a built-in system such as `etcd`"));
     }
     let name = Path::new("test");
-    let text = arguments.workload(Draft::system_file(&arguments.system, name).as_ref());
+    let file = Draft::system_file(&arguments.system, name);
+    let prepared = arguments.prepared_kinds(file.as_ref());
+    let text = |command: &[Value]| arguments.workload(file.as_ref(), &prepared, command);
+    // The system says which secrets the command may contain.
+    let outline = load::from_text(name, &text(&["true".into()]), &arguments.settings);
+    let command = arguments.command_without_secrets(&outline.map_err(diagnosed)?.system);
+    let text = text(&command);
     let mut workload = load::from_text(name, &text, &arguments.settings).map_err(diagnosed)?;
     let load = |settings: &[Setting]| load::from_text(name, &text, settings);
     adapt_links(&mut workload, &arguments.settings, &arguments.options.assumed, load);
@@ -68,13 +75,26 @@ pub(super) fn with(arguments: &WithArguments) -> Exit {
         limits: LimitArguments::default().limits(),
         trust: arguments.trust,
         trial: None,
-        command: &|_, _, seed| arguments.again(seed),
+        command: &|_, _, seed| arguments.again(&command, seed),
     })
 }
 
 impl WithArguments {
+    /// Returns the words of the command as they are stored, with references in place of secrets.
+    fn command_without_secrets(&self, system: &SystemSection) -> Vec<Value> {
+        let with_references = |word: &String| match SystemFile::of(system) {
+            Some(file) => file.with_references(system, word),
+            None => word.clone(),
+        };
+        let mut words = Value::from_iter(self.command.iter().map(with_references));
+        // A script often only seems to contain a password, and would be hidden as a whole.
+        let has_script = self.command.iter().any(|word| word.contains(char::is_whitespace));
+        conceal("test", &mut words, if has_script { Secrets::Declared } else { Secrets::Likely });
+        words.as_sequence().cloned().unwrap_or_default()
+    }
+
     /// Returns the text of the workload. Loading it reports a `file` that cannot be read.
-    fn workload(&self, file: Option<&SystemFile>) -> String {
+    fn workload(&self, file: Option<&SystemFile>, prepared: &[&str], command: &[Value]) -> String {
         let is_existing = file.is_some_and(SystemFile::is_existing_cluster);
         let decides_nodes = is_existing || file.is_some_and(SystemFile::has_fixed_roles);
         let key = if load::is_file(&self.system) { "file" } else { "kind" };
@@ -85,8 +105,8 @@ impl WithArguments {
         format!(
             "system: {system}\nclients: {{ count: 1 }}\nworkload:\n  kind: commands\n  test: {}\n  \
              prepare_for: {}\nduration: {}\nfaults: none\n",
-            json!(self.command),
-            json!(self.prepared_kinds(file)),
+            json!(command),
+            json!(prepared),
             duration_words(self.timeout.unwrap_or(TIMEOUT)),
         )
     }
@@ -102,8 +122,12 @@ impl WithArguments {
     }
 
     /// Returns the command that repeats the run of one seed.
-    fn again(&self, seed: u64) -> String {
-        let word = |word: &String| quoted(Path::new(word));
+    fn again(&self, command: &[Value], seed: u64) -> String {
+        let word = |word: &str| quoted(Path::new(word));
+        let stored = |value: &Value| match value["secret_env"].as_str() {
+            Some(variable) => format!("\"${variable}\""),
+            None => word(value.as_str().unwrap_or_default()),
+        };
         let own = [
             self.nodes.map(|nodes| format!(" --nodes {nodes}")),
             self.timeout.map(|time| format!(" --timeout {}", word(&duration_words(time)))),
@@ -115,7 +139,7 @@ impl WithArguments {
             String::from_iter(own.into_iter().flatten()),
             workload_flags(&self.settings, None),
             self.options.flags(self.trust),
-            Vec::from_iter(self.command.iter().map(word)).join(" ")
+            Vec::from_iter(command.iter().map(stored)).join(" ")
         )
     }
 }

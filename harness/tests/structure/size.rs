@@ -10,7 +10,7 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 const LINES_MAX: &[(&str, usize)] = &[
     ("checker", 61_400),
     ("harness", 7_000),
-    ("harness/base", 1_800),
+    ("harness/base", 1_900),
     ("harness/bench", 1_700),
     ("harness/compose", 3_200),
     ("harness/http", 700),

@@ -1,7 +1,11 @@
 //! The secrets that this process knows, which are masked in what it records.
 //!
 //! They belong to the process like its environment: any thread may quote the output of a node.
+//!
+//! [`hide`] and [`masked`] are for what other programs print. [`declare`] and [`for_output`] are
+//! for all that this process prints or stores.
 
+mod declared;
 mod literals;
 mod parts;
 mod pattern;
@@ -13,6 +17,7 @@ use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use checker::properties::evidence::NOT_UNDERSTOOD;
 use serde_json::Value;
 
+pub use self::declared::{declare, declared, for_output, has_declared, publish};
 pub use self::literals::{has_private_key, literals, looks_secret, without_literals};
 use self::parts::Parts;
 pub use self::pattern::{BYTES_MAX, Pattern};
@@ -86,9 +91,8 @@ pub fn masked_bytes(bytes: &[u8]) -> Cow<'_, [u8]> {
 
 /// Masks the strings in a value of the history, except for names and numbers, which checks read.
 pub(crate) fn mask_json(value: &mut Value) {
-    let in_name = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
     match value {
-        Value::String(text) if text.len() > NAME_CHARS_MAX || !text.chars().all(in_name) => {
+        Value::String(text) if !is_name(text) => {
             if let Cow::Owned(masked) = masked(text) {
                 *text = masked;
             }
@@ -99,8 +103,15 @@ pub(crate) fn mask_json(value: &mut Value) {
     }
 }
 
-/// Sets the variable of a secret for this process and the runs that it starts.
+/// Whether a string may be a name or a number that a program reads.
+pub(super) fn is_name(text: &str) -> bool {
+    let in_name = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-_".contains(c);
+    text.len() <= NAME_CHARS_MAX && text.chars().all(in_name)
+}
+
+/// Declares a secret, and sets its variable for this process and the runs that it starts.
 pub fn set_variable(name: &str, value: &str) {
+    declare(value);
     write().variables.insert(name.into(), value.into());
 }
 

@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use faultline_base::bounded_file::{MIB, read_bytes};
-use faultline_base::sanitize::secrets::{MASK, has_private_key, looks_secret};
+use faultline_base::sanitize::secrets::{MASK, for_output, has_private_key, looks_secret};
 use faultline_systems::system_file::{Omission, is_private};
 
 use super::passwords::Passwords;
@@ -56,7 +56,7 @@ impl Folder {
 
     /// The same, followed by a text that is clean already.
     pub(super) fn write_with(&mut self, name: &str, text: &str, clean: &str) -> io::Result<()> {
-        let mut text = self.redactor.without_secrets(text, name.ends_with(".log"));
+        let mut text = self.redactor.without_secrets(&for_output(text), name.ends_with(".log"));
         // Also a password that is a word of the system file, where no structure can break.
         if name.ends_with(".log") || name.ends_with(".md") {
             text = self.passwords.remove(&text, "removed");

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::io::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -14,7 +13,7 @@ use faultline_base::sanitize::{line, markdown, markdown_code};
 use faultline_search::campaign::{Assertions, Gap, Known, Record, Results, RunOutcome, Summary};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
-use super::junit::rerun;
+use super::junit::{self, rerun};
 use super::run_record::conclusion_word;
 use super::terminal::{painted_rows, table};
 use super::{code_word, html};
@@ -75,7 +74,7 @@ pub fn write_campaign(
     ];
     for (name, text) in files {
         let path = folder.join(name);
-        output_file::write(&path, |out| out.write_all(text.as_bytes()))
+        output_file::write_text(&path, &text)
             .with_context(|| format!("cannot write {}", path.display()))?;
     }
     Ok(())
@@ -124,7 +123,7 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
     }
     let mut report = Report::new("faultline campaign");
     report.add_test_suites(suites.into_values());
-    Ok(report.to_string()?)
+    junit::text(&report)
 }
 
 fn test_case(record: &Record, known: &Known, denies_warnings: bool) -> TestCase {
@@ -173,6 +172,8 @@ mod tests {
         let read = |name: &str| std::fs::read_to_string(place.path().join(name)).unwrap();
         let report = Report::deserialize_from_str(&read("junit.xml")).unwrap();
         assert_eq!((report.tests, report.failures, report.errors), (6, 3, 2));
+        let top = read("junit.xml").split_once("<testsuite ").unwrap().0.to_string();
+        assert!(!top.contains("skipped="), "Jenkins rejects {top}");
         let summary = read("summary.md");
         assert!(summary.starts_with("## FAIL: 1 passed, 3 with a violation, 1 unknown"));
         assert!(

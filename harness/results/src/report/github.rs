@@ -1,7 +1,6 @@
 //! What GitHub Actions shows without being told: an annotation at the workload of each run that did
 //! not pass or has a warning, and a summary below the job.
 
-use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
@@ -11,6 +10,7 @@ use checker::properties::{
 };
 use checker::verdict::ExitCode;
 use faultline_base::console::write_workflow_command;
+use faultline_base::output_file::LineFile;
 use faultline_base::sanitize::{line, workflow_message, workflow_property};
 use faultline_spec::yaml;
 
@@ -52,8 +52,8 @@ impl GitHub {
             .flat_map(|run| run.notes().map(move |note| self.command("warning", run, &note)));
         warnings.take(ANNOTATIONS_MAX).for_each(|command| write_workflow_command(&command));
         let Some(summary) = &self.summary else { return Ok(()) };
-        let mut summary = File::options().append(true).create(true).open(summary)?;
-        let written = usize::try_from(summary.metadata()?.len()).unwrap_or(usize::MAX);
+        let mut summary = LineFile::append(summary)?;
+        let written = usize::try_from(summary.file().metadata()?.len()).unwrap_or(usize::MAX);
         // Half of the room is left to the next command of the step.
         let room = SUMMARY_BYTES_MAX.saturating_sub(written) / 2;
         let text = markdown::job_summary(&invocation.runs, invocation.left, room);

@@ -1,7 +1,6 @@
 //! All runs of one command: the table at the end, and the reports for CI.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
@@ -103,7 +102,7 @@ fn write_text(path: &Path, text: &str) -> anyhow::Result<()> {
     if let Some(folder) = path.parent() {
         std::fs::create_dir_all(folder).with_context(unwritable)?;
     }
-    output_file::write(path, |out| out.write_all(text.as_bytes())).with_context(unwritable)
+    output_file::write_text(path, text).with_context(unwritable)
 }
 
 #[cfg(test)]

@@ -15,7 +15,6 @@ mod short;
 mod skipped;
 mod terminal;
 
-use std::io::Write;
 use std::path::Path;
 use std::time::Duration;
 
@@ -52,7 +51,8 @@ pub fn write(directory: &Path, info: &RunInfo, judgement: &RunVerdict) -> anyhow
     for (name, text) in [("report.html", page), ("summary.md", markdown::summary(info, judgement))]
     {
         let path = directory.join(name);
-        std::fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))?;
+        output_file::write_text(&path, &text)
+            .with_context(|| format!("cannot write {}", path.display()))?;
     }
     Ok(())
 }
@@ -63,7 +63,8 @@ pub fn write_junit_of_run(run: &RunRecord) -> anyhow::Result<()> {
     let Outcome::Judged { directory, .. } = &run.outcome else { return Ok(()) };
     let path = directory.join("junit.xml");
     let text = junit::junit(std::slice::from_ref(run), 0)?;
-    std::fs::write(&path, text).with_context(|| format!("cannot write {}", path.display()))
+    output_file::write_text(&path, &text)
+        .with_context(|| format!("cannot write {}", path.display()))
 }
 
 /// Writes JUnit for one recording, a run directory or a bare history.
@@ -72,8 +73,7 @@ pub fn write_junit(recording: &Path, judgement: &RunVerdict, file: &Path) -> any
         true => junit::junit(&[recorded(recording, judgement)?], 0)?,
         false => junit::of_history(recording, judgement)?,
     };
-    output_file::write(file, |out| out.write_all(text.as_bytes()))
-        .with_context(|| format!("cannot write {}", file.display()))
+    output_file::write_text(file, &text).with_context(|| format!("cannot write {}", file.display()))
 }
 
 /// Returns the run of a directory. Its time is that of the recording.
@@ -112,8 +112,7 @@ pub fn write_page(
     let links = format!("{}/", std::fs::canonicalize(located(recording))?.display());
     let judgement = &sanitize::texts(judgement);
     let page = html::page(recording, info.as_ref(), &links, judgement, options)?;
-    output_file::write(file, |out| out.write_all(page.as_bytes()))
-        .with_context(|| format!("cannot write {}", file.display()))
+    output_file::write_text(file, &page).with_context(|| format!("cannot write {}", file.display()))
 }
 
 /// Builds the page that lists campaigns by name, and the runs with this `result` whose name

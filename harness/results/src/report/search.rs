@@ -1,7 +1,6 @@
 //! The page of a search: for the terminal, and as `summary.md`, `report.html` and `search.json`.
 
 use std::collections::BTreeSet;
-use std::io::Write as _;
 use std::path::Path;
 use std::time::Duration;
 
@@ -60,7 +59,7 @@ pub fn write_search(folder: &Path, summary: &Summary) -> anyhow::Result<()> {
     ];
     for (name, text) in files {
         let path = folder.join(name);
-        output_file::write(&path, |out| out.write_all(text.as_bytes()))
+        output_file::write_text(&path, &text)
             .with_context(|| format!("cannot write {}", path.display()))?;
     }
     Ok(())

@@ -1,10 +1,10 @@
 //! Writes `schedule.jsonl`: every fault as it begins and ends, for a replay.
 
-use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context;
+use faultline_base::output_file::LineFile;
 use faultline_spec::plan::{Condition, FaultBegan, PlannedFault, ScheduleLine};
 use faultline_spec::workload::RunProgress;
 
@@ -14,7 +14,7 @@ use super::scheduler::DueFault;
 /// The file, as it grows.
 #[derive(Debug)]
 pub(crate) struct ScheduleLog {
-    file: File,
+    file: LineFile,
     /// What progress is counted by, once clients have begun.
     events: Option<Events>,
 }
@@ -30,7 +30,7 @@ impl ScheduleLog {
     /// An empty file.
     pub(crate) fn create(path: &Path) -> anyhow::Result<Self> {
         let file =
-            File::create(path).with_context(|| format!("cannot write {}", path.display()))?;
+            LineFile::create(path).with_context(|| format!("cannot write {}", path.display()))?;
         Ok(Self { file, events: None })
     }
 

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use faultline_base::sanitize::secrets::for_output;
 use rustix::process::geteuid;
 use serde::Deserialize;
 use serde_json::{Deserializer, json};
@@ -93,7 +94,7 @@ async fn accept(listener: &UnixListener, handler: Arc<Handler>) -> io::Result<()
                 Err(Refusal::Invalid(format!("the run cannot read the request: {error}")))
             }
         };
-        let _ = (&stream).write_all(json!(reply).to_string().as_bytes());
+        let _ = (&stream).write_all(for_output(&json!(reply).to_string()).as_bytes());
     })?;
     Ok(())
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use checker::nemesis::ProcessEnd;
+use faultline_base::output_file;
 use faultline_os::disk::FileCalls;
 use lossyfs::DirectoryEntries;
 use node::client::Request;
@@ -215,5 +216,5 @@ impl HostProcess {
 /// Writes to the log of a process why it ends.
 fn say(log: &Path, why: &str) {
     // Without it, only the explanation is missing.
-    let _ = std::fs::write(log, format!("{why}\n"));
+    let _ = output_file::write_text(log, &format!("{why}\n"));
 }

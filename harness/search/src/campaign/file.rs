@@ -61,7 +61,7 @@ impl CampaignFile {
         let seeds = seeds.map(|message| problem(&[Segment::Key("seeds".into())], message));
         let settings = self.set.iter().enumerate().flat_map(|(place, list)| {
             let path = [Segment::Key("set".into()), Segment::Index(place)];
-            let wrong = list.iter().filter_map(|text| Setting::parse(text).err());
+            let wrong = list.iter().filter_map(|text| Setting::from_argument(text).err());
             wrong.map(move |message| problem(&path, message)).collect::<Vec<_>>()
         });
         seeds.into_iter().chain(settings).collect()

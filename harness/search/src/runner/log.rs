@@ -1,12 +1,12 @@
 //! An append-only log of JSON lines that can be resumed after a kill at any moment.
 
-use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
 use anyhow::Context;
 use faultline_base::bounded_file::read_text;
 use faultline_base::lock::Lock;
+use faultline_base::output_file::LineFile;
 
 /// The largest log that is read, in MiB: some two million runs.
 const MIB_MAX: u64 = 1024;
@@ -14,7 +14,7 @@ const MIB_MAX: u64 = 1024;
 /// The log of a directory, locked against other writers.
 #[derive(Debug)]
 pub(crate) struct Log {
-    file: File,
+    file: LineFile,
     _lock: Lock,
 }
 
@@ -28,12 +28,11 @@ impl Log {
         let directory = path.parent().unwrap_or(path);
         let unwritable = || format!("cannot write to {}", directory.display());
         std::fs::create_dir_all(directory).with_context(unwritable)?;
-        let file = File::options().append(true).create(true).open(path);
-        let file = file.with_context(unwritable)?;
-        let lock = Lock::take(file.try_clone()?)
+        let file = LineFile::append(path).with_context(unwritable)?;
+        let lock = Lock::take(file.file().try_clone()?)
             .with_context(|| format!("another {writer} is writing to {}", directory.display()))?;
         // A line that was torn by a kill would swallow the next one.
-        file.set_len(Self::read(path, replay)?).with_context(unwritable)?;
+        file.file().set_len(Self::read(path, replay)?).with_context(unwritable)?;
         Ok(Self { file, _lock: lock })
     }
 
@@ -51,7 +50,7 @@ impl Log {
     }
 
     pub(crate) fn clear(&mut self) -> anyhow::Result<()> {
-        self.file.set_len(0).context("cannot write the log")
+        self.file.file().set_len(0).context("cannot write the log")
     }
 
     pub(crate) fn append(&mut self, line: &str) -> anyhow::Result<()> {

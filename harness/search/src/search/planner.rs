@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use faultline_base::console::{counted, err};
+use faultline_base::output_file;
 use faultline_base::random::stream;
 use faultline_base::sanitize;
 
@@ -201,7 +202,7 @@ impl<'a> SearchPlanner<'a> {
     fn start(&mut self, job: Job) -> anyhow::Result<RunPlan> {
         let label = job.purpose.label().replace(' ', "-");
         let workload = self.archive.runs_directory().join(format!("{label}-{}.yaml", job.number));
-        std::fs::write(&workload, file_text(&label, &job.workload))
+        output_file::write_text(&workload, &file_text(&label, &job.workload))
             .with_context(|| format!("cannot write {}", workload.display()))?;
         let seed = job.workload["seed"].as_u64().unwrap_or_else(|| self.jobs().seed);
         let plan = RunPlan { workload, seed, variant: self.search.subject.variant.clone() };

@@ -14,6 +14,7 @@ use super::failure::Failure;
 use super::journal::Journal;
 use super::search::{Rate, comes_back, measure, shrink};
 use crate::runner::{Progress, Run, RunPlan, Runner, Variant, default_jobs};
+use faultline_base::output_file;
 
 /// No comparison is decided by fewer runs than two, so these run in parallel.
 const BATCH: u32 = 2;
@@ -225,7 +226,7 @@ impl<'a> Shrinker<'a> {
     ) -> anyhow::Result<()> {
         let out = file.parent().unwrap_or_else(|| Path::new(""));
         std::fs::create_dir_all(out)
-            .and_then(|()| std::fs::write(file, case.text()))
+            .and_then(|()| output_file::write_text(file, &case.text()))
             .with_context(|| format!("cannot write {}", file.display()))?;
         let seeds = offsets.map(|offset| self.failure.seed.wrapping_add(offset.into()));
         let plan = |seed| RunPlan { workload: file.into(), seed, variant: self.variant.clone() };

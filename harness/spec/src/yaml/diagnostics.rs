@@ -47,7 +47,7 @@ impl fmt::Display for Diagnostics {
             let in_file = problem.place.filter(|place| place.setting.is_none());
             let cause = in_file.and_then(|place| lookalike(&self.text, place.line));
             let message = format!("{}{}", problem.message, cause.unwrap_or_default());
-            let message = sanitize::line(&sanitize::secrets::masked(&message));
+            let message = sanitize::line(&message);
             let Some(Place { setting, line, column }) = problem.place else {
                 write!(f, "{path}: {message}")?;
                 continue;
@@ -64,6 +64,8 @@ impl fmt::Display for Diagnostics {
                 }
             };
             if let Some(source) = source {
+                // Before it is cut, because a part of a secret is not recognised.
+                let source = &sanitize::secrets::for_output(source);
                 let (source, caret) = excerpt(source, column.saturating_sub(1));
                 let below = match setting {
                     Some(_) => " ".repeat(margin.len()),

@@ -13,6 +13,7 @@ use std::path::Path;
 
 use faultline_base::bounded_file::read_text;
 pub use faultline_base::console::{nearest, suggest};
+use faultline_base::sanitize::secrets::has_declared;
 pub use faultline_base::schema;
 use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
@@ -23,6 +24,7 @@ use serde_path_to_error::Segment as PathSegment;
 pub use self::diagnostics::{Diagnostic, Diagnostics};
 pub use self::draw::{Drawn, allow_draws, words};
 pub use self::kind::FileKind;
+pub use self::secret_setting::{Secrets, conceal};
 pub use self::setting::Setting;
 pub(crate) use self::spans::Problem;
 pub use self::spans::{Node, Place, Segment};
@@ -115,7 +117,7 @@ const EDITOR_MARK: &str = "yaml-language-server:";
 /// Parses the text of a file. Returns its value, and where everything stands. `path` is used in
 /// messages.
 pub fn parse<T: DeserializeOwned>(path: &Path, text: &str) -> Result<(T, Node), Diagnostics> {
-    parse_and_edit(path, text, &[], 0, |_, _| Vec::new()).map(|parsed| (parsed.value, parsed.map))
+    parse_and_edit(path, text, &[], 0, false).map(|parsed| (parsed.value, parsed.map))
 }
 
 /// A file that was parsed.
@@ -139,7 +141,7 @@ pub fn parse_with<T: DeserializeOwned>(
     settings: &[Setting],
     seed: u64,
 ) -> Result<Parsed<T>, Diagnostics> {
-    parse_and_edit(path, text, settings, seed, secret_setting::reveal)
+    parse_and_edit(path, text, settings, seed, true)
 }
 
 fn parse_and_edit<T: DeserializeOwned>(
@@ -147,7 +149,7 @@ fn parse_and_edit<T: DeserializeOwned>(
     text: &str,
     settings: &[Setting],
     seed: u64,
-    reveal: fn(&mut serde_yaml::Value, &str) -> Vec<String>,
+    is_workload: bool,
 ) -> Result<Parsed<T>, Diagnostics> {
     let failed = |(place, message)| Diagnostics {
         settings: settings.to_vec(),
@@ -165,11 +167,14 @@ fn parse_and_edit<T: DeserializeOwned>(
         setting.apply(index + 1, &mut file, &mut map).map_err(malformed)?;
     }
     let drawn = draw::draw(seed, &mut file, &mut map).map_err(malformed)?;
-    let text = match settings.is_empty() && drawn.is_empty() {
+    // Also if it is only in a comment, which the new text lacks.
+    let has_secret =
+        is_workload && (conceal("", &mut file, Secrets::Declared) || has_declared(text));
+    let text = match settings.is_empty() && drawn.is_empty() && !has_secret {
         true => text.to_string(),
         false => serde_yaml::to_string(&file).unwrap_or_default(),
     };
-    let secrets = reveal(&mut file, &text);
+    let secrets = if is_workload { secret_setting::reveal(&mut file) } else { Vec::new() };
     let value = deserialise(file, &map).map_err(failed)?;
     Ok(Parsed { value, map, text, drawn, secrets })
 }

@@ -1,101 +1,170 @@
-//! Turns a password in `--set` into a secret, because commands and workloads are stored and shown.
+//! Replaces the secrets in a workload or in `--set` by references to variables, because commands
+//! and workloads are stored and shown. Unlike a mask, a reference can be executed again.
 
 use faultline_base::sanitize::secrets::{
-    MASK, MASKED_NUMBER, SET_PREFIX, hide, is_distinctive, literals, looks_secret, set_variable,
+    MASK, MASKED_NUMBER, SET_PREFIX, declare, has_declared, literals, looks_secret, set_variable,
     variable, variables,
 };
-use serde_json::{Value, json};
-use serde_yaml::Value as Yaml;
+use serde_yaml::{Mapping, Number, Value};
 
-use super::Setting;
+use super::{Setting, in_line};
+
+/// A shorter number is more likely a setting.
+const DIGITS_MIN: usize = 4;
+
+/// Which values are secrets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Secrets {
+    /// Those that contain a declared secret.
+    Declared,
+    /// Also those that look like a password.
+    Likely,
+}
 
 impl Setting {
-    /// Parses an argument of `--set`. A value that looks like a secret is replaced by a reference
-    /// to a variable, which is set for this process.
+    /// Parses an argument of `--set`. A secret is replaced by a reference to a variable, which is
+    /// set for this process.
     pub fn from_argument(text: &str) -> Result<Self, String> {
-        let (keys, value) = text.split_once('=').unwrap_or_default();
-        let is_password = looks_secret(keys, value) && !value.trim_start().starts_with('{');
-        let given = match Self::parse(text) {
-            // YAML would read a tag, a comment or an anchor, and leave the password in the text.
-            _ if is_password && value.starts_with(['!', '#', '&']) && !value.starts_with("!!") => {
-                Value::from(value)
+        let (keys, typed) = text.split_once('=').unwrap_or_default();
+        let is_secret = looks_secret(keys, typed) || has_declared(typed);
+        let mut value = match Self::parse(text) {
+            Ok(_) => serde_yaml::from_str(typed).unwrap_or_default(),
+            // A password such as `@abc` is not valid YAML. A mapping with a mistake is an error.
+            Err(_) if is_secret && !typed.trim().is_empty() && !typed.starts_with('{') => {
+                typed.into()
             }
-            Ok(_) => serde_yaml::from_str(value).unwrap_or_default(),
-            // A password such as `@abc` is not valid YAML, and the error would print it.
-            Err(_) if is_password && !value.trim().is_empty() => Value::from(value),
             Err(error) => return Err(error),
         };
-        let mut value = given.clone();
-        extract(keys, &mut value);
-        if value == given { Self::parse(text) } else { Self::parse(&format!("{keys}={value}")) }
+        if is_secret && is_misread(keys, typed, &value) {
+            value = typed.into();
+        }
+        if !conceal(keys, &mut value, Secrets::Likely) {
+            return Self::parse(text);
+        }
+        let json = serde_json::to_string(&value).map_err(|error| error.to_string())?;
+        Self::parse(&format!("{keys}={json}"))
     }
 }
 
-fn extract(path: &str, value: &mut Value) {
-    let text = match value {
-        Value::Object(fields) => {
-            return fields.iter_mut().for_each(|(key, it)| extract(&format!("{path}.{key}"), it));
-        }
-        Value::Array(items) => {
-            // In `[--password, sesame]`, the flag names the item after it.
-            let mut flag = String::new();
-            for (index, item) in items.iter_mut().enumerate() {
-                let next = item
-                    .as_str()
-                    .filter(|it| it.starts_with('-') && !it.contains('='))
-                    .unwrap_or_default()
-                    .to_string();
-                let name = if looks_secret(&flag, "value") { flag.as_str() } else { "" };
-                extract(&format!("{path}.{index}{name}"), item);
-                flag = next;
-            }
-            return;
-        }
+/// Replaces the secrets in a value at `path` by references. Returns whether there were any.
+pub fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
+    let text = match &*value {
         Value::String(text) => text.clone(),
-        // A small number is more likely a setting.
-        Value::Number(number) if number.as_u64() > Some(999) => number.to_string(),
-        _ => return,
+        Value::Number(number) if number.to_string().len() >= DIGITS_MIN => number.to_string(),
+        Value::Mapping(_) | Value::Sequence(_) if is_reference(value) => return false,
+        Value::Mapping(_) | Value::Sequence(_) => return conceal_within(path, value, which),
+        _ => return false,
     };
     let name = path.strip_prefix("system.with.").unwrap_or(path);
     // Outside of `with`, `{{ with.password }}` only says where the password is.
     let is_template = name == path && text.starts_with("{{") && text.ends_with("}}");
-    if (looks_secret(name, &text) && !is_template) || !literals(&text).is_empty() {
-        let name = name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        let (mut variable, taken) = (format!("{SET_PREFIX}{name}"), variables());
-        // The lists of a campaign can give one name several values.
-        while taken.get(&variable).is_some_and(|other| *other != text) {
-            variable.push('_');
+    let is_likely = || looks_secret(name, &text) && !is_template || !literals(&text).is_empty();
+    let is_secret = has_declared(&text) || which == Secrets::Likely && is_likely();
+    if is_secret {
+        *value = reference(name, &text, value.is_number());
+    }
+    is_secret
+}
+
+fn conceal_within(path: &str, value: &mut Value, which: Secrets) -> bool {
+    let mut has_secret = false;
+    for (key, item) in value.as_mapping_mut().into_iter().flatten() {
+        let path = format!("{path}.{}", key.as_str().unwrap_or_default());
+        let path = path.trim_start_matches('.');
+        // As in `{ password: {sesame} }`. How it was typed is no longer known.
+        if which == Secrets::Likely && looks_secret(path, "value") && is_bare_collection(path, item)
+        {
+            *item = in_line(&serde_json::to_value(&*item).unwrap_or_default()).into();
         }
-        set_variable(&variable, &text);
-        *value = match value.is_number() {
-            true => json!({ "secret_env": variable, "number": true }),
-            false => json!({ "secret_env": variable }),
-        };
+        has_secret |= conceal(path, item, which);
+    }
+    // In `[--password, sesame]`, the flag names the item after it.
+    let mut flag = String::new();
+    for (index, item) in value.as_sequence_mut().into_iter().flatten().enumerate() {
+        let next = item.as_str().filter(|it| it.starts_with('-') && !it.contains('='));
+        let next = next.unwrap_or_default().to_string();
+        let name = if looks_secret(&flag, "value") { flag.as_str() } else { "" };
+        has_secret |= conceal(&format!("{path}.{index}{name}"), item, which);
+        flag = next;
+    }
+    has_secret
+}
+
+/// Whether YAML reads a password as something else than what was typed.
+fn is_misread(path: &str, typed: &str, value: &Value) -> bool {
+    // A tag, a comment or an anchor.
+    if typed.starts_with(['!', '#', '&']) && !typed.starts_with("!!") {
+        return true;
+    }
+    match value {
+        Value::Number(number) => number.to_string() != typed.trim(),
+        // Such as `a #b`, of which YAML keeps too little to recognise.
+        Value::String(text) => has_declared(typed) && !has_declared(text),
+        _ => is_bare_collection(path, value),
     }
 }
 
-/// Puts the secrets of `--set` back into a value of a workload, and returns their variables. One
-/// that is not set gets a mask, because only a run needs it.
-pub(super) fn reveal(value: &mut Yaml, workload: &str) -> Vec<String> {
+/// Whether a value is a mapping or a list that does not say where in it the secret is, such as
+/// `{sesame}`. `{ user: app, password: sesame }` does.
+fn is_bare_collection(path: &str, value: &Value) -> bool {
+    (value.is_mapping() || value.is_sequence()) && !locates_secret(path, value)
+}
+
+fn locates_secret(path: &str, value: &Value) -> bool {
+    let is_named = looks_secret(path, "value");
+    match value {
+        Value::Mapping(_) if is_reference(value) || value.get("draw").is_some() => true,
+        Value::Mapping(fields) => fields.iter().any(|(key, item)| {
+            let key = key.as_str().unwrap_or_default();
+            looks_secret(key, "value") && !item.is_null() || !is_named && locates_secret(key, item)
+        }),
+        Value::Sequence(items) => {
+            items.iter().any(|item| is_reference(item) || !is_named && locates_secret(path, item))
+        }
+        Value::String(text) => has_declared(text),
+        _ => false,
+    }
+}
+
+/// Whether a value names the source of a secret.
+fn is_reference(value: &Value) -> bool {
+    value.get("secret_env").is_some() || value.get("secret_file").is_some()
+}
+
+/// Sets a variable to a secret, and returns the reference to it.
+fn reference(name: &str, text: &str, is_number: bool) -> Value {
+    let name = name.to_ascii_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+    let (mut variable, taken) = (format!("{SET_PREFIX}{name}"), variables());
+    // The lists of a campaign can give one name several values.
+    while taken.get(&variable).is_some_and(|other| other != text) {
+        variable.push('_');
+    }
+    set_variable(&variable, text);
+    let mut reference = Mapping::from_iter([("secret_env".into(), variable.into())]);
+    reference.extend(is_number.then(|| ("number".into(), true.into())));
+    reference.into()
+}
+
+/// Puts the secrets back into a value of a workload, and returns their variables. One that is not
+/// set gets a mask, because only a run needs it.
+pub(super) fn reveal(value: &mut Value) -> Vec<String> {
     let name = value["secret_env"].as_str().filter(|it| it.starts_with(SET_PREFIX));
     if let Some(name) = name.map(String::from) {
         let text = variable(&name).unwrap_or_else(|| MASK.into());
-        if is_distinctive(&text) {
-            hide(&text, workload); // An error in the workload may quote it.
-        }
+        declare(&text); // An error in the workload may quote it.
         *value = match value["number"] == true {
-            true => text.parse().unwrap_or(MASKED_NUMBER).into(),
+            true => Value::Number(text.parse().unwrap_or_else(|_| Number::from(MASKED_NUMBER))),
             false => text.into(),
         };
         return vec![name];
     }
     let inner: Vec<_> = match value {
-        Yaml::Sequence(items) => items.iter_mut().collect(),
+        Value::Sequence(items) => items.iter_mut().collect(),
         // The system file reads the secrets of `with`.
-        Yaml::Mapping(all) => all.iter_mut().filter(|it| it.0 != "with").map(|it| it.1).collect(),
+        Value::Mapping(all) => all.iter_mut().filter(|it| it.0 != "with").map(|it| it.1).collect(),
         _ => Vec::new(),
     };
-    inner.into_iter().flat_map(|value| reveal(value, workload)).collect()
+    inner.into_iter().flat_map(reveal).collect()
 }
 
 #[cfg(test)]
@@ -104,6 +173,7 @@ mod tests {
 
     #[test]
     fn password_moves_from_the_setting_to_a_variable() {
+        declare("Dingo-57721566");
         for (text, name, value) in [
             ("system.with.token=sesame", "TOKEN", "sesame"),
             ("system.with.token=another", "TOKEN_", "another"),
@@ -111,6 +181,16 @@ mod tests {
             ("workload.environment.PGPASSWORD=sesame", "WORKLOAD_ENVIRONMENT_PGPASSWORD", "sesame"),
             ("system.with.password=@sesame", "PASSWORD", "@sesame"),
             ("system.with.password=!sesame", "PASSWORD_", "!sesame"),
+            ("a.map.token={sesame}", "A_MAP_TOKEN", "{sesame}"),
+            ("a.list.token=[sesame]", "A_LIST_TOKEN", "[sesame]"),
+            ("a.pair.token=open: sesame", "A_PAIR_TOKEN", "open: sesame"),
+            ("a.item.token=- sesame", "A_ITEM_TOKEN", "- sesame"),
+            ("a.key.token={[sesame]}", "A_KEY_TOKEN", "{[sesame]}"),
+            ("a.hex.token=0x5e5a3e", "A_HEX_TOKEN", "0x5e5a3e"),
+            ("a.float.token=-31.4159", "A_FLOAT_TOKEN", "-31.4159"),
+            ("a.inner={ token: [sesame] }", "A_INNER_TOKEN", "[sesame]"),
+            ("a.credentials={ user: app, pass: sesame }", "A_CREDENTIALS_PASS", "sesame"),
+            ("a.words=[login, -xDingo-57721566]", "A_WORDS_1", "-xDingo-57721566"),
             ("a=[--password, sesame]", "A_1__PASSWORD", "sesame"),
             ("system.with.url=amqp://app:sesame@n1", "URL", "amqp://app:sesame@n1"),
         ] {

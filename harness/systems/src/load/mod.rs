@@ -4,6 +4,7 @@
 mod draft;
 mod find;
 mod maelstrom_draft;
+mod named_secrets;
 mod objection;
 mod suite;
 #[cfg(test)]
@@ -14,6 +15,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use faultline_base::run_directory::RunInfo;
+use faultline_base::sanitize::secrets;
 use faultline_spec::objects::{self, ObjectFile};
 use faultline_spec::shipped;
 use faultline_spec::workload::{
@@ -25,6 +27,7 @@ use serde_json::json;
 pub use self::draft::{Draft, is_file};
 pub use self::find::find;
 pub use self::maelstrom_draft::{MaelstromDraft, MaelstromWorkload, Nemesis};
+pub use self::named_secrets::declare_named;
 pub use self::objection::object;
 use self::validate::{is_plain, validate};
 pub use self::validate::{objection_to, objection_to_name, unsupported_in_simulation};
@@ -193,6 +196,18 @@ fn parse(source: &Source, seed: u64) -> Result<Workload, Diagnostics> {
         workload.name = name_of(path);
     }
     workload.system.facts = describe(&workload.system, folder, system.as_deref())?;
+    if let Some(file) = SystemFile::of(&workload.system) {
+        let known = secrets::declared();
+        secrets::publish(&file.text);
+        // A recorded run may come from anybody, so the files of its secrets are not read.
+        if !is_recorded {
+            file.declare_secrets(&workload.system);
+        }
+        // The secrets decide which values of the workload become references.
+        if secrets::declared() != known {
+            return parse(source, seed);
+        }
+    }
     workload.system.maelstrom = workload.system.maelstrom_program(folder).map(Arc::new);
     if let Some(file) = &workload.workload.object {
         // The file in a recording is the one that the run had.

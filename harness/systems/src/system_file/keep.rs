@@ -38,6 +38,7 @@ impl Keep {
             let value =
                 text(expression, response).map_err(|why| format!("cannot keep `{name}`: {why}"))?;
             secrets::hide(&value, configuration);
+            secrets::declare(&value);
             Ok::<_, String>(value)
         };
         let values: Vec<_> = self.0.iter().map(value).collect::<Result<_, _>>()?;

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail, ensure};
 use faultline_base::bounded_file::read_bytes;
 use faultline_base::sanitize::secrets::{
-    self, BYTES_MAX, MASK, MASKED_NUMBER, SET_PREFIX, literals, without_literals,
+    self, BYTES_MAX, MASK, MASKED_NUMBER, Pattern, SET_PREFIX, literals, without_literals,
 };
 use faultline_spec::workload::{SystemSection, Workload};
 use serde::Deserialize;
@@ -64,6 +64,7 @@ impl Secret {
             (Vec::new(), file.map(|it| it.folder.clone()).unwrap_or_default());
         for secret in Self::all(&workload.system) {
             let value = secret.read(&directory)?.unwrap_or_default();
+            secrets::declare(&value);
             hide_literals(&value); // Such as the password of a URL.
             if !value.is_empty() && !hide(&value) {
                 visible.push(secret);
@@ -109,6 +110,17 @@ impl Secret {
         if is_valid { Ok(()) } else { Err(SHAPE.into()) }
     }
 
+    /// Keeps the secrets that a part of a file refers to out of all output from now on.
+    pub(crate) fn declare_in(value: Value, directory: &Path) {
+        secrets_in([value].into_iter()).iter().for_each(|secret| secret.declare(directory));
+    }
+
+    fn declare(&self, directory: &Path) {
+        if let Ok(Some(value)) = self.read(directory) {
+            secrets::declare(&value);
+        }
+    }
+
     fn of_settings(system: &SystemSection) -> impl Iterator<Item = Self> {
         system.set_secrets.iter().map(|name| Self::Variable {
             secret_env: name.clone(),
@@ -147,6 +159,29 @@ impl SystemFile {
         all
     }
 
+    /// Keeps them out of all output from now on. A run reports one that cannot be read.
+    pub(crate) fn declare_secrets(&self, system: &SystemSection) {
+        self.secrets(system).iter().for_each(|secret| secret.declare(&self.folder));
+    }
+
+    /// Replaces the secrets of `with` in a word of a `test` by references, such as
+    /// `{{ with.password }}`. The command can then be stored, and repeated with another value.
+    pub fn with_references(&self, system: &SystemSection, word: &str) -> String {
+        // A test has the values of the first node that serves.
+        let serving = system.layout().serving();
+        let version = serving.first().and_then(|node| system.version_of(node));
+        let values = self.written_values(&system.with, version).into_iter();
+        let mut found = Vec::from_iter(values.filter_map(|(name, value)| {
+            Some((name, Secret::parse(&value)?.read(&self.folder).ok()??))
+        }));
+        let configuration = without_literals(&self.text);
+        found
+            .retain(|(_, value)| Pattern::whole(value).is_some() && !configuration.contains(value));
+        // One may contain another.
+        found.sort_by_key(|(_, value)| std::cmp::Reverse(value.len()));
+        replace_by_references(word, &found)
+    }
+
     /// Returns the files with secrets, also with those that the workload does not use.
     pub(super) fn secret_files(&self, system: &SystemSection) -> Vec<PathBuf> {
         let all = self.versions.values().chain([&self.with, &system.with]);
@@ -182,6 +217,27 @@ impl SystemFile {
         }
         Ok(values)
     }
+}
+
+/// Undoes [`SystemFile::with_references`]. The rest of the word is no template.
+pub(super) fn fill_in_references(word: &str, with: &Value) -> String {
+    let mut word = word.to_string();
+    for (name, value) in with.as_object().into_iter().flatten() {
+        let text = value.as_str().map_or_else(|| value.to_string(), String::from);
+        word = word.replace(&reference_to(name), &text);
+    }
+    word
+}
+
+/// Replaces the values of secrets, each of which has its name in `with`.
+fn replace_by_references(text: &str, secrets: &[(String, String)]) -> String {
+    let Some(((name, value), others)) = secrets.split_first() else { return text.into() };
+    let parts = text.split(value.as_str()).map(|part| replace_by_references(part, others));
+    Vec::from_iter(parts).join(&reference_to(name))
+}
+
+fn reference_to(name: &str) -> String {
+    format!("{{{{ with.{name} }}}}")
 }
 
 fn secrets_in(values: impl Iterator<Item = Value>) -> BTreeSet<Secret> {
@@ -253,6 +309,15 @@ mod tests {
         let all: BTreeSet<_> = all.into_iter().flatten().collect();
         let variables: Vec<_> = all.iter().map(|it| it.unique_variable(&all)).collect();
         assert_eq!(variables, [None, None, Some("B")]);
+    }
+
+    #[test]
+    fn secrets_in_a_command_become_references_and_are_filled_in_again() {
+        let secrets = [("url", "db://a:with@h"), ("pw", "with")].map(|(a, b)| (a.into(), b.into()));
+        let word = "db://a:with@h {with} {{ a }}";
+        let stored = replace_by_references(word, &secrets);
+        assert_eq!(stored, "{{ with.url }} {{{ with.pw }}} {{ a }}");
+        assert_eq!(fill_in_references(&stored, &Value::from_iter(secrets)), word);
     }
 
     #[test]

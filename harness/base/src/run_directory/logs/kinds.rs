@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::io::{self, Write};
+use std::io;
 use std::path::Path;
 use std::sync::LazyLock;
 
@@ -77,7 +77,7 @@ fn add(folder: &Path, mut kinds: BTreeSet<u64>) -> io::Result<()> {
     }
     kinds.extend(known.into_iter().flatten());
     let text = String::from_iter(kinds.iter().map(|kind| format!("{kind:016x}\n")));
-    output_file::write(&folder.join(PASSING), |out| out.write_all(text.as_bytes()))
+    output_file::write_text(&folder.join(PASSING), &text)
 }
 
 fn stored(folder: &Path) -> Option<BTreeSet<u64>> {

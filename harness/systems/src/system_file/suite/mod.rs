@@ -28,6 +28,7 @@ pub(super) use self::template::Files;
 pub use self::template::Prefix;
 use super::nodes::Nodes;
 use super::program::{Launcher, find_program};
+use super::secrets::fill_in_references;
 use super::site::Site;
 use super::steps::select;
 use crate::{Program, Setup};
@@ -182,9 +183,13 @@ impl InstalledSuite {
                 mount(&mut program, template, &usual).join(&command.name)
             }
             Origin::List(words) => {
-                let arguments = words[1..].iter().map(|word| word.render(&scope));
-                program.arguments = arguments.collect::<Result<_, _>>()?;
-                locate(&words[0].render(&scope)?, &program, directory)?
+                let with = scope.value("with").unwrap_or_default();
+                let render = |word: &Template| match command.prefix {
+                    Prefix::Test => Ok(fill_in_references(word.source(), &with)),
+                    _ => word.render(&scope),
+                };
+                program.arguments = words[1..].iter().map(render).collect::<Result<_, _>>()?;
+                locate(&render(&words[0])?, &program, directory)?
             }
         };
         // Templates keep state in their working directory, which the next run must not find.

@@ -16,6 +16,7 @@ use faultline_spec::workload::{
 };
 use lossyfs::Unsupported;
 use serde_json::json;
+use tokio_util::sync::CancellationToken;
 
 use super::{Cluster, Platform, State};
 
@@ -28,11 +29,24 @@ pub struct Copies {
     pub files: usize,
 }
 
+/// Whether nodes get the FUSE disk for `disk` and `clock` faults, which also work without it.
+#[derive(Clone, Debug)]
+pub enum OptionalDisks {
+    /// They do. The token is cancelled if a node renames or links across that mount.
+    Mount(CancellationToken),
+    Omit,
+}
+
 impl Cluster {
     /// Intercepts the operations that the faults of a workload may disturb, on the nodes that they
     /// may concern. All other nodes run as always. Must be called before the nodes start, and after
     /// [`Self::with_disks`].
-    pub fn intercept(&mut self, workload: &Workload, recorder: &Arc<Recorder>) {
+    pub fn intercept(
+        &mut self,
+        workload: &Workload,
+        recorder: &Arc<Recorder>,
+        optional: &OptionalDisks,
+    ) {
         let names: Vec<_> = self.nodes.keys().cloned().collect();
         let mut faults = workload.faults.iter().flat_map(FaultRule::faults);
         let loses_power = faults.any(|fault| matches!(fault, Fault::PowerLoss(_)))
@@ -45,17 +59,23 @@ impl Cluster {
                 Unsupported::new(move |what| recorder.record_unsupported(&node, what));
             self.disks.report_to(&name, unsupported.clone());
             self.node_mut(&name).unsupported = unsupported.clone();
-            let prefers_lossy_disk = prefers_lossy_disk(workload, &name);
-            if prefers_lossy_disk {
+            let (mut has_optional_disk, mut blocked_by_mount) = (false, Unsupported::default());
+            if let OptionalDisks::Mount(blocked) = optional.clone()
+                && prefers_lossy_disk(workload, &name)
+                && !self.disks.may_fail(&name)
+            {
                 self.disks.add_if_possible(&name);
+                has_optional_disk = true;
+                blocked_by_mount = Unsupported::new(move |_| blocked.cancel());
             }
             // A disk that may lose its power has to hear of some calls.
             let is_real = matches!(self.platform, Platform::Machine(_));
             let is_on_lossy_disk = is_real && self.disks.may_fail(&name);
-            if !operations.is_empty() || is_on_lossy_disk || is_real && prefers_lossy_disk {
+            if !operations.is_empty() || is_on_lossy_disk || is_real && has_optional_disk {
                 let calls = FileCalls::new(&self.data(&name), operations)
                     .sharing_with_disk(left_to_disk(workload), workload.watches_files())
                     .reporting_to(unsupported)
+                    .reporting_mount_to(blocked_by_mount)
                     .following_opens(is_on_lossy_disk && may_miss_state);
                 if workload.system.observe_files {
                     calls.start_counting();

@@ -42,7 +42,7 @@ use tokio::sync::mpsc;
 
 pub(crate) use self::clock::{ClockReport, Measurements};
 use self::clocks::ChangedClocks;
-pub use self::disk::Copies;
+pub use self::disk::{Copies, OptionalDisks};
 pub use self::first_start::SetupFailure;
 pub(crate) use self::hosts::{Host, Hosts};
 pub(crate) use self::limits::Limited;

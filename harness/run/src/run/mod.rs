@@ -3,6 +3,7 @@
 mod description;
 mod digests;
 mod hold;
+mod inputs;
 mod limits;
 mod logs;
 mod phases;
@@ -36,18 +37,17 @@ use faultline_spec::objects::{self, ObjectFile};
 use faultline_spec::plan::{Schedule, drawn};
 use faultline_spec::workload::Workload;
 use faultline_systems::load::for_seed;
-use faultline_systems::system_file::Secret;
-use faultline_systems::system_file::file::SystemFile;
-use faultline_systems::system_file::sealed;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
 use self::description::{describe, judge_plan};
 pub use self::hold::Held;
+use self::inputs::keep_inputs;
 use self::limits::{deadline, slow_host_limit};
 use self::prepared::Preparation;
 pub use self::simulate::{Simulated, simulate};
 use self::test_bed::TestBed;
+use crate::cluster::OptionalDisks;
 use crate::watch::Watch;
 
 /// How much of the history of a simulation is written at once. Nobody follows it.
@@ -128,6 +128,9 @@ pub async fn run(
 }
 
 /// Runs a workload and records it, without a judgement.
+///
+/// No rename or link can cross the mount of a FUSE disk. If a node tries that, and no power loss
+/// needs its disk, the run starts again without such disks.
 pub(crate) async fn record_run(
     workload: &Workload,
     seed: u64,
@@ -137,28 +140,53 @@ pub(crate) async fn record_run(
 ) -> anyhow::Result<(RunDirectory, RunInfo)> {
     let workload = &for_seed(workload, seed).map_err(|wrong| anyhow::anyhow!("{wrong}"))?;
     secrets::hide(workload)?;
-    let directory = RunDirectory::create(&options.out, &workload.name, seed)?;
+    let abandon = interrupt.child_token();
+    // A test may be the user's shell, which must not be ended and started again.
+    let on_block = if workload.is_test() { CancellationToken::new() } else { abandon.clone() };
+    let mut directory = RunDirectory::create(&options.out, &workload.name, seed)?;
+    let disks = OptionalDisks::Mount(on_block);
+    let mut info = attempt(workload, seed, options, (&directory, &disks), &abandon, held).await;
+    let is_blocked_by_mount = abandon.is_cancelled() && !interrupt.is_cancelled() && held.is_none();
+    if is_blocked_by_mount {
+        err!(
+            "faultline: a node moves or links files across the boundary of its data directory, so \
+             the run starts again without the FUSE disk"
+        );
+        let _ = directory.remove(None); // If it stays, it is a run that was interrupted.
+        directory = RunDirectory::create(&options.out, &workload.name, seed)?;
+        let place = (&directory, &OptionalDisks::Omit);
+        info = attempt(workload, seed, options, place, interrupt, held).await;
+    }
+    Ok((directory, info?))
+}
+
+/// Records a run in its new directory.
+async fn attempt(
+    workload: &Workload,
+    seed: u64,
+    options: &Options,
+    (directory, disks): (&RunDirectory, &OptionalDisks),
+    interrupt: &CancellationToken,
+    held: &mut Option<Held>,
+) -> anyhow::Result<RunInfo> {
     let info = describe(workload, seed, options)?;
-    keep_inputs(workload, &info, &directory)?;
-    Preparation { workload, options, info: &info, directory: &directory, interrupt }
-        .provide()
-        .await?;
+    keep_inputs(workload, &info, directory)?;
+    Preparation { workload, options, info: &info, directory, interrupt }.provide().await?;
     let deadline =
         deadline(workload) + if options.hold { hold::CHECK_LIMIT } else { Duration::ZERO };
-    let recorded =
-        tokio::time::timeout(deadline, record(workload, seed, options, &directory, interrupt));
-    let recorded = recorded.await.unwrap_or_else(|_| {
+    let recorded = record(workload, seed, options, directory, disks, interrupt);
+    let recorded = tokio::time::timeout(deadline, recorded).await.unwrap_or_else(|_| {
         Err(anyhow::anyhow!("the run exceeded its deadline of {} s", deadline.as_secs()))
     });
     if let Ok(Some(bed)) = recorded {
         *held = Some(Held { bed, workload: workload.clone(), directory: directory.clone() });
-        return Ok((directory, info));
+        return Ok(info);
     }
-    clean_up(workload, &directory).await;
+    clean_up(workload, directory).await;
     recorded
         .map_err(secrets::masked)
         .with_context(|| format!("run {}", directory.path().display()))?;
-    Ok((directory, info))
+    Ok(info)
 }
 
 /// Removes what must not outlive the cluster.
@@ -169,31 +197,6 @@ async fn clean_up(workload: &Workload, directory: &RunDirectory) {
     // The keys are valid for this run only, and must not end up in build artefacts.
     let _ = std::fs::remove_dir_all(directory.certs());
     secrets::scrub(workload, directory);
-}
-
-/// Writes into the directory of a run what is needed to repeat it.
-fn keep_inputs(
-    workload: &Workload,
-    info: &RunInfo,
-    directory: &RunDirectory,
-) -> anyhow::Result<()> {
-    directory.write_json("run.json", info)?;
-    let copy = directory.file("workload.yaml");
-    std::fs::write(&copy, &workload.text)
-        .with_context(|| format!("cannot write {}", copy.display()))?;
-    if let Some(object) = &workload.workload.custom {
-        let copy = directory.file(objects::COPY);
-        std::fs::write(&copy, &object.text)
-            .with_context(|| format!("cannot write {}", copy.display()))?;
-    }
-    sealed::store(Secret::all(&workload.system).iter(), directory.path());
-    if let Some(system) = SystemFile::of(&workload.system) {
-        let copy = directory.file("system.yaml");
-        std::fs::write(&copy, &system.text)
-            .and_then(|()| system.keep_companions(workload, directory.path()))
-            .with_context(|| format!("cannot write {}", copy.display()))?;
-    }
-    Ok(())
 }
 
 /// Ends the faults that are still in force on nodes that nobody stops: a command failed, or the run
@@ -256,6 +259,7 @@ async fn record(
     seed: u64,
     options: &Options,
     directory: &RunDirectory,
+    disks: &OptionalDisks,
     interrupt: &CancellationToken,
 ) -> anyhow::Result<Option<Box<TestBed>>> {
     let buffer = if options.simulated { SIMULATED_BUFFER } else { 0 };
@@ -274,7 +278,8 @@ async fn record(
     let stop = interrupt.child_token();
     recorder.stops(stop.clone());
     let watch = watch(workload, options, directory, &recorder, &stop)?;
-    let bed = TestBed::start(workload, seed, options, directory, &recorder, &schedule, &stop).await;
+    let faults = (&schedule, disks);
+    let bed = TestBed::start(workload, seed, options, directory, &recorder, faults, &stop).await;
     let mut bed = bed.map_err(|error| with_unsupported(error, &recorder))?;
     // A test has the terminal to itself.
     let progress = (options.progress && !workload.is_test()).then(|| bed.show_progress(workload));

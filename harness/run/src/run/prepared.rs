@@ -20,9 +20,11 @@ use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
 use tokio_util::sync::CancellationToken;
 
+use super::Options;
+use super::inputs::keep_inputs;
 use super::limits::deadline;
 use super::test_bed::TestBed;
-use super::{Options, keep_inputs};
+use crate::cluster::OptionalDisks;
 
 /// The seed with which every cluster is formed, whichever run needs it first.
 const SEED: u64 = 0;
@@ -96,8 +98,9 @@ impl Preparation<'_> {
     async fn run_nodes(&self, workload: &Workload, place: &RunDirectory) -> anyhow::Result<()> {
         let recorder = Arc::new(Recorder::create(&place.file("history.jsonl"))?);
         let (schedule, stop) = (Schedule { occurrences: Vec::new() }, self.interrupt);
+        let faults = (&schedule, &OptionalDisks::Omit);
         let mut bed =
-            TestBed::start(workload, SEED, self.options, place, &recorder, &schedule, stop).await?;
+            TestBed::start(workload, SEED, self.options, place, &recorder, faults, stop).await?;
         let stopped = match !stop.is_cancelled() && bed.settle(workload, stop).await {
             true => bed.injector.stop_in_order().await,
             false => Err(anyhow::anyhow!("no leader was elected")),

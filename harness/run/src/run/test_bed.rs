@@ -9,6 +9,7 @@ use anyhow::Context;
 use checker::nemesis::Effect;
 use checker::verdict::OutcomeCounts;
 use faultline_base::console::err;
+use faultline_base::output_file;
 use faultline_base::recorder::{Line, Recorder};
 use faultline_base::run_directory::RunDirectory;
 use faultline_base::sabotage::Sabotage;
@@ -36,7 +37,7 @@ use super::description::{is_routed, knows_election_timeout};
 use super::limits::election_timeout;
 use super::progress::{Progress, Snapshot};
 use crate::clients::{ClientPool, Router};
-use crate::cluster::{Cluster, Platform};
+use crate::cluster::{Cluster, OptionalDisks, Platform};
 use crate::faults::{FaultInjector, OperatorActions, ScheduleLog, TestedSystem};
 use crate::observer::{Leader, Observer};
 use crate::on_demand::Server;
@@ -69,7 +70,7 @@ impl TestBed {
         options: &Options,
         directory: &RunDirectory,
         recorder: &Arc<Recorder>,
-        schedule: &Schedule,
+        (schedule, optional_disks): (&Schedule, &OptionalDisks),
         stop: &CancellationToken,
     ) -> anyhow::Result<Self> {
         phase(recorder, "settle");
@@ -96,7 +97,7 @@ impl TestBed {
             options.sabotage,
         )
         .with_disks(disks(workload, schedule, recorder));
-        cluster.intercept(workload, recorder);
+        cluster.intercept(workload, recorder, optional_disks);
         let waiting = options.progress.then(|| show_start(system.clone()));
         start_nodes(&mut cluster, stop).await?;
         drop(waiting);
@@ -370,7 +371,7 @@ fn spawner(directory: &RunDirectory, links: &dyn Links, isolated: bool) -> anyho
     let hosts = match links.hosts() {
         Some(text) => {
             let path = directory.file("hosts");
-            std::fs::write(&path, text).context("cannot write the node names")?;
+            output_file::write_text(&path, &text).context("cannot write the node names")?;
             Some(path)
         }
         None => None,

@@ -80,6 +80,7 @@ pub struct FileCalls {
     follows_opens: bool,
     outside: Mutex<Outside>,
     unsupported: Unsupported,
+    blocked_by_mount: Unsupported,
 }
 
 impl FileCalls {
@@ -101,12 +102,18 @@ impl FileCalls {
             follows_opens: false,
             outside: Mutex::default(),
             unsupported: Unsupported::default(),
+            blocked_by_mount: Unsupported::default(),
         }
     }
 
     /// Reports the calls that are refused although Linux supports them.
     pub fn reporting_to(self, unsupported: Unsupported) -> Self {
         Self { unsupported, ..self }
+    }
+
+    /// Also reports those of them that would work if the data directory were no mount point.
+    pub fn reporting_mount_to(self, blocked_by_mount: Unsupported) -> Self {
+        Self { blocked_by_mount, ..self }
     }
 
     /// Says which operations the FUSE disk can disturb alone, and whether any are watched.

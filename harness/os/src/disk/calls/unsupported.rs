@@ -1,8 +1,10 @@
 //! Calls that work on Linux, but not with intercepted operations or on a lossy disk.
 
+use std::fs::File;
 use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 
-use rustix::fs::FallocateFlags;
+use rustix::fs::{FallocateFlags, Mode, OFlags, ResolveFlags, openat2};
 use rustix::io::Errno;
 use seccomp::{Answer, Call, Group, Notification};
 
@@ -22,20 +24,22 @@ impl FileCalls {
                 });
                 return Some(Answer::Fail(Errno::NOSYS.raw_os_error()));
             }
+            _ if !self.has_fuse_disk() => return None,
             Group::Allocate if self.shifts_data(held, call) => {
                 "fallocate that collapses or inserts a range in the data directory"
             }
             Group::Rename if self.leaves_mount(held) => {
                 "rename of the data directory, or into or out of it"
             }
-            Group::Link if self.leaves_mount(held) && !links_descriptor(held) => {
+            Group::Link if self.leaves_mount(held) => {
                 "a hard link into or out of the data directory"
             }
             Group::Remove if self.removes_mount(held, call) => "rmdir of the data directory",
             _ => return None,
         };
-        if self.lossy_disk().is_some() {
-            self.unsupported.report(what);
+        self.unsupported.report(what);
+        if call.group != Group::Allocate && self.works_without_mount(held) {
+            self.blocked_by_mount.report(what);
         }
         None
     }
@@ -54,25 +58,49 @@ impl FileCalls {
 
     /// Whether a rename or link fails only because the data directory is a mount. A volume is one.
     fn leaves_mount(&self, held: &Notification) -> bool {
-        let file = |call| self.within(&process::path(held, call)?);
-        let device = |call| Some(process::reach(held, call)?.parent()?.metadata().ok()?.dev());
-        let calls: Vec<_> = Call::all(held.number).collect();
-        let ([to, from], true) = (calls.as_slice(), self.volumes().is_empty()) else {
+        let paths = paths(held);
+        let ([to, from], true) = (paths.as_slice(), self.volumes().is_empty()) else {
             return false;
         };
-        match [file(*to), file(*from)] {
-            files if files.iter().flatten().any(String::is_empty) => true,
-            // One of the paths may lead there through a link.
-            [Some(_), None] | [None, Some(_)] => {
-                device(*to).zip(device(*from)).is_some_and(|(to, from)| to != from)
-            }
-            _ => false,
+        if paths.contains(&self.data) {
+            return true;
         }
+        // Devices decide, because a path may lead there through a symbolic link.
+        let (Some(to), Some(from)) = (parent_device(held, to), parent_device(held, from)) else {
+            return false;
+        };
+        to != from && device(held, &self.data).is_some_and(|disk| disk == to || disk == from)
+    }
+
+    /// Whether a call stays on the file system below the mount. Linux refuses to leave that too.
+    fn works_without_mount(&self, held: &Notification) -> bool {
+        let Some(below) = parent_device(held, &self.data) else { return false };
+        paths(held).iter().any(|path| parent_device(held, path) == Some(below))
     }
 }
 
-/// Whether a link names an open file, as for `O_TMPFILE`. Its path then shows no mount.
-fn links_descriptor(held: &Notification) -> bool {
-    let source = Call::all(held.number).last().and_then(|call| process::path(held, call));
-    source.is_none_or(|path| path.starts_with("/proc") || path.starts_with("/dev/fd"))
+/// Returns the paths of a call. A link may name an open file, as for `O_TMPFILE`.
+fn paths(held: &Notification) -> Vec<PathBuf> {
+    let resolved = |path: PathBuf| {
+        if !path.starts_with("/proc") && !path.starts_with("/dev/fd") {
+            return Some(path);
+        }
+        process::descriptor(held, path.file_name()?.to_str()?.parse().ok()?)
+    };
+    Call::all(held.number)
+        .filter_map(|call| process::path(held, call))
+        .filter_map(resolved)
+        .collect()
+}
+
+fn parent_device(held: &Notification, path: &Path) -> Option<u64> {
+    device(held, path.parent()?)
+}
+
+/// Returns the device of a path, with the mounts of the calling program.
+fn device(held: &Notification, path: &Path) -> Option<u64> {
+    let root = File::open(format!("/proc/{}/root", held.thread)).ok()?;
+    let flags = OFlags::PATH | OFlags::CLOEXEC;
+    let file = openat2(root, path, flags, Mode::empty(), ResolveFlags::IN_ROOT).ok()?;
+    Some(File::from(file).metadata().ok()?.dev())
 }

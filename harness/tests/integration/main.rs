@@ -32,9 +32,11 @@ mod processes;
 mod protocols;
 mod recovery;
 mod regressions;
+mod renames;
 mod roles;
 #[path = "../scheduler/mod.rs"]
 mod scheduler;
+mod secret_arguments;
 mod secrets;
 mod serve;
 mod setup;

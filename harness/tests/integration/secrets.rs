@@ -39,7 +39,7 @@ clients: { echo: { echo: { command: [echo, "{{ with.token }}"], ok: 'false', val
 const SET: &str = "--set=system.with.token=CANARY/set";
 
 /// Returns the names and contents of all files, with what is compressed in them.
-fn contents(path: &Path) -> String {
+pub(crate) fn contents(path: &Path) -> String {
     if path.is_dir() {
         return path.read_dir().unwrap().map(|entry| contents(&entry.unwrap().path())).collect();
     }
@@ -56,7 +56,7 @@ fn contents(path: &Path) -> String {
 }
 
 #[track_caller]
-fn assert_absent(mark: &str, text: &str) {
+pub(crate) fn assert_absent(mark: &str, text: &str) {
     let encoded = BASE64_STANDARD.encode(&mark[..6]);
     assert_eq!(text.lines().find(|line| line.contains(mark) || line.contains(&encoded)), None);
 }

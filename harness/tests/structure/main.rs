@@ -8,6 +8,7 @@ mod links;
 mod profiles;
 mod size;
 mod tests_in_place;
+mod writers;
 
 use std::path::{Path, PathBuf};
 

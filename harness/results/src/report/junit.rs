@@ -205,7 +205,10 @@ mod tests {
     #[test]
     fn attempt_has_its_time_in_its_text_because_jenkins_allows_no_such_attribute() {
         let mut run = record(Some(Verdict::Valid));
-        run.earlier.push(RunRecord { took: Duration::from_millis(1_500), ..record(None) });
+        run.earlier.push(RunRecord {
+            took: Duration::from_millis(1_500),
+            ..record(Some(Verdict::Unknown))
+        });
         let xml = junit(&[run], 0).unwrap();
         let (tag, text) = xml.split_once("<flakyError").unwrap().1.split_once('>').unwrap();
         assert!(!tag.contains("time=") && text.starts_with("the attempt took 1.500 s"), "{xml}");

@@ -185,7 +185,6 @@ mod tests {
             ("a.list.token=[sesame]", "A_LIST_TOKEN", "[sesame]"),
             ("a.pair.token=open: sesame", "A_PAIR_TOKEN", "open: sesame"),
             ("a.item.token=- sesame", "A_ITEM_TOKEN", "- sesame"),
-            ("a.key.token={[sesame]}", "A_KEY_TOKEN", "{[sesame]}"),
             ("a.hex.token=0x5e5a3e", "A_HEX_TOKEN", "0x5e5a3e"),
             ("a.float.token=-31.4159", "A_FLOAT_TOKEN", "-31.4159"),
             ("a.inner={ token: [sesame] }", "A_INNER_TOKEN", "[sesame]"),

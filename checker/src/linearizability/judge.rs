@@ -4,13 +4,14 @@ use super::argument::{Contradiction, IMPOSSIBLE};
 use super::blame::Blame;
 use super::budget::{Budget, Exhausted};
 use super::decision::{Decision, Refutation};
-use super::minimal::is_proof;
+use super::minimal::is_proof_for_register;
 use super::objects::Object;
 use super::register::RegisterJudge;
 use super::search::ObjectJudge;
 use super::{collections, parts};
 use crate::history::History;
 use crate::models::Model;
+use crate::verdict::{CheckReport, Verdict};
 
 /// The most steps of a search that only improves an explanation: so many, and more for each
 /// operation.
@@ -63,6 +64,15 @@ impl<'a> Judge<'a> {
             }
             Decision::Undecided(reason) => Decision::Undecided(reason),
         })
+    }
+
+    /// Adds the stale reads of all registers that were found invalid to their report.
+    pub(super) fn count_stale_reads(&self, report: &mut CheckReport, budget: &Budget) {
+        if let Algorithm::Register(judge) = &self.algorithm
+            && report.verdict == Verdict::Invalid
+        {
+            judge.count_stale_reads(report, budget);
+        }
     }
 
     /// Whether an object is linearizable, without an explanation. Returns nothing if that is
@@ -120,7 +130,7 @@ impl<'a> Judge<'a> {
             blame.assign(&mut found);
         }
         // It may do so with other writes than those of the core, which would only distract.
-        if !is_register || !is_proof(history, Model::CasRegister, object, found.argument.listed()) {
+        if !is_register || !is_proof_for_register(history, object, found.argument.listed()) {
             blame.complete_list(&mut found);
         }
         Refutation { core: found.core, violation: found.argument.violation(history, model) }

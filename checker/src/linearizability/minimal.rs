@@ -60,14 +60,23 @@ pub(super) fn minimal(
     Minimal { core, culprit: at_end.unwrap_or(culprit) }
 }
 
-/// Whether some operations prove a violation, whatever the others did.
-pub(super) fn is_proof(
+/// Whether some operations of a register prove a violation, whatever the others did.
+pub(super) fn is_proof_for_register(
     history: &History,
-    model: Model,
     object: &Object<'_>,
     part: Vec<u32>,
 ) -> bool {
-    Parts::of(history, model, object).proves(part).is_some()
+    let values = Vec::from_iter(part.iter().map(|at| history.operations()[*at as usize].value));
+    // Reads and writes of other values cannot matter, and the verifier would read them all. But an
+    // id says nothing about the values in a cas, or about equal lists and maps.
+    let are_scalars = values.iter().all(|value| value.is_scalar());
+    let mut relevant = Vec::new();
+    for (place, operation) in object.iter() {
+        if !are_scalars || !operation.value.is_scalar() || values.contains(&operation.value) {
+            relevant.push(place);
+        }
+    }
+    Parts::of(history, Model::CasRegister, &object.part(&relevant)).proves(part).is_some()
 }
 
 /// Candidates for cores of one object, and how many more may be tried.

@@ -31,8 +31,6 @@ mod search;
 mod slots;
 mod timeline;
 
-use std::collections::HashSet;
-
 use rayon::prelude::*;
 
 pub use self::budget::Limits;
@@ -41,7 +39,6 @@ pub(crate) use self::decision::{Decision, Refutation};
 pub(crate) use self::delta_debugging::{Core, minimize};
 use self::judge::Judge;
 pub(crate) use self::objects::{Object, Objects};
-use self::register::RegisterJudge;
 pub(crate) use self::register::explain_register;
 use crate::history::{History, Outcome, ValueId};
 use crate::models::Model;
@@ -128,17 +125,7 @@ fn judge_objects(
     }
     let (mut report, proofs) =
         decide_each(history, |object| judge.judge(object, &budget, with_order));
-    if report.verdict == Verdict::Invalid && matches!(model, Model::Register | Model::CasRegister) {
-        let violated = proofs.iter().filter(|it| matches!(it.proof, Proof::Core(_)));
-        let keys: HashSet<_> = violated.map(|it| it.key).collect();
-        let objects = Objects::of(history);
-        let objects = (0..objects.len()).map(|number| objects.get(number));
-        RegisterJudge::new(history).count_stale_reads(
-            objects.filter(|it| keys.contains(&it.key)),
-            &mut report,
-            &budget,
-        );
-    }
+    judge.count_stale_reads(&mut report, &budget);
     (report, proofs)
 }
 

@@ -249,7 +249,7 @@ impl Reader<'_> {
 
 /// Assigns dense numbers to values.
 struct Ids {
-    /// The numbers of values with a small [`ValueId`]. [`UNOBSERVED`] means that there is none yet.
+    /// The numbers of values with a small [`ValueId`]. Most of it is never touched.
     small: Vec<Dense>,
     /// The numbers of other scalars.
     scalars: HashMap<ValueId, Dense, FxBuildHasher>,
@@ -260,11 +260,12 @@ struct Ids {
 
 /// Value ids below this limit for each operation are small.
 const SMALL_PER_OPERATION: usize = 4;
+/// Marks a value without a number yet. Only `null` really has this one, and zeroed memory is free.
+const UNNUMBERED: Dense = INITIAL;
 
 impl Ids {
     fn new(operations: usize) -> Self {
-        let mut small = vec![UNOBSERVED; SMALL_PER_OPERATION * operations + 1];
-        small[ValueId::NIL.number() as usize] = INITIAL;
+        let small = vec![UNNUMBERED; SMALL_PER_OPERATION * operations + 1];
         let (scalars, structures) = (HashMap::default(), HashMap::new());
         Self { small, scalars, structures, values: vec![ValueId::NIL] }
     }
@@ -273,13 +274,13 @@ impl Ids {
         let next = self.values.len() as Dense;
         let slot = match self.small.get_mut(value.number() as usize) {
             Some(slot) => slot,
-            None if value.is_scalar() => self.scalars.entry(value).or_insert(UNOBSERVED),
+            None if value.is_scalar() => self.scalars.entry(value).or_insert(UNNUMBERED),
             None => {
                 let text = history.values().json(value).to_string();
-                self.structures.entry(text).or_insert(UNOBSERVED)
+                self.structures.entry(text).or_insert(UNNUMBERED)
             }
         };
-        if *slot == UNOBSERVED {
+        if *slot == UNNUMBERED && value != ValueId::NIL {
             *slot = next;
             self.values.push(value);
         }

@@ -5,7 +5,7 @@
 //! write had certainly replaced it.
 
 use super::super::argument::{Argument, IMPOSSIBLE, SHOWN_MAX, place_of};
-use super::calls::{Call, Dense, Register};
+use super::calls::{self, Call, Dense, Function, Register};
 use crate::history::{History, Outcome, ValueId, View};
 use crate::text::{
     describe, describe_interval, describe_operation, describe_process, describe_value, seconds,
@@ -33,7 +33,9 @@ pub(super) fn explain(history: &History, evidence: Evidence<'_>) -> Argument {
     let view = |call: &Call| history.view(call.operation as usize);
     let culprit = view(&core.calls[at]);
     let core_operations: Vec<_> = core.calls.iter().map(view).collect();
-    let explainer = Explainer { history, operations, is_whole, core: &core_operations, culprit };
+    let functions = &calls::functions(history);
+    let explainer =
+        Explainer { history, functions, operations, is_whole, core: &core_operations, culprit };
     let mut reason = explainer.argue();
     if reason.kind == IMPOSSIBLE
         && let Some(argument) = explainer.other_stale_read()
@@ -47,6 +49,7 @@ pub(super) fn explain(history: &History, evidence: Evidence<'_>) -> Argument {
 #[derive(Clone, Copy)]
 struct Explainer<'a> {
     history: &'a History,
+    functions: &'a [Function],
     operations: &'a [View<'a>],
     is_whole: bool,
     core: &'a [View<'a>],
@@ -264,20 +267,24 @@ impl<'a> Explainer<'a> {
 
     /// Returns the value that an operation observed.
     fn observed(&self, operation: View<'_>) -> Option<ValueId> {
-        match (operation.f(), operation.outcome()) {
-            ("read", Outcome::Ok) => Some(operation.id()),
-            ("cas", Outcome::Ok) => Some(self.history.values().pair(operation.id())?.0),
+        match (self.function(operation), operation.outcome()) {
+            (Function::Read, Outcome::Ok) => Some(operation.id()),
+            (Function::Cas, Outcome::Ok) => Some(self.history.values().pair(operation.id())?.0),
             _ => None,
         }
     }
 
     /// Returns the value that an operation writes if it takes effect.
     fn written(&self, operation: View<'_>) -> Option<ValueId> {
-        match operation.f() {
-            "write" => Some(operation.id()),
-            "cas" => Some(self.history.values().pair(operation.id())?.1),
+        match self.function(operation) {
+            Function::Write => Some(operation.id()),
+            Function::Cas => Some(self.history.values().pair(operation.id())?.1),
             _ => None,
         }
+    }
+
+    fn function(&self, operation: View<'_>) -> Function {
+        self.functions[operation.operation().function as usize]
     }
 
     fn saw(&self, operation: View<'_>, value: Option<ValueId>) -> bool {

@@ -15,6 +15,10 @@ mod unique;
 #[cfg(test)]
 mod oracle;
 
+use std::sync::Mutex;
+
+use rustc_hash::FxHashMap;
+
 use self::calls::{Call, Dense, Function, Register};
 use self::explain::{Evidence, explain};
 use self::search::{BeamResult, SearchResult};
@@ -24,7 +28,7 @@ use super::budget::{Budget, Exhausted};
 use super::decision::Decision;
 use super::minimal::minimal;
 use super::objects::{Object, Objects};
-use crate::history::{History, NEVER};
+use crate::history::{History, NEVER, ValueId};
 use crate::models::Model;
 use crate::verdict::{CheckReport, Violation};
 use crate::violation_groups::{STALE_READ, ViolationGroup};
@@ -36,12 +40,14 @@ const STEPS_PER_CULPRIT: u64 = 200_000;
 pub(super) struct RegisterJudge<'a> {
     history: &'a History,
     functions: Vec<Function>,
+    /// The stale reads of each register that was found invalid, by key.
+    stale_reads: Mutex<FxHashMap<ValueId, Vec<Call>>>,
 }
 
 impl<'a> RegisterJudge<'a> {
     /// Prepares what the registers of a history share.
     pub(super) fn new(history: &'a History) -> Self {
-        Self { history, functions: calls::functions(history) }
+        Self { history, functions: calls::functions(history), stale_reads: Mutex::default() }
     }
 
     /// Returns the number of registers if all of them are linearizable. Returns nothing if a quick
@@ -63,34 +69,38 @@ impl<'a> RegisterJudge<'a> {
         budget: &Budget,
         with_order: bool,
     ) -> Result<Decision<Contradiction>, Exhausted> {
-        Ok(match self.check_part(object, object, budget, with_order)? {
-            Decision::Invalid(found) if found.argument.kind == STALE_READ => {
-                let known = self.history.operations()[found.argument.culprit as usize].completed;
-                Decision::Invalid(self.first_stale_read(object, known, budget).unwrap_or(found))
-            }
-            decision => decision,
-        })
+        let mut decision = self.check_part(object, object, budget, with_order)?;
+        let Decision::Invalid(found) = &mut decision else { return Ok(decision) };
+        let stale = Register::prepare(self.history, &self.functions, object).stale_reads();
+        let known = self.history.operations()[found.argument.culprit as usize].completed;
+        if found.argument.kind == STALE_READ
+            && let Some(first) = self.first_stale_read(object, &stale, known, budget)
+        {
+            *found = first;
+        }
+        self.stale_reads.lock().expect("nothing panics under the lock").insert(object.key, stale);
+        Ok(decision)
     }
 
     /// Counts the stale reads of the registers that are not linearizable, for their report. Adds
     /// a proof of the first if it precedes all violations there.
-    pub(super) fn count_stale_reads<'b>(
-        &self,
-        objects: impl Iterator<Item = Object<'b>>,
-        report: &mut CheckReport,
-        budget: &Budget,
-    ) {
+    pub(super) fn count_stale_reads(&self, report: &mut CheckReport, budget: &Budget) {
+        let by_key =
+            std::mem::take(&mut *self.stale_reads.lock().expect("nothing panics under the lock"));
+        let objects = Objects::of(self.history);
         let (mut all, mut with_first) = (ViolationGroup::new(STALE_READ), None);
-        for object in objects {
-            let before = all.from;
-            for read in Register::prepare(self.history, &self.functions, &object).stale_reads() {
-                all.add_operation(self.history.view(read.operation as usize));
+        for object in (0..objects.len()).map(|number| objects.get(number)) {
+            let Some(stale) = by_key.get(&object.key) else { continue };
+            for read in stale {
+                if all.add_operation(self.history.view(read.operation as usize)) {
+                    with_first = Some((object, stale));
+                }
             }
-            with_first = if all.from == before { with_first } else { Some(object) };
         }
         let with_first =
             with_first.filter(|_| report.violations.iter().all(|it| all.from < it.time));
-        let first = with_first.and_then(|object| self.first_stale_read(&object, NEVER, budget));
+        let first = with_first
+            .and_then(|(object, stale)| self.first_stale_read(&object, stale, NEVER, budget));
         report
             .violations
             .extend(first.map(|it| it.argument.violation(self.history, Model::CasRegister)));
@@ -110,12 +120,13 @@ impl<'a> RegisterJudge<'a> {
     fn first_stale_read(
         &self,
         object: &Object<'_>,
+        stale: &[Call],
         before: u32,
         budget: &Budget,
     ) -> Option<Box<Contradiction>> {
-        let register = Register::prepare(self.history, &self.functions, object);
-        let first = register.stale_reads().iter().map(|read| read.completed).min();
-        let places = register.operations_until(first.filter(|first| *first < before)?);
+        let first = stale.iter().map(|read| read.completed).min().filter(|it| *it < before)?;
+        let places =
+            Register::prepare(self.history, &self.functions, object).operations_until(first);
         match self.check_part(object, &object.part(&places), budget, false) {
             Ok(Decision::Invalid(earlier)) if earlier.argument.kind == STALE_READ => Some(earlier),
             _ => None,
@@ -130,7 +141,7 @@ impl<'a> RegisterJudge<'a> {
         budget: &Budget,
         with_order: bool,
     ) -> Result<Decision<Contradiction>, Exhausted> {
-        let Self { history, functions } = self;
+        let Self { history, functions, .. } = self;
         let prepare = |object: &Object<'_>| Register::prepare(history, functions, object);
         let register = match unique::zones(functions, object, history.events()) {
             Zones::Valid if !with_order => return Ok(Decision::Valid { order: None }),

@@ -4,7 +4,7 @@
 //! has that value. A read is stale if all writes of its value were settled before another write
 //! began, which was settled before the read began. A successful cas is a read too.
 
-use super::calls::{Call, Dense, INITIAL, Register, Step};
+use super::calls::{Call, Dense, INITIAL, Register, Step, UNOBSERVED};
 
 #[derive(Clone, Copy)]
 struct Write {
@@ -13,32 +13,40 @@ struct Write {
     settled: u32,
 }
 
+/// The indices of the writes of each observed value, in order of invocation.
+struct Writers {
+    /// Where those of each value begin in `indices`.
+    starts: Vec<u32>,
+    indices: Vec<u32>,
+}
+
 impl Register {
     /// Lists the stale reads in order of invocation.
     pub(super) fn stale_reads(&self) -> Vec<Call> {
-        let mut by_value = self.settled_writes();
-        // `settled` becomes the earliest of this and all later writes.
-        let mut by_time = by_value.clone();
-        by_time.sort_unstable_by_key(|write| write.invoked);
-        for next in (1..by_time.len()).rev() {
-            by_time[next - 1].settled = by_time[next - 1].settled.min(by_time[next].settled);
-        }
-        // `settled` becomes the latest of this and all earlier writes of the value.
-        for next in 1..by_value.len() {
-            if by_value[next - 1].value == by_value[next].value {
-                by_value[next].settled = by_value[next].settled.max(by_value[next - 1].settled);
+        let mut writes = self.writes();
+        let writers = Writers::new(&writes, self.values());
+        self.settle_by_reads(&mut writes, &writers);
+        let mut overwrites = overwrites(&writes).into_iter().peekable();
+        settle_after_earlier_writers(&mut writes, &writers);
+
+        let (mut stale, mut last_overwrite) = (Vec::new(), None);
+        for (read, value) in self.reads() {
+            while let Some(write) = overwrites.next_if(|write| write.settled < read.invoked) {
+                last_overwrite = Some(write);
+            }
+            let Some(overwrite) = last_overwrite else { continue };
+            let of_value = writers.of(value);
+            let begun =
+                of_value.partition_point(|it| writes[*it as usize].invoked < read.completed);
+            let is_stale = match of_value[..begun].last() {
+                Some(source) => writes[*source as usize].settled <= overwrite.invoked,
+                None => value == INITIAL,
+            };
+            if is_stale {
+                stale.push(*read);
             }
         }
-        let is_stale = |read: &Call, value: Dense| {
-            let begun =
-                by_value.partition_point(|it| (it.value, it.invoked) < (value, read.completed));
-            let source = by_value[..begun].last().filter(|write| write.value == value);
-            let later = by_time
-                .partition_point(|it| source.is_some_and(|source| it.invoked < source.settled));
-            (source.is_some() || value == INITIAL)
-                && by_time.get(later).is_some_and(|write| write.settled < read.invoked)
-        };
-        self.reads().filter(|(read, value)| is_stale(read, *value)).map(|(read, _)| *read).collect()
+        stale
     }
 
     /// Returns the operations that completed by an event, and the writes that they may have seen.
@@ -63,25 +71,76 @@ impl Register {
         })
     }
 
-    /// Lists the writes by value, then by invocation.
-    fn settled_writes(&self) -> Vec<Write> {
+    /// Lists the writes in order of invocation, each settled by its own completion.
+    fn writes(&self) -> Vec<Write> {
         let write = |call: &Call| match call.step {
             Step::Write(value) | Step::Cas(_, value) => {
                 Some(Write { value, invoked: call.invoked, settled: call.completed })
             }
             Step::Is(_) | Step::IsNot(_) => None,
         };
-        let mut writes = Vec::from_iter(self.calls.iter().filter_map(write));
-        writes.sort_by_key(|write| write.value);
+        self.calls.iter().filter_map(write).collect()
+    }
+
+    /// Lets each read settle the only write of its value.
+    fn settle_by_reads(&self, writes: &mut [Write], writers: &Writers) {
         for (read, value) in self.reads().filter(|(_, value)| *value != INITIAL) {
-            let of_value = writes.partition_point(|it| it.value < value)
-                ..writes.partition_point(|it| it.value <= value);
-            if let [only] = &mut writes[of_value]
-                && only.invoked < read.completed
-            {
+            let [only] = writers.of(value) else { continue };
+            let only = &mut writes[*only as usize];
+            if only.invoked < read.completed {
                 only.settled = only.settled.min(read.completed);
             }
         }
-        writes
+    }
+}
+
+impl Writers {
+    /// Groups the writes by a counting sort.
+    fn new(writes: &[Write], values: usize) -> Self {
+        let observed = || writes.iter().enumerate().filter(|(_, write)| write.value != UNOBSERVED);
+        let mut starts = vec![0; values + 1];
+        for (_, write) in observed() {
+            starts[write.value as usize] += 1;
+        }
+        for value in 0..values {
+            starts[value + 1] += starts[value];
+        }
+        // Each start is at the end of its group now, and moves back as the group is filled.
+        let mut indices = vec![0; starts[values] as usize];
+        for (index, write) in observed().rev() {
+            let start = &mut starts[write.value as usize];
+            *start -= 1;
+            indices[*start as usize] = index as u32;
+        }
+        Self { starts, indices }
+    }
+
+    fn of(&self, value: Dense) -> &[u32] {
+        let value = value as usize;
+        &self.indices[self.starts[value] as usize..self.starts[value + 1] as usize]
+    }
+}
+
+/// Lists the writes that were settled before all that began later, in order of both events. Any
+/// other write makes no read stale that one of these does not.
+fn overwrites(writes: &[Write]) -> Vec<Write> {
+    let mut found: Vec<Write> = Vec::new();
+    for write in writes.iter().rev() {
+        if found.last().is_none_or(|later| write.settled < later.settled) {
+            found.push(*write);
+        }
+    }
+    found.reverse();
+    found
+}
+
+/// Makes `settled` the latest of a write and all earlier writes of its value.
+fn settle_after_earlier_writers(writes: &mut [Write], writers: &Writers) {
+    for pair in writers.indices.windows(2) {
+        let earlier = writes[pair[0] as usize];
+        let later = &mut writes[pair[1] as usize];
+        if earlier.value == later.value {
+            later.settled = later.settled.max(earlier.settled);
+        }
     }
 }

@@ -52,7 +52,7 @@ impl Job {
         let pinned = || self.runner.suite.pinned_node(&self.command, self.client);
         execution.target = self.node.clone().or_else(pinned);
         // A node may be ready when the execution ends, and not have been when it began.
-        self.runner.update_incident();
+        self.runner.extend_grace_period();
         (execution.end, execution.status) = match self.host.family.join(|| self.start(&execution)) {
             Some(Ok((processes, file))) => return self.follow(processes, file, done),
             Some(Err(error)) if self.host.family.ending().is_none() => {
@@ -91,9 +91,9 @@ impl Job {
         execution.has_ok_output = runner.rules.shows_work(&processes.output.since_mark());
         execution.requested_fault = runner.journal().requesters.has_requested(&execution);
         execution.had_disk_error = self.had_disk_error.load(Ordering::SeqCst);
-        runner.update_incident();
+        runner.extend_grace_period();
         execution.in_incident =
-            prefix.meets_faults().then(|| lock(&runner.incident).overlaps(&execution));
+            prefix.meets_faults().then(|| lock(&runner.grace_period).overlaps(&execution));
         (execution.end, execution.status) = self.classify(status, &execution);
         if self.failed_for_lack_of_fault(status, &execution) {
             (execution.end, execution.in_incident) = (End::Excused, None);
@@ -101,7 +101,7 @@ impl Job {
         }
         let is_ok = execution.end == End::Ok && !runner.journal().lacks_ok_output(&execution);
         if is_ok || runner.outline.is_success(&execution) {
-            lock(&runner.incident).note_success(&execution, runner.now());
+            lock(&runner.grace_period).note_success(&execution, runner.now());
         }
         self.complete(execution, &processes.output.line_times(), done);
         // What `first` starts may serve the whole run.

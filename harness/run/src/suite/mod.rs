@@ -5,7 +5,7 @@ mod control;
 mod drivers;
 mod execution;
 mod foreground;
-mod incident;
+mod grace_period;
 mod journal;
 mod outcome;
 mod output;
@@ -35,7 +35,7 @@ use tokio_util::task::TaskTracker;
 
 use self::after_heal::Pair;
 use self::execution::Job;
-use self::incident::Incident;
+use self::grace_period::GracePeriod;
 use self::journal::Journal;
 use self::outcome::Rules;
 use self::responses::Responses;
@@ -78,7 +78,7 @@ pub(crate) struct SuiteRunner {
     serving: OnceLock<Serving>,
     /// What no client has begun since then.
     untried: Mutex<BTreeSet<Pair>>,
-    incident: Mutex<Incident>,
+    grace_period: Mutex<GracePeriod>,
     responses: Mutex<Responses>,
     /// How commands reach the run, if it has a socket.
     pub(crate) access: OnceLock<Access>,
@@ -149,7 +149,7 @@ impl SuiteRunner {
             heal_began: OnceLock::new(),
             serving: OnceLock::new(),
             untried: Mutex::default(),
-            incident: Mutex::default(),
+            grace_period: Mutex::default(),
             responses: Mutex::default(),
             access: OnceLock::new(),
         }))
@@ -340,14 +340,18 @@ impl SuiteRunner {
         Ok((program, placement))
     }
 
-    /// Extends the latest incident if a fault is active, or a node is not back from one.
-    fn update_incident(&self) {
+    /// Extends the grace period if a fault is active, or a node is not back from one.
+    fn extend_grace_period(&self) {
         let are_nodes_back = self.hosts.are_all_running()
             && self.starting.names().is_empty()
             && self.avoided.borrow().is_empty();
         let has_healed = are_nodes_back && !self.recorder.has_active_fault();
         if let Some(last_fault) = self.recorder.last_fault() {
-            lock(&self.incident).note_disturbance(if has_healed { last_fault } else { self.now() });
+            lock(&self.grace_period).note_disturbance(if has_healed {
+                last_fault
+            } else {
+                self.now()
+            });
         }
     }
 

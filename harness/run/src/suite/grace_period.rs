@@ -1,8 +1,9 @@
-//! Decides whether an execution ran during an incident.
+//! Decides whether an execution ran in the *grace period* of its command, in which
+//! `drivers_may_fail: during-incidents` allows it to fail.
 //!
-//! For a command, an incident lasts from the start of a fault until the fault has healed and the
-//! command has succeeded again on each of its nodes. The first success alone does not end it: n2
-//! may serve while n1 still replays its log.
+//! An incident ends with the first success after the heal. The grace period begins with it, but
+//! lasts until the command has succeeded again on each of its nodes: n2 may serve while n1 still
+//! replays its log.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -10,14 +11,14 @@ use std::ops::Range;
 use checker::properties::commands::Execution;
 
 #[derive(Default)]
-pub(super) struct Incident {
+pub(super) struct GracePeriod {
     /// The last time at which a fault was active, or a node had not come back from one.
     disturbed: Option<u64>,
     /// By command and node: the times of the first success since then, or else of an earlier one.
     successes: BTreeMap<String, BTreeMap<Option<String>, Range<u64>>>,
 }
 
-impl Incident {
+impl GracePeriod {
     pub(super) fn note_disturbance(&mut self, time: u64) {
         self.disturbed = self.disturbed.max(Some(time));
     }
@@ -50,16 +51,16 @@ mod tests {
     }
 
     #[test]
-    fn incident_ends_when_the_command_has_succeeded_again_on_each_node() {
-        let mut incident = Incident::default();
-        incident.note_success(&on("n1", 1), 2);
-        assert!(!incident.overlaps(&on("n2", 3)));
-        incident.note_disturbance(10);
-        incident.note_success(&on("n1", 9), 11);
-        incident.note_success(&on("n2", 11), 12);
-        assert!(incident.overlaps(&on("n2", 13)));
-        incident.note_success(&on("n1", 14), 16);
-        incident.note_success(&on("n1", 18), 19);
-        assert!(incident.overlaps(&on("n2", 15)) && !incident.overlaps(&on("n2", 17)));
+    fn grace_period_ends_when_the_command_has_succeeded_again_on_each_node() {
+        let mut period = GracePeriod::default();
+        period.note_success(&on("n1", 1), 2);
+        assert!(!period.overlaps(&on("n2", 3)));
+        period.note_disturbance(10);
+        period.note_success(&on("n1", 9), 11);
+        period.note_success(&on("n2", 11), 12);
+        assert!(period.overlaps(&on("n2", 13)));
+        period.note_success(&on("n1", 14), 16);
+        period.note_success(&on("n1", 18), 19);
+        assert!(period.overlaps(&on("n2", 15)) && !period.overlaps(&on("n2", 17)));
     }
 }

@@ -6,7 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{History, Outcome};
-use crate::properties::{faults_effective, split_votes};
+use crate::properties::consensus::split_votes;
+use crate::properties::runs::faults_effective;
 use crate::trace::{Event, Trace};
 use crate::verdict::{FaultReport, Verdict};
 
@@ -208,8 +209,8 @@ mod tests {
     use super::*;
     use crate::history::tests::of_nemesis;
     use crate::history::{self, Stage};
-    use crate::properties::faults_effective::tests::nemesis;
-    use crate::properties::raft::tests::traces;
+    use crate::properties::consensus::raft::tests::traces;
+    use crate::properties::runs::faults_effective::tests::nemesis;
 
     /// The situations of these traces. The time of each line is its place in its trace.
     fn of(text: &str) -> BTreeSet<String> {

@@ -21,13 +21,15 @@ pub use self::run_verdict::RunVerdict;
 pub use self::unknown::Unknown;
 use crate::checks;
 pub use crate::checks::plan::{Expectations, JudgePlan};
+pub use crate::checks::{Class, check_names};
 use crate::history::History;
 use crate::linearizability;
 pub use crate::linearizability::Limits;
 use crate::models::{InitialValues, Model};
 use crate::prepare;
-pub use crate::properties::faults_effective::RuleExpectation;
 use crate::properties::guard;
+pub use crate::properties::runs::faults_effective::RuleExpectation;
+use crate::report::Report;
 #[expect(deprecated, reason = "released")]
 pub use crate::settings::Question;
 pub use crate::settings::{JudgeOptions, Settings};
@@ -52,7 +54,7 @@ pub fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {
 /// Operations that the model does not have must not be in it: see [`fits`].
 pub fn check(history: &History, model: Model) -> CheckReport {
     match prepare::named(history, model) {
-        Ok(history) => checks::check_model(&history, model, &Settings::default()),
+        Ok(history) => checks::check_model(&history, model, &Settings::default()).into(),
         Err(reason) => CheckReport::new(model.name(), Verdict::Unknown, reason),
     }
 }
@@ -65,9 +67,9 @@ pub fn check_object<S: Specification + Sync>(history: &History, specification: &
         Ok(history) => {
             linearizability::check_custom(&history, specification, consistency, &limits, false).0
         }
-        Err(reason) => CheckReport::new(consistency.name(), Verdict::Unknown, reason),
+        Err(reason) => Report::new(consistency.name(), Verdict::Unknown, reason),
     };
-    guard::isolated(consistency.name(), check).unwrap_or_else(|report| *report)
+    guard::isolated(consistency.name(), check).unwrap_or_else(|report| *report).into()
 }
 
 /// Checks that the model can read every operation and its values. The error names the first line

@@ -83,6 +83,8 @@ mod prepare;
 mod proof;
 #[doc(hidden)]
 pub mod properties;
+#[doc(hidden)]
+pub mod report;
 mod settings;
 #[doc(hidden)]
 pub mod specification;
@@ -94,8 +96,6 @@ pub mod transactions;
 #[doc(hidden)]
 pub mod verdict;
 mod verify;
-#[doc(hidden)]
-pub mod violation_groups;
 
 pub use certificate::{
     Accepted, Certificate, Error as CertificateError, Fingerprint, Refusal, VerifyLimits,

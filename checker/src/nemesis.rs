@@ -22,8 +22,14 @@ pub mod dropped {
     /// The switch cannot segment such a frame.
     pub const TUNNEL_OFFLOAD: &str =
         "segmentation offload in a tunnel between nodes, such as VXLAN";
+}
 
-    pub(crate) const ALL: [&str; 3] = [PROXIED_UDP, UNKNOWN_OFFLOAD, TUNNEL_OFFLOAD];
+/// Whether the lack of support for something is a fault that never heals. A node gets no error for
+/// a dropped packet, so it cannot do without it as it can without a call. A signal may interrupt
+/// any later call too.
+pub fn is_lasting(unsupported: &str) -> bool {
+    use self::dropped::{PROXIED_UDP, TUNNEL_OFFLOAD, UNKNOWN_OFFLOAD};
+    matches!(unsupported, PROXIED_UDP | UNKNOWN_OFFLOAD | TUNNEL_OFFLOAD | INTERRUPTED_CALLS)
 }
 
 /// An effect of a fault on the nodes or links that its evidence names.

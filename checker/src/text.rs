@@ -6,6 +6,9 @@ pub(crate) use crate::escape::{describe_value, escaped, name, whole_value};
 use crate::history::{Outcome, ValueId, Values, View};
 use crate::verdict::OperationReport;
 
+/// The most characters that are shown of an error.
+const ERROR_CHARS_MAX: usize = 400;
+
 /// Returns `1 leader` or `3 leaders`.
 pub(crate) fn counted(count: usize, noun: &str) -> String {
     if count == 1 { format!("1 {noun}") } else { format!("{count} {noun}s") }
@@ -14,6 +17,17 @@ pub(crate) fn counted(count: usize, noun: &str) -> String {
 /// Formats a time in seconds, to the millisecond.
 pub(crate) fn seconds(nanoseconds: u64) -> String {
     format!("{:.3} s", nanoseconds as f64 / 1e9)
+}
+
+/// Formats an error, which the harness has shortened already.
+pub(crate) fn printable(error: &str) -> String {
+    escaped(&error.chars().take(ERROR_CHARS_MAX).collect::<String>())
+}
+
+/// Returns ` (the last error: …)`, or nothing if the operation has no error.
+pub(crate) fn last_error(last: &View<'_>) -> String {
+    last.error()
+        .map_or_else(String::new, |error| format!(" (the last error: {})", printable(error)))
 }
 
 /// Builds the report of an operation that a violation lists.

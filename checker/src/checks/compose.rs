@@ -4,17 +4,18 @@ use std::time::Instant;
 
 use super::input::Input;
 use super::{Check, Error, Output, Task};
-use crate::models::Model;
 use crate::mutation::Spent;
 use crate::proof::ObjectProof;
-use crate::properties::{attribute, guard};
+use crate::properties::guard;
+use crate::properties::runs::excuses::outages;
+use crate::report::Report;
 use crate::transactions::{Consistency, Drawing};
-use crate::verdict::CheckReport;
+use crate::verdict::Verdict;
 
 /// What all checks returned.
 #[derive(Debug, Default)]
 pub(crate) struct Results {
-    pub(crate) reports: Vec<CheckReport>,
+    pub(crate) reports: Vec<Report>,
     /// The proofs of the last check that has any.
     pub(crate) proofs: Option<Proofs>,
     pub(crate) drawings: Vec<Drawing>,
@@ -74,11 +75,11 @@ impl Task<'_> {
         let output = guard::isolated(self.check.name(input), check);
         let mut output = output.unwrap_or_else(|report| Ok((*report).into()))?;
         output.report = output.report.map(guard::without_initial);
-        if let Some(report) = output.report.as_mut().filter(|_| input.run.is_some()) {
-            let is_eventual = self.is_of_model()
-                && (self.model == Model::EventualCounter
-                    || self.model == Model::SetFull && input.settings.options.eventual);
-            attribute(report, input.history, is_eventual, input.traces.is_empty());
+        if let (Some(report), Some(run)) = (&mut output.report, input.run)
+            && report.verdict != Verdict::Valid
+            && let Some(shown) = self.unavailability(report, input)
+        {
+            outages::excuse(report, shown, input.history, &run.demands);
         }
         Ok(output)
     }

@@ -9,11 +9,12 @@ use crate::linearizability::Limits;
 use crate::models::Model;
 use crate::mutation::Spent;
 use crate::properties::host::Host;
-use crate::properties::skipped_checks::Skipped;
+use crate::properties::runs::skipped_checks::Skipped;
+use crate::properties::runs::timeline::demands::Demands;
+use crate::report::Report;
 use crate::settings::Settings;
 use crate::trace::Trace;
 use crate::transactions::Consistency;
-use crate::verdict::CheckReport;
 
 /// The input of a check.
 #[derive(Clone, Copy)]
@@ -35,7 +36,7 @@ pub(crate) struct Input<'a> {
     /// All checks that were selected.
     pub(super) tasks: &'a [Task<'a>],
     /// The reports of the checks before this one.
-    pub(super) earlier: &'a [CheckReport],
+    pub(super) earlier: &'a [Report],
     /// How long these took.
     pub(super) spent: Spent,
 }
@@ -43,6 +44,7 @@ pub(crate) struct Input<'a> {
 /// What a run directory has beside its history.
 pub(crate) struct Run {
     pub(crate) plan: JudgePlan,
+    pub(crate) demands: Demands,
     pub(crate) skipped: Skipped,
     pub(crate) traces: Vec<Trace>,
     /// What the nodes sent each other, in the form of traces. Empty unless their links were read

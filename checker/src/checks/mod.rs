@@ -1,10 +1,12 @@
 //! One interface for all checks, as Jepsen's `Checker`, and the table that lists them.
 //!
-//! `table.rs` has a row for each check, which says when it runs. `select.rs` chooses the rows for a
-//! history or a run, and `compose.rs` runs them. A check that panics is *unknown*, and the others
-//! still report.
+//! `table.rs` has a row for each check, which says when it runs and of which [`Class`] it is.
+//! `select.rs` chooses the rows for a history or a run, and `compose.rs` runs them. A check that
+//! panics is *unknown*, and the others still report.
 
+mod class;
 mod compose;
+mod excusable;
 mod input;
 mod models;
 mod notices;
@@ -17,14 +19,47 @@ mod tests;
 mod traces;
 mod unframed;
 
+pub use self::class::Class;
 pub(crate) use self::compose::{Proofs, compose};
 pub(crate) use self::input::{Input, Run};
 pub(crate) use self::select::{check_model, of_history, of_model, of_plan, of_run};
+use self::table::{CHECKS, Row};
 use crate::models::Model;
 use crate::proof::ObjectProof;
+use crate::report::{Report, ViolationGroup};
 use crate::trace;
 use crate::transactions::{Consistency, Drawing, InvalidTransaction};
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
+
+/// Lists the names of the checks in the table, except those of models.
+pub fn check_names() -> impl Iterator<Item = &'static str> {
+    CHECKS.iter().flat_map(Row::names)
+}
+
+/// What the table says about the check of a report.
+impl Report {
+    /// Returns the class of its check.
+    pub fn class(&self) -> Class {
+        Row::of(&self.name).class
+    }
+
+    /// Says what to do if it is unknown.
+    pub(crate) fn next_step(&self) -> &'static str {
+        let row = Row::of(&self.name);
+        if self.has_possible_violation { row.next_step_if_suspect } else { row.next_step }
+    }
+
+    /// Returns its rank among the checks that often leave others unknown, the lowest first.
+    pub(crate) fn rank_as_cause(&self) -> Option<u8> {
+        Row::of(&self.name).cause
+    }
+
+    /// Returns its violations by kind. One without operations is on those of the `nodes` that its
+    /// summary names.
+    pub fn violation_groups(&self, nodes: &[String]) -> Vec<ViolationGroup> {
+        ViolationGroup::all(self, nodes, Row::of(&self.name).stops_early)
+    }
+}
 
 /// A check of a history or of a run.
 trait Check: Sync {
@@ -82,7 +117,7 @@ impl Task<'_> {
 /// What a check returns. The default is that of a check that does not apply.
 #[derive(Debug, Default)]
 pub(crate) struct Output {
-    pub(crate) report: Option<CheckReport>,
+    pub(crate) report: Option<Report>,
     /// The proofs of the verdict, if the check has any.
     proofs: Option<Vec<ObjectProof>>,
     /// Drawings of the cycles among transactions.
@@ -98,14 +133,14 @@ impl Output {
     }
 }
 
-impl From<Option<CheckReport>> for Output {
-    fn from(report: Option<CheckReport>) -> Self {
+impl From<Option<Report>> for Output {
+    fn from(report: Option<Report>) -> Self {
         Self { report, ..Self::default() }
     }
 }
 
-impl From<CheckReport> for Output {
-    fn from(report: CheckReport) -> Self {
+impl From<Report> for Output {
+    fn from(report: Report) -> Self {
         Some(report).into()
     }
 }

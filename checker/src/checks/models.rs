@@ -7,9 +7,11 @@ use super::{Check, Error, Output};
 use crate::history::History;
 use crate::linearizability::{self, Limits};
 use crate::models::Model;
-use crate::properties::{by_model, total_queue};
+use crate::properties::by_model;
+use crate::properties::histories::total_queue;
+use crate::report::Report;
 use crate::transactions;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// The most steps of the search in a mutant. One that needs more counts as not detected.
 const MUTANT_STEPS: u64 = 4_096;
@@ -39,11 +41,9 @@ impl Check for Linearizable {
 
     fn check_so_far(&self, input: &Input<'_>) -> Result<Output, Error> {
         let Input { prepared, model, ref limits, .. } = *input;
-        if !input.settings.certify {
-            return Ok(linearizability::check(prepared, model, limits).into());
-        }
-        let (report, proofs) = linearizability::check_with_proofs(prepared, model, limits);
-        Ok(Output { proofs: Some(proofs), ..report.into() })
+        let certify = input.settings.certify;
+        let (report, proofs) = linearizability::judge(prepared, model, limits, certify);
+        Ok(Output { proofs: certify.then_some(proofs), ..report.into() })
     }
 
     fn detects(&self, mutant: &Input<'_>) -> bool {
@@ -58,7 +58,7 @@ impl Custom {
     fn search(input: &Input<'_>, with_proofs: bool) -> Output {
         let Some(object) = &input.settings.object else {
             let reason = "the object file is missing";
-            return CheckReport::new(linearizability::NAME, Verdict::Unknown, reason).into();
+            return Report::new(linearizability::NAME, Verdict::Unknown, reason).into();
         };
         let (report, proofs) = linearizability::check_custom(
             input.prepared,
@@ -99,9 +99,9 @@ impl Check for Transactions {
 
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let Input { prepared, model, consistency, ref limits, .. } = *input;
-        let findings = transactions::check(prepared, model, consistency, limits);
+        let findings = transactions::find(prepared, model, consistency, limits);
         let findings = findings.map_err(Error::Operation)?;
-        let drawings = transactions::drawings(prepared, model, &findings);
+        let drawings = transactions::draw_cycles(prepared, model, &findings.anomalies);
         Ok(Output { proofs: Some(findings.proofs), drawings, ..findings.report.into() })
     }
 

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::properties;
-use crate::properties::faults_effective::RuleExpectation;
-use crate::properties::progress::ProgressLimit;
+use crate::properties::runs::faults_effective::RuleExpectation;
+use crate::properties::runs::progress::ProgressLimit;
 
 /// How to judge a run: the object `judge` of `run.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -7,15 +7,19 @@ use super::input::{Input, Run};
 use super::{Check, Error, Output};
 use crate::models::Model;
 use crate::nemesis::Note;
-use crate::properties::{
-    Writes, availability, commands, final_reads, nodes_alive, operations, progress, recovery,
-    run_complete,
+use crate::properties::Writes;
+use crate::properties::consensus::{follower_reads, split_votes};
+use crate::properties::runs::excuses::crashes::Contract;
+use crate::properties::runs::{
+    availability, commands, durable_copies, evidence, faults_effective, final_reads,
+    messages_per_operation, node_logs, nodes_alive, operations, progress, recovery, run_complete,
 };
+use crate::report::Report;
 use crate::trace::Trace;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// A check of a run. It returns nothing if it does not apply.
-pub(super) struct OfRun(pub(super) fn(&Input<'_>, &Run) -> Option<CheckReport>);
+pub(super) struct OfRun(pub(super) fn(&Input<'_>, &Run) -> Option<Report>);
 
 impl Check for OfRun {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
@@ -24,7 +28,7 @@ impl Check for OfRun {
 }
 
 /// The same for a check that needs no run.
-pub(super) struct Always(pub(super) fn(&Input<'_>) -> Option<CheckReport>);
+pub(super) struct Always(pub(super) fn(&Input<'_>) -> Option<Report>);
 
 impl Check for Always {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
@@ -38,9 +42,9 @@ pub(super) struct Progress;
 
 impl Check for Progress {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
-        let limit = input.run.and_then(|run| Some((run.plan.expect.progress?, &run.host)));
+        let limit = input.run.and_then(|run| Some((run.plan.expect.progress?, run)));
         let report = match limit {
-            Some((limit, host)) => progress::check(input.history, limit, host),
+            Some((limit, run)) => progress::check(input.history, limit, &run.demands, &run.host),
             None => Err("the run sets no limit for it".to_string()),
         };
         Ok(report.map(Output::from).unwrap_or_else(|reason| {
@@ -51,16 +55,21 @@ impl Check for Progress {
 }
 
 /// The harness does not see the processes of an existing cluster, only whether they are ready.
-pub(super) fn nodes_alive(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+pub(super) fn nodes_alive(input: &Input<'_>, run: &Run) -> Option<Report> {
     let has_line = |f: &str| input.history.nemesis().iter().any(|event| event.f == f);
     let applies = !has_line("nodes-found") || has_line(Note::NotReady.f());
     // Nodes that write traces keep the contract of the reference node.
-    let keep_contract = !input.traces.is_empty();
-    applies.then(|| nodes_alive::check_on(input.history, &run.host, keep_contract))
+    let contract =
+        if input.traces.is_empty() { Contract::AnyProgram } else { Contract::ReferenceNode };
+    applies.then(|| nodes_alive::check_on(input.history, &run.demands, &run.host, contract))
+}
+
+pub(super) fn node_logs(input: &Input<'_>, run: &Run) -> Option<Report> {
+    node_logs::check_on(input.history, &run.demands)
 }
 
 /// Measures availability, unless the run names that check.
-pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<Report> {
     if input.earlier.iter().any(|report| report.name == availability::NAME) {
         return None;
     }
@@ -69,19 +78,19 @@ pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<CheckReport> 
     (report.verdict != Verdict::Unknown || run.plan.options.limits_availability()).then_some(report)
 }
 
-pub(super) fn recovery(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+pub(super) fn recovery(input: &Input<'_>, run: &Run) -> Option<Report> {
     let within = Duration::from_nanos(run.plan.expect.recovers_within?);
     let report = recovery::check(input.history, within, &run.host);
     let heal = input.history.phase("heal").map_or(0, |heal| heal.time);
     let limit = heal.saturating_add(within.as_nanos() as u64);
     if report.verdict == Verdict::Invalid && commands::is_busy_at(input.history, limit) {
         let detail = format!("{}, but a command was still running at that limit", report.detail);
-        return Some(CheckReport::new(recovery::NAME, Verdict::Unknown, detail));
+        return Some(Report::new(recovery::NAME, Verdict::Unknown, detail));
     }
     Some(report)
 }
 
-pub(super) fn operations(input: &Input<'_>) -> Option<CheckReport> {
+pub(super) fn operations(input: &Input<'_>) -> Option<Report> {
     let none = BTreeMap::new();
     let expected = input.run.map_or(&none, |run| &run.plan.expect.ok);
     let object = input.settings.object.as_deref().filter(|_| input.model == Model::Described);
@@ -90,7 +99,7 @@ pub(super) fn operations(input: &Input<'_>) -> Option<CheckReport> {
     Some(operations::check_with_writes(input.history, expected, &writes))
 }
 
-pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<Report> {
     let keys = &run.plan.keys;
     match input.model {
         Model::Availability if keys.is_empty() => None, // A suite of commands has no objects.
@@ -100,15 +109,39 @@ pub(super) fn final_reads(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
     }
 }
 
+pub(super) fn faults_effective(input: &Input<'_>, run: &Run) -> Option<Report> {
+    Some(faults_effective::check_rules(input.history, &run.plan.expect.faults))
+}
+
+pub(super) fn evidence(input: &Input<'_>, run: &Run) -> Option<Report> {
+    evidence::check(input.history, run.plan.expect.recovers_within.is_some())
+}
+
+pub(super) fn split_votes(input: &Input<'_>, run: &Run) -> Option<Report> {
+    Some(split_votes::check(input.traces, run.plan.expect.split_votes?))
+}
+
+pub(super) fn durable_copies(input: &Input<'_>, run: &Run) -> Option<Report> {
+    Some(durable_copies::check(input.history, run.plan.expect.copies?))
+}
+
+pub(super) fn follower_reads(input: &Input<'_>, run: &Run) -> Option<Report> {
+    Some(follower_reads::check(input.history, run.plan.expect.follower_reads?))
+}
+
+pub(super) fn messages_per_operation(input: &Input<'_>, run: &Run) -> Option<Report> {
+    messages_per_operation::check(input.history, run.plan.expect.messages_per_operation)
+}
+
 /// A slow host may be why other checks are unknown.
-pub(super) fn host(input: &Input<'_>, run: &Run) -> Option<CheckReport> {
+pub(super) fn host(input: &Input<'_>, run: &Run) -> Option<Report> {
     let complete = run_complete(input);
     run.host.check(&input.earlier.iter().chain(&complete).collect::<Vec<_>>(), input.history)
 }
 
 /// An incomplete history proves no pass. One that stands alone is complete, unless it comes from a
 /// run or its file is truncated.
-pub(super) fn run_complete(input: &Input<'_>) -> Option<CheckReport> {
+pub(super) fn run_complete(input: &Input<'_>) -> Option<Report> {
     let history = input.history;
     let applies =
         input.run.is_some() || history.phase("drive").is_some() || history.cut_off().is_some();
@@ -127,7 +160,7 @@ fn untraced(nodes: &[String], traces: &[Trace]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::properties::raft::tests::traces;
+    use crate::properties::consensus::raft::tests::traces;
 
     #[test]
     fn node_without_a_trace_is_named_unless_no_node_has_one() {

@@ -2,19 +2,21 @@
 
 use super::input::{Input, Run};
 use super::plan::JudgePlan;
-use super::table::{CHECKS, When};
+use super::table::{CHECKS, Row, When};
 use super::{Check, Error, Output, Reads, Task};
 use crate::history::History;
 use crate::linearizability;
 use crate::models::{Family, Model};
-use crate::properties::{raft, skipped_checks};
+use crate::properties::consensus::raft;
+use crate::properties::runs::skipped_checks;
+use crate::report::Report;
 use crate::settings::Settings;
 use crate::transactions::Consistency;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Checks a history by one model, whose names its operations have.
-pub(crate) fn check_model(history: &History, model: Model, settings: &Settings) -> CheckReport {
-    let unknown = |detail: String| CheckReport::new(model.name(), Verdict::Unknown, detail);
+pub(crate) fn check_model(history: &History, model: Model, settings: &Settings) -> Report {
+    let unknown = |detail: String| Report::new(model.name(), Verdict::Unknown, detail);
     match of_model(model, settings.consistency).check(&Input::new(history, history, settings)) {
         Ok(output) => output.report.unwrap_or_else(|| unknown("nothing was checked".into())),
         Err(error) => unknown(error.to_string()),
@@ -31,9 +33,9 @@ pub(crate) fn of_model(model: Model, consistency: Consistency) -> Task<'static> 
 /// Lists all checks of a history that stands alone.
 pub(crate) fn of_history(model: Model, consistency: Consistency) -> Vec<Task<'static>> {
     let first = of_model(model, consistency);
-    let others = CHECKS.iter().filter_map(|(when, check)| match *when {
+    let others = CHECKS.iter().filter_map(|row| match row.when {
         When::Alone(name) | When::Always(name) => {
-            Some(Task { name, check: *check, reads: Reads::Run, ..first })
+            Some(Task { name, check: row.check, reads: Reads::Run, ..first })
         }
         _ => None,
     });
@@ -49,7 +51,7 @@ pub(crate) fn of_plan(plan: &JudgePlan, model: Model, consistency: Consistency) 
 pub(crate) fn of_run(run: &Run, model: Model, consistency: Consistency) -> Vec<Task<'_>> {
     let plan = &run.plan;
     let (mut tasks, of_model) = (of_plan(plan, model, consistency), of_model(model, consistency));
-    for (when, check) in CHECKS {
+    for Row { when, check, .. } in CHECKS {
         let names = match when {
             When::OptionalRule => plan.optional_checks.iter().map(String::as_str).collect(),
             When::Run(names) => names.to_vec(),
@@ -82,10 +84,8 @@ fn named<'a>(name: &'a str, own: Task<'static>) -> Task<'a> {
     {
         return of_model(property, own.consistency);
     }
-    if let Some((_, check)) =
-        CHECKS.iter().find(|it| matches!(it.0, When::Named(own) if own == name))
-    {
-        return Task { name, check: *check, reads: Reads::Run, ..own };
+    if let Some(row) = CHECKS.iter().find(|it| matches!(it.when, When::Named(own) if own == name)) {
+        return Task { name, check: row.check, reads: Reads::Run, ..own };
     }
     match row(When::NamedRule).filter(|_| raft::INVARIANTS.iter().any(|rule| rule.0 == name)) {
         Some(check) => Task { name, check, reads: Reads::Traces, ..own },
@@ -94,7 +94,7 @@ fn named<'a>(name: &'a str, own: Task<'static>) -> Task<'a> {
 }
 
 fn row(wanted: When) -> Option<&'static dyn Check> {
-    CHECKS.iter().find(|(when, _)| *when == wanted).map(|(_, check)| *check)
+    CHECKS.iter().find(|row| row.when == wanted).map(|row| row.check)
 }
 
 /// Runs the checks that a workload leaves out. Nothing that they find changes the verdict.
@@ -109,7 +109,7 @@ impl Check for SkippedChecks {
         let optional = optional.map(|name| Task { name, check, reads: Reads::Run, ..own });
         let report = |task: Task<'_>| match task.check(input) {
             Ok(output) => output.report,
-            Err(error) => Some(CheckReport::new(task.name, Verdict::Unknown, error.to_string())),
+            Err(error) => Some(Report::new(task.name, Verdict::Unknown, error.to_string())),
         };
         let tasks = skipped.checks.iter().map(|name| named(name, own)).chain(optional);
         Ok(skipped_checks::wrap(&tasks.filter_map(report).collect::<Vec<_>>()).into())
@@ -122,6 +122,6 @@ struct Missing;
 impl Check for Missing {
     fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
         let detail = "this version of faultline has no such check";
-        Ok(CheckReport::new(input.name, Verdict::Unknown, detail).into())
+        Ok(Report::new(input.name, Verdict::Unknown, detail).into())
     }
 }

@@ -1,17 +1,37 @@
-//! The table of all checks.
+//! The table of all checks: when each runs, and what its verdict means.
 
 use super::Check;
+use super::class::Class;
 use super::models::{Custom, Linearizable, Property, Transactions};
 use super::notices::Notices;
 use super::runs::{self, Always, OfRun, Progress};
 use super::traces::{OptionalRule, Rule, StateDigests, WireRule};
 use crate::models::{Family, Model};
-use crate::mutation;
-use crate::properties::{
-    availability, commands, convergence, disk_repairs, durable_copies, evidence, faults_effective,
-    final_reads, follower_reads, host, invariants, messages_per_operation, node_logs, nodes_alive,
-    operations, progress, raft, recovery, run_complete, split_votes, wire_leaders,
+use crate::properties::consensus::{disk_repairs, follower_reads, raft, split_votes, wire_leaders};
+use crate::properties::host;
+use crate::properties::runs::{
+    availability, commands, convergence, durable_copies, evidence, faults_effective, final_reads,
+    invariants, messages_per_operation, node_logs, nodes_alive, operations, progress, recovery,
+    run_complete,
 };
+use crate::{linearizability, mutation};
+
+/// A check in the table.
+pub(super) struct Row {
+    pub(super) when: When,
+    pub(super) check: &'static dyn Check,
+    /// What its verdicts mean. That decides retries and excuses.
+    pub(super) class: Class,
+    /// What to do if it is unknown.
+    pub(super) next_step: &'static str,
+    /// The same if it has seen a violation that may have another cause than the system.
+    pub(super) next_step_if_suspect: &'static str,
+    /// Its rank among the checks that often leave others unknown. Of several unknown checks, a
+    /// report names the one with the lowest rank as the cause.
+    pub(super) cause: Option<u8>,
+    /// Whether it finds only the first violation of each key, command or rule.
+    pub(super) stops_early: bool,
+}
 
 /// When a check runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,51 +54,113 @@ pub(super) enum When {
     Always(&'static str),
 }
 
+const LOOK_UP: &str = "look the reason up in docs/troubleshooting.md";
+const RUN_LONGER: &str = "run longer, or repeat with --retries";
+const SUSPECT_NODE: &str = "this may be a bug: read the log of that node";
+
 /// All checks. A report begins with those of the model, or those that the run names. The others
 /// follow in this order.
 #[rustfmt::skip]
-pub(super) static CHECKS: &[(When, &dyn Check)] = &[
-    (When::Model(Model::Described), &Custom),
-    (When::Family(Family::Object), &Linearizable),
-    (When::Family(Family::Transactions), &Transactions),
-    (When::Model(Model::StateDigests), &StateDigests),
-    (When::Family(Family::Property), &Property),
+pub(super) static CHECKS: &[Row] = &[
+    row(When::Model(Model::Described), &Custom, Class::Safety, LOOK_UP),
+    row(When::Family(Family::Object), &Linearizable, Class::Safety, LOOK_UP).stops_early(),
+    row(When::Family(Family::Transactions), &Transactions, Class::Safety, LOOK_UP),
+    row(When::Model(Model::StateDigests), &StateDigests, Class::Divergence, LOOK_UP),
+    row(When::Family(Family::Property), &Property, Class::Safety, LOOK_UP),
 
-    (When::Named(commands::NAME), &OfRun(|i, _| Some(commands::check(i.history)))),
-    (When::NamedRule, &Rule),
-    (When::OptionalRule, &OptionalRule),
-    (When::Run(&[wire_leaders::NAME]), &OfRun(|i, _| wire_leaders::check(i.history, i.traces))),
-    (When::Run(&raft::OF_MESSAGES), &WireRule),
-    (When::Run(&[nodes_alive::NAME]), &OfRun(runs::nodes_alive)),
-    (When::Run(&[node_logs::NAME]), &OfRun(|i, _| node_logs::check(i.history))),
-    (When::Run(&[invariants::NAME]), &OfRun(|i, _| invariants::check(i.history))),
-    (When::Run(&[disk_repairs::NAME]), &OfRun(|i, _| disk_repairs::check(i.history, i.traces))),
-    (When::Run(&[availability::NAME]), &OfRun(runs::availability)),
-    (When::Run(&[progress::NAME]), &Progress),
-    (When::Run(&[recovery::NAME]), &OfRun(runs::recovery)),
-    (When::Run(&[convergence::NAME]), &OfRun(|i, run| convergence::check(i.history, &run.host))),
-    (When::Run(&[faults_effective::NAME]), &OfRun(|i, run| {
-        Some(faults_effective::check_rules(i.history, &run.plan.expect.faults))
-    })),
-    (When::Run(&[operations::NAME]), &Always(runs::operations)),
-    (When::Run(&[final_reads::NAME]), &OfRun(runs::final_reads)),
-    (When::Run(&[evidence::NAME]), &OfRun(|i, run| {
-        evidence::check(i.history, run.plan.expect.recovers_within.is_some())
-    })),
-    (When::Always(mutation::NAME), &Notices),
-    (When::Alone(operations::NAME), &Always(runs::operations)),
-    (When::Run(&[split_votes::NAME]), &OfRun(|i, run| {
-        Some(split_votes::check(i.traces, run.plan.expect.split_votes?))
-    })),
-    (When::Run(&[durable_copies::NAME]), &OfRun(|i, run| {
-        Some(durable_copies::check(i.history, run.plan.expect.copies?))
-    })),
-    (When::Run(&[follower_reads::NAME]), &OfRun(|i, run| {
-        Some(follower_reads::check(i.history, run.plan.expect.follower_reads?))
-    })),
-    (When::Run(&[messages_per_operation::NAME]), &OfRun(|i, run| {
-        messages_per_operation::check(i.history, run.plan.expect.messages_per_operation)
-    })),
-    (When::Run(&[host::NAME]), &OfRun(runs::host)),
-    (When::Always(run_complete::NAME), &Always(runs::run_complete)),
+    row(When::Named(commands::NAME), &OfRun(|i, _| Some(commands::check(i.history))),
+        Class::Safety, "read the output of the commands in the report (docs/own-tests.md)")
+        .cause(2).stops_early(),
+    row(When::NamedRule, &Rule, Class::Protocol, RUN_LONGER),
+    row(When::OptionalRule, &OptionalRule, Class::Protocol, RUN_LONGER),
+    row(When::Run(&[wire_leaders::NAME]), &OfRun(|i, _| wire_leaders::check(i.history, i.traces)),
+        Class::Safety, LOOK_UP),
+    row(When::Run(&raft::OF_MESSAGES), &WireRule, Class::Protocol, RUN_LONGER),
+    row(When::Run(&[nodes_alive::NAME]), &OfRun(runs::nodes_alive),
+        Class::Crash, "read the log of that node; if it only starts slowly, raise `ready.within`")
+        .cause(1).if_suspect(SUSPECT_NODE),
+    row(When::Run(&[node_logs::NAME]), &OfRun(runs::node_logs), Class::Safety, LOOK_UP)
+        .if_suspect(SUSPECT_NODE).stops_early(),
+    row(When::Run(&[invariants::NAME]), &OfRun(|i, _| invariants::check(i.history)),
+        Class::Safety, LOOK_UP)
+        .stops_early(),
+    row(When::Run(&[disk_repairs::NAME]), &OfRun(|i, _| disk_repairs::check(i.history, i.traces)),
+        Class::Safety, LOOK_UP),
+    row(When::Run(&[availability::NAME]), &OfRun(runs::availability), Class::Outage, LOOK_UP),
+    row(When::Run(&[progress::NAME]), &Progress, Class::Outage, LOOK_UP),
+    row(When::Run(&[recovery::NAME]), &OfRun(runs::recovery), Class::Outage,
+        "read the logs of the nodes, and let the last faults leave a healthy majority")
+        .cause(3),
+    row(When::Run(&[convergence::NAME]), &OfRun(|i, run| convergence::check(i.history, &run.host)),
+        Class::Lag, LOOK_UP),
+    row(When::Run(&[faults_effective::NAME]), &OfRun(runs::faults_effective),
+        Class::Evidence, "lengthen the fault, aim it at a busy node, or repeat with --retries")
+        .cause(6),
+    operations_row(When::Run(&[operations::NAME])),
+    row(When::Run(&[final_reads::NAME]), &OfRun(runs::final_reads),
+        Class::Completeness, "read the logs of the nodes in the run directory")
+        .cause(7),
+    // Above all, it notices a system that does not serve at the end.
+    row(When::Run(&[evidence::NAME]), &OfRun(runs::evidence),
+        Class::Outage, "compare the errors in the report with the system file and the nodes' logs")
+        .cause(4),
+    row(When::Always(mutation::NAME), &Notices, Class::Evidence, RUN_LONGER),
+    operations_row(When::Alone(operations::NAME)),
+    row(When::Run(&[split_votes::NAME]), &OfRun(runs::split_votes), Class::Evidence, RUN_LONGER),
+    row(When::Run(&[durable_copies::NAME]), &OfRun(runs::durable_copies),
+        Class::Evidence, RUN_LONGER),
+    row(When::Run(&[follower_reads::NAME]), &OfRun(runs::follower_reads),
+        Class::Evidence, RUN_LONGER),
+    row(When::Run(&[messages_per_operation::NAME]), &OfRun(runs::messages_per_operation),
+        Class::Safety, LOOK_UP),
+    row(When::Run(&[host::NAME]), &OfRun(runs::host), Class::Host, LOOK_UP),
+    row(When::Always(run_complete::NAME), &Always(runs::run_complete),
+        Class::Completeness, "read the logs of the nodes, and repeat the run"),
 ];
+
+const fn row(when: When, check: &'static dyn Check, class: Class, next_step: &'static str) -> Row {
+    let next_step_if_suspect = "this may be a bug: remove the other cause, and repeat the run";
+    Row { when, check, class, next_step, next_step_if_suspect, cause: None, stops_early: false }
+}
+
+/// `operations` has two places in the order of reports.
+const fn operations_row(when: When) -> Row {
+    let next_step = "fix the most common error of the clients, or run longer";
+    row(when, &Always(runs::operations), Class::Evidence, next_step).cause(5)
+}
+
+impl Row {
+    /// Returns the row of a report. Any name that the table lacks is that of a model, of a level of
+    /// consistency, or of a check of a later version.
+    pub(super) fn of(name: &str) -> &'static Self {
+        let named = CHECKS.iter().find(|row| row.names().contains(&name));
+        let of_models = CHECKS.iter().find(|row| row.when == When::Family(Family::Property));
+        named.or(of_models).expect("every family has a row")
+    }
+
+    /// Returns the names that its reports always have.
+    pub(super) fn names(&self) -> Vec<&'static str> {
+        match self.when {
+            When::Named(name) | When::Alone(name) | When::Always(name) => vec![name],
+            When::Run(names) => names.to_vec(),
+            When::NamedRule | When::OptionalRule => {
+                raft::INVARIANTS.iter().map(|(name, _)| *name).collect()
+            }
+            When::Family(Family::Object) => vec![linearizability::NAME],
+            When::Model(Model::Described) | When::Family(_) => Vec::new(),
+            When::Model(model) => vec![model.name()],
+        }
+    }
+
+    const fn cause(self, rank: u8) -> Self {
+        Self { cause: Some(rank), ..self }
+    }
+
+    const fn if_suspect(self, next_step_if_suspect: &'static str) -> Self {
+        Self { next_step_if_suspect, ..self }
+    }
+
+    const fn stops_early(self) -> Self {
+        Self { stops_early: true, ..self }
+    }
+}

@@ -23,11 +23,11 @@ fn written_and_read(read: u64) -> History {
     history(&[(0, "0 invoke write 1"), (1, "0 ok write 1"), (2, "0 invoke read"), (3, &read)])
 }
 
-fn reports(tasks: &[Task<'_>], history: &History, settings: &Settings) -> Vec<CheckReport> {
+fn reports(tasks: &[Task<'_>], history: &History, settings: &Settings) -> Vec<Report> {
     compose(tasks, &Input::new(history, history, settings)).unwrap().reports
 }
 
-fn verdicts(reports: &[CheckReport]) -> Vec<(&str, Verdict)> {
+fn verdicts(reports: &[Report]) -> Vec<(&str, Verdict)> {
     reports.iter().map(|report| (report.name.as_str(), report.verdict)).collect()
 }
 
@@ -50,7 +50,7 @@ impl Specification for Panics {
 fn every_model_has_a_row() {
     for model in Model::all().chain([Model::Described]) {
         let rows = [When::Model(model), When::Family(model.family())];
-        assert!(CHECKS.iter().any(|(when, _)| rows.contains(when)), "{model}");
+        assert!(CHECKS.iter().any(|row| rows.contains(&row.when)), "{model}");
     }
 }
 
@@ -124,6 +124,7 @@ fn expectation_is_measured_unasked_and_is_unknown_at_the_time_limit() {
         r#"{"model":"register","checks":["linearizable"],"expect":{"notices":{"lost_write":95}}}"#;
     let run = Run {
         plan: serde_json::from_str(plan).unwrap(),
+        demands: Default::default(),
         skipped: Default::default(),
         traces: Vec::new(),
         wire: Vec::new(),

@@ -2,10 +2,12 @@
 
 use super::input::Input;
 use super::{Check, Error, Output};
+use crate::properties::consensus::{raft, told_leaders};
 use crate::properties::host::Host;
-use crate::properties::{raft, state_digests, told_leaders};
+use crate::properties::runs::state_digests;
+use crate::report::Report;
 use crate::trace::{self, Trace};
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// A rule of Raft that the run names. Nodes without traces are checked by their messages, or by
 /// whom they call their leader.
@@ -37,7 +39,7 @@ impl Check for OptionalRule {
             return Ok(Output::default()); // It is checked when its traces are complete.
         }
         let applies =
-            |report: &CheckReport| report.verdict != Verdict::Unknown || !report.figures.is_empty();
+            |report: &Report| report.verdict != Verdict::Unknown || !report.figures.is_empty();
         Ok(raft::check(input.name, input.traces).filter(applies).into())
     }
 }
@@ -78,7 +80,7 @@ fn needs_wire(input: &Input<'_>) -> bool {
         && input.traces.iter().all(|trace| trace.lines.is_empty())
 }
 
-fn on_wire(input: &Input<'_>) -> Option<CheckReport> {
+fn on_wire(input: &Input<'_>) -> Option<Report> {
     let run = input.run.filter(|run| !run.wire.is_empty())?;
     raft::wire::check(input.name, &run.wire, input.history)
 }
@@ -88,7 +90,7 @@ fn on_wire(input: &Input<'_>) -> Option<CheckReport> {
 /// counts only if a second reading has it too.
 fn with_second_reading(
     input: &Input<'_>,
-    check: impl Fn(&[Trace]) -> Option<CheckReport>,
+    check: impl Fn(&[Trace]) -> Option<Report>,
 ) -> Result<Output, Error> {
     let growing = input.run.and_then(|run| run.growing.as_ref()).filter(|dir| dir.is_dir());
     match (check(input.traces), growing) {
@@ -101,20 +103,20 @@ fn with_second_reading(
 }
 
 /// Returns the second report if it repeats a violation of the first.
-fn confirmed(first: CheckReport, second: CheckReport) -> CheckReport {
+fn confirmed(first: Report, second: Report) -> Report {
     let is_old = |summary: &String| first.violations.iter().any(|old| old.summary == *summary);
     if second.violations.iter().any(|violation| is_old(&violation.summary)) {
         return second;
     }
     let detail =
         "the traces are still being written, and a second reading did not confirm the violation";
-    CheckReport::new(first.name, Verdict::Unknown, detail)
+    Report::new(first.name, Verdict::Unknown, detail)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::properties::raft::tests::traces;
+    use crate::properties::consensus::raft::tests::traces;
 
     #[test]
     fn violation_in_a_running_cluster_needs_a_second_reading() {

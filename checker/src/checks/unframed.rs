@@ -7,7 +7,7 @@ use super::{Error, Input, Output, Task};
 use crate::history::{History, strip_unframed};
 use crate::models::Model;
 use crate::prepare;
-use crate::verdict::{CheckReport, POSSIBLE_VIOLATION, Verdict};
+use crate::report::Report;
 
 const CAUSE: &str = "that rests on responses without a length, which a crash may have truncated: \
     send a JSON object or, over HTTP, Content-Length";
@@ -48,11 +48,5 @@ impl Task<'_> {
 }
 
 fn unknown(suspected: Output) -> Output {
-    Output::from(suspected.report.map(|report| {
-        let summary = report.violations.first().map_or(&report.detail, |it| &it.summary);
-        CheckReport {
-            figures: [(POSSIBLE_VIOLATION.to_string(), true.into())].into(),
-            ..CheckReport::new(&report.name, Verdict::Unknown, format!("{summary}, but {CAUSE}"))
-        }
-    }))
+    suspected.report.map(|it| Report::possible_violation(&it.name, it.summary(), CAUSE)).into()
 }

@@ -1,24 +1,25 @@
 //! Adds to the explanation of a lost write which faults were active when it was written.
 
+use super::run_verdict::RunVerdict;
 use crate::history::Access;
 use crate::text::seconds;
-use crate::verdict::{FaultReport, Judgement, OperationReport};
+use crate::verdict::{FaultReport, OperationReport};
 
-/// Summaries with one of these words are about a write that a later operation did not see.
+/// Fingerprints with one of these words are about a write that a later operation did not see.
 const LOSSES: [&str; 3] = ["lost", "stale", "missing"];
 /// The most faults that are named for one write.
 const FAULTS_MAX: usize = 3;
 
 /// Extends the explanations of a run with faults.
-pub(super) fn explain(judgement: &mut Judgement) {
-    let violations = judgement.checks.iter_mut().flat_map(|check| &mut check.violations);
+pub(super) fn explain(verdict: &mut RunVerdict) {
+    let violations = verdict.checks.iter_mut().flat_map(|check| &mut check.violations);
     for violation in violations {
-        if !LOSSES.iter().any(|word| violation.summary.contains(word)) {
+        if !LOSSES.iter().any(|word| violation.fingerprint.as_str().contains(word)) {
             continue;
         }
         // A stale read also shows the older write whose value it returned.
         let write = violation.operations.iter().rfind(|operation| is_acknowledged_write(operation));
-        violation.explanation.extend(write.and_then(|write| describe(write, &judgement.faults)));
+        violation.explanation.extend(write.and_then(|write| describe(write, &verdict.faults)));
     }
 }
 

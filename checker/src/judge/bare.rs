@@ -5,16 +5,18 @@ use std::path::Path;
 
 use super::error::Error;
 use super::evaluate::check_history;
-use super::outcome::{Analysis, Judged};
+use super::outcome::{Analysis, Checked};
 use super::{ambiguity, readings};
 use crate::history::{History, mapping};
 use crate::models::Model;
 use crate::prepare;
 use crate::prepare::{Choice, Rival};
-use crate::properties::incidents::incidents;
-use crate::properties::lease;
+use crate::properties::histories::lease;
+use crate::properties::runs::incidents::incidents;
+use crate::properties::runs::timeline::demands::Demands;
+use crate::report::Report;
 use crate::settings::Settings;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Reads a history file, chooses its model, and checks it.
 pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Error> {
@@ -32,7 +34,7 @@ pub(super) fn analyze(path: &Path, settings: &Settings) -> Result<Analysis, Erro
         (Verdict::Invalid, Some(Rival { model, options, evidence, flags }), _) => {
             let settings = Settings { options, ..settings.clone() };
             match check_history(&history, path, model, &settings) {
-                Ok(other) if other.judgement.checks[0].verdict != Verdict::Invalid => {
+                Ok(other) if other.of_model().verdict != Verdict::Invalid => {
                     format!(
                         "The history is not a valid {guessed}, but {evidence}. Choose --model {guessed} or {flags}"
                     )
@@ -70,24 +72,24 @@ fn check(
     let rows = history.rows.clone();
     read_outputs(&mut history, choice.model, settings).map_err(wrong)?;
     let chosen = Settings { options: choice.options.clone(), ..settings.clone() };
-    let judged = check_history(&history, path, choice.model, &chosen)?;
+    let mut checked = check_history(&history, path, choice.model, &chosen)?;
     let with_advice = |cause: String| match mapping::unused_fields(&history).is_empty() {
         true => wrong(cause),
         false => wrong(cause + "; if an unused field does not matter, list it under `ignore`"),
     };
-    misread_results(&history, &judged).map_or(Ok(()), Err).map_err(with_advice)?;
-    ambiguity::rule_out(&history, rows.as_deref(), &judged, &chosen).map_err(with_advice)?;
+    misread_results(&history, &checked).map_or(Ok(()), Err).map_err(with_advice)?;
+    ambiguity::rule_out(&history, rows.as_deref(), &checked, &chosen).map_err(with_advice)?;
     let mut warnings = Vec::from_iter(choice.assumption.clone());
     warnings.extend(history.origin.warnings.iter().cloned());
     warnings.extend(prepare::unused_fields(&history, choice.model));
     warnings.extend(prepare::unused_options(&settings.options, choice.model));
-    let (readings, incidents) = (readings::samples(&history), incidents(&history));
-    Ok(Analysis { judged, warnings, readings, incidents, run_warnings: Vec::new() })
+    checked.verdict.incidents = incidents(&history, &Demands::of(&history));
+    Ok(Analysis::new(checked, warnings, readings::samples(&history)))
 }
 
 /// Finds a verdict that may rest on the wrong results, which needs no second check.
-fn misread_results(history: &History, judged: &Judged) -> Option<String> {
-    match (judged.model, judged.judgement.checks[0].verdict) {
+fn misread_results(history: &History, checked: &Checked) -> Option<String> {
+    match (checked.model, checked.of_model().verdict) {
         (Model::Lease, Verdict::Valid) if history.phase("drive").is_none() => {
             lease::token_below_renewal(&*prepare::named(history, Model::Lease).ok()?)
         }
@@ -99,8 +101,8 @@ fn misread_results(history: &History, judged: &Judged) -> Option<String> {
 }
 
 /// Returns the report of the model, which is the first.
-fn report(analysis: &Analysis) -> &CheckReport {
-    &analysis.judged.judgement.checks[0]
+fn report(analysis: &Analysis) -> &Report {
+    &analysis.run_verdict().checks[0]
 }
 
 fn read_outputs(history: &mut History, model: Model, settings: &Settings) -> Result<(), String> {

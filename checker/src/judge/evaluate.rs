@@ -6,15 +6,17 @@ use std::path::Path;
 
 use super::active_faults;
 use super::error::Error;
-use super::outcome::Judged;
+use super::outcome::Checked;
+use super::run_verdict::RunVerdict;
 use crate::certificate::{Certificate, Fingerprint, consistency_of};
 use crate::checks::{self, Input, Proofs, Run};
 use crate::history::{self, History};
 use crate::models::{Family, InitialValues, Model};
 use crate::prepare;
-use crate::properties::faults_effective;
+use crate::properties::runs::timeline::faults::faults;
+use crate::report::Report;
 use crate::settings::Settings;
-use crate::verdict::{CheckReport, Judgement, Verdict};
+use crate::verdict::Verdict;
 
 /// Checks a history that is not part of a run.
 pub(super) fn check_history(
@@ -22,7 +24,7 @@ pub(super) fn check_history(
     path: &Path,
     model: Model,
     settings: &Settings,
-) -> Result<Judged, Error> {
+) -> Result<Checked, Error> {
     match settings.options.initial.unknown_key(history, model) {
         Some(reason) => Err(Error::Operation { path: path.into(), reason }),
         None => evaluate(history, path, model, settings, None),
@@ -36,7 +38,7 @@ pub(super) fn evaluate(
     model: Model,
     settings: &Settings,
     run: Option<&Run>,
-) -> Result<Judged, Error> {
+) -> Result<Checked, Error> {
     let prepared = &*prepare(history, path, model, settings)?;
     let input = Input::new(history, prepared, settings);
     let (tasks, input) = match run {
@@ -49,9 +51,9 @@ pub(super) fn evaluate(
     });
     let is_violated = results.reports.first().is_some_and(|r| r.verdict == Verdict::Invalid);
     let may_have_begun = is_violated && run.is_none() && settings.options.initial.is_empty();
-    Ok(Judged {
+    Ok(Checked {
         model,
-        judgement: judgement(history, results.reports),
+        verdict: verdict(history, results.reports),
         certificate: certificate.transpose()?,
         drawings: results.drawings,
         coverage: BTreeSet::new(),
@@ -92,7 +94,7 @@ fn certificate(
     path: &Path,
     model: Model,
     settings: &Settings,
-    (report, proofs): (&CheckReport, &Proofs),
+    (report, proofs): (&Report, &Proofs),
 ) -> Result<Certificate, Error> {
     let file =
         Fingerprint::of(path).map_err(|source| history::Error::Io { path: path.into(), source })?;
@@ -105,19 +107,23 @@ fn certificate(
     Ok(Certificate {
         initial: settings.options.initial.clone(),
         object: object.map(|object| object.text.clone()),
-        ..Certificate::new(prepared, file, (model, consistency), report, &proofs.objects)
+        ..Certificate::new(
+            prepared,
+            file,
+            (model, consistency),
+            &report.clone().into(),
+            &proofs.objects,
+        )
     })
 }
 
-fn judgement(history: &History, checks: Vec<CheckReport>) -> Judgement {
-    let verdicts = checks.iter().map(|check| check.verdict);
-    let mut judgement = Judgement {
-        verdict: verdicts.fold(Verdict::Valid, Verdict::merge),
-        faults: faults_effective::faults(history),
+fn verdict(history: &History, checks: Vec<Report>) -> RunVerdict {
+    let mut verdict = RunVerdict {
+        faults: faults(history),
         operations: history.counts(),
         failures: history.failures(),
-        checks,
+        ..RunVerdict::of_checks(checks)
     };
-    active_faults::explain(&mut judgement);
-    judgement
+    active_faults::explain(&mut verdict);
+    verdict
 }

@@ -2,12 +2,29 @@
 
 use std::collections::BTreeSet;
 
+use super::run_verdict::RunVerdict;
 use crate::certificate::Certificate;
 use crate::models::{InitialValues, Model};
-use crate::properties::incidents::Incident;
-use crate::properties::warnings::Warning;
+use crate::report::Report;
 use crate::transactions::Drawing;
 use crate::verdict::{CheckReport, Judgement, Verdict};
+
+/// All that the checks of a history or a run found. Its released form is [`Judged`].
+pub(super) struct Checked {
+    pub(super) model: Model,
+    pub(super) verdict: RunVerdict,
+    pub(super) certificate: Option<Certificate>,
+    pub(super) drawings: Vec<Drawing>,
+    pub(super) coverage: BTreeSet<String>,
+    pub(super) initial: InitialValues,
+}
+
+impl Checked {
+    /// Returns the report of the model of a history that stands alone, which is the first.
+    pub(super) fn of_model(&self) -> &Report {
+        &self.verdict.checks[0]
+    }
+}
 
 /// The result of judging a recording.
 #[derive(Clone, Debug)]
@@ -37,11 +54,23 @@ pub struct Analysis {
     pub warnings: Vec<String>,
     /// How one line of each shape was read, unless the file is in a native format.
     pub readings: Vec<String>,
-    pub(super) incidents: Vec<Incident>,
-    pub(super) run_warnings: Vec<Warning>,
+    run_verdict: RunVerdict,
 }
 
 impl Analysis {
+    pub(super) fn new(checked: Checked, warnings: Vec<String>, readings: Vec<String>) -> Self {
+        let Checked { model, verdict, certificate, drawings, coverage, initial } = checked;
+        let judgement = verdict.clone().into();
+        let judged = Judged { model, judgement, certificate, drawings, coverage, initial };
+        Self { judged, warnings, readings, run_verdict: verdict }
+    }
+
+    /// Returns the results in the form that can grow.
+    #[doc(hidden)]
+    pub fn run_verdict(&self) -> &RunVerdict {
+        &self.run_verdict
+    }
+
     /// Returns the verdict of all checks together.
     pub fn verdict(&self) -> Verdict {
         self.judged.judgement.verdict

@@ -4,8 +4,9 @@ use std::path::Path;
 
 use super::error::Error;
 use super::evaluate::evaluate;
-use super::outcome::{Analysis, Judged};
+use super::outcome::Analysis;
 use super::run_file::RunFile;
+use super::run_verdict::RunVerdict;
 use crate::checks::plan::JudgePlan;
 use crate::checks::{self, Run};
 use crate::coverage;
@@ -13,14 +14,15 @@ use crate::history::{Access, History, Tuples};
 use crate::input::InputLimits;
 use crate::models::Model;
 use crate::properties::host::Host;
-use crate::properties::incidents::incidents;
-use crate::properties::warnings::warnings;
-use crate::properties::{availability, progress};
+use crate::properties::runs::incidents::incidents;
+use crate::properties::runs::timeline::demands::Demands;
+use crate::properties::runs::warnings::warnings;
+use crate::properties::runs::{availability, progress};
 use crate::settings::JudgeOptions;
 use crate::settings::Settings;
 use crate::trace::{self, Trace};
 use crate::transactions::Consistency;
-use crate::verdict::{Judgement, Verdict};
+use crate::verdict::Verdict;
 
 impl JudgePlan {
     /// The models by which the history is judged, and the consistency that transactions must have.
@@ -55,20 +57,18 @@ pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Analysis, Error> 
     let model: Model =
         plan.model.parse().map_err(|reason| Error::Run { path: dir.join("run.json"), reason })?;
     let run = read_run(dir, file, &history, &settings.input_limits)?;
-    let judged = evaluate(&history, &path, model, settings, Some(&run))?;
-    Ok(Analysis {
-        incidents: incidents(&history),
-        run_warnings: warnings(&history, outage_limit(&run.plan, &judged.judgement)),
-        judged: Judged { coverage: coverage::reached(&history, &run.traces), ..judged },
-        warnings: Vec::new(),
-        readings: Vec::new(),
-    })
+    let mut checked = evaluate(&history, &path, model, settings, Some(&run))?;
+    let outage_limit = outage_limit(&run.plan, &checked.verdict);
+    checked.verdict.incidents = incidents(&history, &run.demands);
+    checked.verdict.warnings = warnings(&history, &run.demands, outage_limit);
+    checked.coverage = coverage::reached(&history, &run.traces);
+    Ok(Analysis::new(checked, Vec::new(), Vec::new()))
 }
 
 /// Returns the longest outage that needs no warning: the workload allows it, or a check reports it.
-fn outage_limit(plan: &JudgePlan, judgement: &Judgement) -> Option<u64> {
-    let mut open = judgement.checks.iter().filter(|check| check.verdict != Verdict::Valid);
-    if open.any(|check| [progress::NAME, availability::NAME].contains(&check.name.as_str())) {
+fn outage_limit(plan: &JudgePlan, verdict: &RunVerdict) -> Option<u64> {
+    let has_failed = |name| verdict.check(name).is_some_and(|it| it.verdict != Verdict::Valid);
+    if has_failed(progress::NAME) || has_failed(availability::NAME) {
         return Some(u64::MAX);
     }
     let by_operation = plan.options.gap_max_by_operation.iter();
@@ -78,7 +78,7 @@ fn outage_limit(plan: &JudgePlan, judgement: &Judgement) -> Option<u64> {
 
 fn read_run(
     dir: &Path,
-    RunFile { plan, skipped, is_simulated }: RunFile,
+    RunFile { plan, demands, skipped, is_simulated }: RunFile,
     history: &History,
     limits: &InputLimits,
 ) -> Result<Run, Error> {
@@ -89,6 +89,7 @@ fn read_run(
         host: Host::of(history, plan.options.slow_host),
         growing: is_running.then(|| dir.join("trace")),
         plan,
+        demands: demands.unwrap_or_else(|| Demands::of(history)),
         skipped,
         is_simulated,
     })

@@ -8,7 +8,8 @@ use serde_json::{Map, Value};
 use super::error::Error;
 use crate::checks::plan::JudgePlan;
 use crate::input::{self, InputLimits};
-use crate::properties::skipped_checks::Skipped;
+use crate::properties::runs::skipped_checks::Skipped;
+use crate::properties::runs::timeline::demands::Demands;
 
 /// The newest format of run directories that this version reads, and the one that it writes. A
 /// change that older versions would misunderstand raises it.
@@ -24,6 +25,8 @@ impl JudgePlan {
 /// What the checker needs of `run.json`.
 pub(super) struct RunFile {
     pub(super) plan: JudgePlan,
+    /// Older runs have them only in their history.
+    pub(super) demands: Option<Demands>,
     pub(super) skipped: Skipped,
     pub(super) is_simulated: bool,
 }
@@ -48,6 +51,7 @@ fn read_file(path: &Path) -> Result<RunFile, Error> {
         #[serde(default)]
         nodes: Vec<String>,
         judge: JudgePlan,
+        demands: Option<Demands>,
         #[serde(default)]
         skipped: Skipped,
         #[serde(default)]
@@ -74,5 +78,5 @@ fn read_file(path: &Path) -> Result<RunFile, Error> {
     let is_simulated =
         run.node_binary.as_object().is_some_and(Map::is_empty) && run.folder.is_null();
     let plan = JudgePlan { nodes: run.nodes, ..run.judge };
-    Ok(RunFile { plan, skipped: run.skipped, is_simulated })
+    Ok(RunFile { plan, demands: run.demands, skipped: run.skipped, is_simulated })
 }

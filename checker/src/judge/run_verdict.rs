@@ -1,21 +1,27 @@
-//! The content of `verdict.json`.
+//! The result of all checks of a history or a run.
 
-use std::ops::{Deref, DerefMut};
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::outcome::Analysis;
-use crate::properties::incidents::Incident;
-use crate::properties::warnings::Warning;
-use crate::verdict::Judgement;
+use crate::properties::runs::incidents::Incident;
+use crate::report::{Report, Warning};
+use crate::verdict::{FailureReason, FaultReport, Judgement, OutcomeCounts, Verdict};
 
-/// A [`Judgement`], which is released and cannot grow, with what later versions add to it.
+/// The content of `verdict.json`. Its released form is [`Judgement`].
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct RunVerdict {
-    /// The results of the checks.
-    #[serde(flatten)]
-    pub judgement: Judgement,
+    /// All checks merged.
+    pub verdict: Verdict,
+    /// All checks, in the order of the report.
+    pub checks: Vec<Report>,
+    /// All faults of the history.
+    pub faults: Vec<FaultReport>,
+    /// The number of operations by kind and outcome.
+    pub operations: BTreeMap<String, OutcomeCounts>,
+    /// Why operations did not succeed, the most frequent reason first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failures: Vec<FailureReason>,
     /// What the faults did to the system.
     #[serde(default)]
     pub incidents: Vec<Incident>,
@@ -25,29 +31,44 @@ pub struct RunVerdict {
 }
 
 impl RunVerdict {
-    /// Returns the verdict of an analysis.
-    pub fn of(analysis: &Analysis) -> Self {
-        let (incidents, warnings) = (analysis.incidents.clone(), analysis.run_warnings.clone());
-        Self { judgement: analysis.judged.judgement.clone(), incidents, warnings }
+    /// Merges the reports of checks. It has no faults and no operations yet.
+    pub fn of_checks(checks: Vec<Report>) -> Self {
+        let verdicts = checks.iter().map(|check| check.verdict);
+        Self {
+            verdict: verdicts.fold(Verdict::Valid, Verdict::merge),
+            checks,
+            faults: Vec::new(),
+            operations: BTreeMap::new(),
+            failures: Vec::new(),
+            incidents: Vec::new(),
+            warnings: Vec::new(),
+        }
+    }
+
+    /// Returns the report of a check.
+    pub fn check(&self, name: &str) -> Option<&Report> {
+        self.checks.iter().find(|check| check.name == name)
+    }
+
+    /// Lists the reports of the checks that the workload leaves out.
+    pub fn skipped(&self) -> impl Iterator<Item = &Report> {
+        self.checks.iter().flat_map(|check| &check.skipped)
+    }
+
+    /// Returns the fingerprints of all violations.
+    pub fn fingerprints(&self) -> BTreeSet<String> {
+        self.checks.iter().flat_map(Report::fingerprints).collect()
+    }
+
+    /// Returns the fingerprint of the first violation, by which reports group failures.
+    pub fn first_fingerprint(&self) -> Option<String> {
+        self.checks.iter().flat_map(Report::fingerprints).next()
     }
 }
 
-impl From<Judgement> for RunVerdict {
-    fn from(judgement: Judgement) -> Self {
-        Self { judgement, incidents: Vec::new(), warnings: Vec::new() }
-    }
-}
-
-impl Deref for RunVerdict {
-    type Target = Judgement;
-
-    fn deref(&self) -> &Judgement {
-        &self.judgement
-    }
-}
-
-impl DerefMut for RunVerdict {
-    fn deref_mut(&mut self) -> &mut Judgement {
-        &mut self.judgement
+impl From<RunVerdict> for Judgement {
+    fn from(RunVerdict { verdict, checks, faults, operations, failures, .. }: RunVerdict) -> Self {
+        let checks = checks.into_iter().map(Into::into).collect();
+        Self { verdict, checks, faults, operations, failures }
     }
 }

@@ -4,10 +4,10 @@ use std::borrow::Cow;
 
 use crate::history::{History, Outcome, View};
 use crate::models::Model;
+use crate::report::{Fingerprint, Violation};
 use crate::text::{
     describe_operation, describe_process, describe_value, object_name, operation_report, seconds,
 };
-use crate::verdict::Violation;
 
 /// More operations or values than this do not help a reader.
 pub(super) const SHOWN_MAX: usize = 12;
@@ -54,6 +54,7 @@ impl Argument {
         let time = time.unwrap_or_else(|| culprit.invoked_time());
         let object = object_name(culprit, noun(model));
         Violation {
+            fingerprint: Fingerprint::of_object(&self.kind, culprit.key().is_some(), &object),
             summary: format!("{object}: {} at {}: {}", self.kind, seconds(time), claim(culprit)),
             time: Some(time),
             key: culprit.key().map(Cow::into_owned),

@@ -1,6 +1,6 @@
 //! The decision on one object.
 
-use crate::verdict::Violation;
+use crate::report::Violation;
 
 /// The decision on one object. `R` shows that it is not linearizable.
 #[derive(Debug)]

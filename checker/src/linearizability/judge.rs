@@ -11,7 +11,8 @@ use super::search::ObjectJudge;
 use super::{collections, parts};
 use crate::history::History;
 use crate::models::Model;
-use crate::verdict::{CheckReport, Verdict};
+use crate::report::Report;
+use crate::verdict::Verdict;
 
 /// The most steps of a search that only improves an explanation: so many, and more for each
 /// operation.
@@ -67,7 +68,7 @@ impl<'a> Judge<'a> {
     }
 
     /// Adds the stale reads of all registers that were found invalid to their report.
-    pub(super) fn count_stale_reads(&self, report: &mut CheckReport, budget: &Budget) {
+    pub(super) fn count_stale_reads(&self, report: &mut Report, budget: &Budget) {
         if let Algorithm::Register(judge) = &self.algorithm
             && report.verdict == Verdict::Invalid
         {

@@ -43,9 +43,10 @@ pub(crate) use self::register::explain_register;
 use crate::history::{History, Outcome, ValueId};
 use crate::models::Model;
 use crate::proof::{ObjectProof, Proof};
+use crate::report::{Report, Violation};
 use crate::specification::{ObjectConsistency, Specification};
 use crate::text::{counted, key_name};
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::{CheckReport, Verdict};
 
 /// The name of the check.
 pub const NAME: &str = "linearizable";
@@ -53,7 +54,7 @@ pub const NAME: &str = "linearizable";
 /// Judges every object of a history. The model must have all operations of the history. A history
 /// without a successful operation is never valid.
 pub fn check(history: &History, model: Model, limits: &Limits) -> CheckReport {
-    judge(history, model, limits, false).0
+    judge(history, model, limits, false).0.into()
 }
 
 /// Judges every object of a history, and returns a proof for each.
@@ -62,7 +63,8 @@ pub fn check_with_proofs(
     model: Model,
     limits: &Limits,
 ) -> (CheckReport, Vec<ObjectProof>) {
-    judge(history, model, limits, true)
+    let (report, proofs) = judge(history, model, limits, true);
+    (report.into(), proofs)
 }
 
 /// Whether an object of a history is certainly not linearizable, as far as a search of so many
@@ -74,12 +76,13 @@ pub(crate) fn is_violated(history: &History, model: Model, steps: u64) -> bool {
     (0..objects.len()).any(|number| judge.test(&objects.get(number), &budget) == Some(false))
 }
 
-fn judge(
+/// Checks every object of a history. Valid objects get a proof only `with_order`.
+pub(crate) fn judge(
     history: &History,
     model: Model,
     limits: &Limits,
     with_order: bool,
-) -> (CheckReport, Vec<ObjectProof>) {
+) -> (Report, Vec<ObjectProof>) {
     unless_nothing_succeeded(history, judge_objects(history, model, limits, with_order))
 }
 
@@ -91,23 +94,23 @@ pub(crate) fn check_custom<S: Specification + Sync + ?Sized>(
     consistency: ObjectConsistency,
     limits: &Limits,
     with_proofs: bool,
-) -> (CheckReport, Vec<ObjectProof>) {
+) -> (Report, Vec<ObjectProof>) {
     let budget = Budget::new(limits);
     let judge = search::CustomSearch::new(history, specification, consistency);
     let decided = decide_each(history, |object| judge.judge(object, &budget, with_proofs));
     let (report, proofs) = unless_nothing_succeeded(history, decided);
-    (CheckReport { name: consistency.name().into(), ..report }, proofs)
+    (Report { name: consistency.name().into(), ..report }, proofs)
 }
 
 /// A history without a successful operation proves nothing.
 fn unless_nothing_succeeded(
     history: &History,
-    (report, proofs): (CheckReport, Vec<ObjectProof>),
-) -> (CheckReport, Vec<ObjectProof>) {
+    (report, proofs): (Report, Vec<ObjectProof>),
+) -> (Report, Vec<ObjectProof>) {
     let has_success = || history.operations().iter().any(|o| o.outcome == Outcome::Ok);
     if report.verdict == Verdict::Valid && !has_success() {
         let detail = "no operation succeeded, so the result is unknown";
-        return (CheckReport::new(NAME, Verdict::Unknown, detail), vec![]);
+        return (Report::new(NAME, Verdict::Unknown, detail), vec![]);
     }
     (report, proofs)
 }
@@ -117,7 +120,7 @@ fn judge_objects(
     model: Model,
     limits: &Limits,
     with_order: bool,
-) -> (CheckReport, Vec<ObjectProof>) {
+) -> (Report, Vec<ObjectProof>) {
     let budget = Budget::new(limits);
     let judge = Judge::new(history, model);
     if !with_order && let Some(objects) = judge.all_are_valid() {
@@ -133,7 +136,7 @@ fn judge_objects(
 fn decide_each(
     history: &History,
     judge: impl Fn(&Object<'_>) -> Result<Decision, Exhausted> + Sync,
-) -> (CheckReport, Vec<ObjectProof>) {
+) -> (Report, Vec<ObjectProof>) {
     let objects = Objects::of(history);
     let decide = |number| {
         let object = objects.get(number);
@@ -154,7 +157,7 @@ fn summarise(
     history: &History,
     keys: usize,
     decisions: Vec<(ValueId, Decision)>,
-) -> (CheckReport, Vec<ObjectProof>) {
+) -> (Report, Vec<ObjectProof>) {
     let operations = history.operations().len();
     let (mut violations, mut undecided, mut proofs) = (Vec::new(), Vec::new(), Vec::new());
     for (key, decision) in decisions {
@@ -189,6 +192,6 @@ fn summarise(
     (report, proofs)
 }
 
-fn report(verdict: Verdict, detail: String, violations: Vec<Violation>) -> CheckReport {
-    CheckReport { violations, ..CheckReport::new(NAME, verdict, detail) }
+fn report(verdict: Verdict, detail: String, violations: Vec<Violation>) -> Report {
+    Report { violations, ..Report::new(NAME, verdict, detail) }
 }

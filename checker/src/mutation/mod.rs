@@ -31,7 +31,7 @@ pub(crate) use self::budget::{Budget, Spent};
 pub use self::kind::Mutation;
 use self::sample::{MUTANTS, Series};
 pub(crate) use self::score::Scores;
-pub use self::score::{Noticed, describe, of, scores, summary};
+pub use self::score::{Noticed, describe, of, scores, scores_in, summary};
 use self::serial::first;
 use self::witness::Witness;
 use crate::history::History;

@@ -5,14 +5,16 @@ use std::ops::Add;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use serde_json::json;
 
 use super::NAME;
 use super::anomaly::Anomaly;
 use super::kind::Mutation;
 use crate::history::History;
+use crate::report::Report;
 use crate::text::counted;
-use crate::verdict::{CheckReport, Judgement, Verdict};
+use crate::verdict::{Judgement, Verdict};
 
 /// The fewest mutants that meet an expectation.
 const MUTANTS_MIN: u32 = 10;
@@ -48,7 +50,12 @@ impl Add for Noticed {
 
 /// Returns what was measured in a run.
 pub fn scores(judgement: &Judgement) -> BTreeMap<Mutation, Noticed> {
-    figures(judgement)
+    figures(released_figures(judgement))
+}
+
+/// Like [`scores`], for the reports that can grow.
+pub fn scores_in(checks: &[Report]) -> BTreeMap<Mutation, Noticed> {
+    figures(checks.iter().find(|check| check.name == NAME).map(|check| &check.figures))
 }
 
 /// Says what was measured: `mutation score: lost write 60 %`.
@@ -63,7 +70,7 @@ pub fn describe(scores: &BTreeMap<Mutation, Noticed>) -> String {
 
 /// Like [`scores`], for the kinds that are an [`Anomaly`].
 pub fn of(judgement: &Judgement) -> BTreeMap<Anomaly, Noticed> {
-    figures(judgement)
+    figures(released_figures(judgement))
 }
 
 /// Like [`describe`], for the kinds that are an [`Anomaly`].
@@ -90,7 +97,7 @@ impl Scores {
 
     /// Reports the scores, and compares them with those that the run must reach, in percent.
     /// Returns nothing if there are neither.
-    pub(crate) fn report(&self, expected: &BTreeMap<String, f64>) -> Option<CheckReport> {
+    pub(crate) fn report(&self, expected: &BTreeMap<String, f64>) -> Option<Report> {
         if self.by_kind.is_empty() && expected.is_empty() {
             return None;
         }
@@ -99,7 +106,7 @@ impl Scores {
         let verdict = if missed.is_empty() { Verdict::Valid } else { Verdict::Unknown };
         let detail = [missed, vec![describe(&self.by_kind) + &self.extent()]].concat().join("; ");
         let figures = self.by_kind.iter().map(|(kind, score)| (kind.name().into(), json!(score)));
-        Some(CheckReport { figures: figures.collect(), ..CheckReport::new(NAME, verdict, detail) })
+        Some(Report { figures: figures.collect(), ..Report::new(NAME, verdict, detail) })
     }
 
     /// Says why a kind does not meet its expectation. A part of its mutants never does: which part
@@ -138,10 +145,12 @@ impl Scores {
     }
 }
 
-fn figures<K: FromStr + Ord>(judgement: &Judgement) -> BTreeMap<K, Noticed> {
-    let check = judgement.checks.iter().find(|check| check.name == NAME);
-    let figures = check.into_iter().flat_map(|check| &check.figures);
-    let scores = figures.filter_map(|(name, figure)| {
+fn released_figures(judgement: &Judgement) -> Option<&BTreeMap<String, Value>> {
+    judgement.checks.iter().find(|check| check.name == NAME).map(|check| &check.figures)
+}
+
+fn figures<K: FromStr + Ord>(figures: Option<&BTreeMap<String, Value>>) -> BTreeMap<K, Noticed> {
+    let scores = figures.into_iter().flatten().filter_map(|(name, figure)| {
         Some((name.parse().ok()?, serde_json::from_value(figure.clone()).ok()?))
     });
     scores.collect()
@@ -156,7 +165,7 @@ mod tests {
         Scores { by_kind, ..Scores::default() }
     }
 
-    fn expecting(scores: &Scores, name: &str, percent: f64) -> CheckReport {
+    fn expecting(scores: &Scores, name: &str, percent: f64) -> Report {
         scores.report(&BTreeMap::from([(name.into(), percent)])).unwrap()
     }
 

@@ -14,7 +14,7 @@ use crate::checks::{self, Input};
 use crate::history::ValueId;
 use crate::history::tests::history;
 use crate::linearizability::Limits;
-use crate::properties::raft;
+use crate::properties::consensus::raft;
 use crate::settings::Settings;
 use crate::verdict::Verdict;
 

@@ -123,11 +123,13 @@ lines! {
         waited_ns: nanoseconds,
         name: text,
         left_out: texts,
+        rules_left_out: json,
         adapted: texts,
         // The run.
         outcome: text,
         took_ns: nanoseconds,
         what: text,
+        lasting: flag,
         acknowledged: number,
         files: texts,
     }
@@ -217,6 +219,7 @@ notes! {
     Operator: "operator",
     Problem: "problem",
     Unsupported: "unsupported",
+    SharedDiskLost: "shared-disk-lost",
     StateElsewhere: "state-elsewhere",
     NodeDied: "node-died",
     NodeExited: "node-exited",

@@ -6,8 +6,9 @@ use serde_json::Value;
 use super::interner::{Interner, Symbol};
 use crate::history::{Event, EventType, History, NEVER, Outcome, Process};
 use crate::linearizability;
+use crate::report::{Fingerprint, Violation};
 use crate::text::{describe_value, name};
-use crate::verdict::{OperationReport, Violation};
+use crate::verdict::OperationReport;
 
 /// An operation on a register.
 #[derive(Clone, Copy, Debug)]
@@ -138,6 +139,11 @@ impl Contradiction {
         shown.sort_by_key(|operation| operation.invoked);
         shown.dedup_by_key(|operation| operation.invoked);
         Violation {
+            fingerprint: Fingerprint::of_object(
+                "impossible result",
+                recording.key_text().is_some(),
+                &recording.object(),
+            ),
             summary: format!(
                 "{}: impossible result at {seconds:.3} s: {claim}",
                 recording.object()

@@ -10,6 +10,7 @@ use crate::history::{Event, EventType, Malformed, Process};
 use crate::judge::{JudgeOptions, JudgePlan};
 use crate::linearizability;
 use crate::models::Model;
+use crate::report::Report;
 use crate::settings::Settings;
 use crate::trace;
 use crate::verdict::CheckReport;
@@ -90,6 +91,11 @@ impl Judge {
     ///
     /// If the event cannot follow the previous ones.
     pub fn push(&mut self, event: &Event) -> Result<Option<CheckReport>, Malformed> {
+        Ok(self.take_or_keep(event)?.map(CheckReport::from))
+    }
+
+    /// Keeps the event for later while the model is undetermined.
+    fn take_or_keep(&mut self, event: &Event) -> Result<Option<Report>, Malformed> {
         let Some(waiting) = &mut self.undetermined else { return self.take(event) };
         waiting.push(event.clone());
         if waiting.len() < UNDETERMINED_EVENTS_MAX && !tells(event) {
@@ -116,10 +122,11 @@ impl Judge {
         let is_spare_needed = self.registers.as_ref().is_some_and(Registers::has_left);
         let fallback = self.fallback.as_mut().filter(|_| is_spare_needed);
         let found = self.prefix.iter_mut().chain(fallback).find_map(Prefix::look);
-        match (found, &mut self.traces) {
-            (None, Some(traces)) => traces.look(),
-            (found, _) => Ok(found),
-        }
+        let found = match (found, &mut self.traces) {
+            (None, Some(traces)) => traces.look()?,
+            (found, _) => found,
+        };
+        Ok(found.map(CheckReport::from))
     }
 
     /// Returns how many blocks and writes of registers operations can still join
@@ -152,12 +159,12 @@ impl Judge {
         }
     }
 
-    fn take(&mut self, event: &Event) -> Result<Option<CheckReport>, Malformed> {
+    fn take(&mut self, event: &Event) -> Result<Option<Report>, Malformed> {
         if let Some(prefix) = &mut self.prefix {
             prefix.push(event)?;
         }
         let Some(registers) = &mut self.registers else { return Ok(None) };
-        let violation = registers.push(event)?;
+        let violation = registers.check(event)?;
         if let Some(fallback) = &mut self.fallback {
             fallback.push(event)?;
         }
@@ -166,7 +173,7 @@ impl Judge {
         }
         Ok(violation.map(|violation| {
             let detail = "no order of the operations explains this completion";
-            CheckReport::invalid(linearizability::NAME, detail, vec![violation])
+            Report::invalid(linearizability::NAME, detail, vec![violation])
         }))
     }
 }

@@ -13,9 +13,9 @@ use crate::checks::{self, Input};
 use crate::history::{Event, HistoryBuilder, Malformed};
 use crate::models::Model;
 use crate::prepare;
+use crate::report::Report;
 use crate::settings::Settings;
 use crate::specification::ObjectConsistency;
-use crate::verdict::CheckReport;
 
 /// The time limit of a search on one prefix. The offline judge has more time for the whole history.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
@@ -56,7 +56,7 @@ impl Prefix {
 
     /// Judges the history so far, if there is something new and the last look is long enough ago.
     /// Returns the first check that found a violation.
-    pub(super) fn look(&mut self) -> Option<CheckReport> {
+    pub(super) fn look(&mut self) -> Option<Report> {
         let is_due = self.is_new && self.left.is_none() && self.throttle.is_due();
         if !is_due {
             return None;
@@ -81,7 +81,7 @@ fn convict(
     growing: &HistoryBuilder,
     models: &[Model],
     settings: &Settings,
-) -> Result<Option<CheckReport>, String> {
+) -> Result<Option<Report>, String> {
     let history = growing.history();
     let guessed = [Model::guess(history)];
     let models = if models.is_empty() { &guessed } else { models };

@@ -11,8 +11,9 @@ use super::interner::{Interner, Symbol};
 use super::open_operations::Ticket;
 use super::register::Register;
 use crate::history::{Event, EventType, Malformed, Outcome, Process, is_retired, strip_unframed};
+use crate::report::Violation;
 use crate::text::name;
-use crate::verdict::Violation;
+use crate::verdict;
 
 /// How many values and blocks of each key are kept for explanations.
 const REMEMBERED: usize = 256;
@@ -90,7 +91,12 @@ impl Registers {
     /// Processes the next event. Returns a violation if the events so far are not linearizable and
     /// those before were. Each key is reported at most once. Fails if the event cannot follow the
     /// previous ones.
-    pub fn push(&mut self, event: &Event) -> Result<Option<Violation>, Malformed> {
+    pub fn push(&mut self, event: &Event) -> Result<Option<verdict::Violation>, Malformed> {
+        Ok(self.check(event)?.map(Into::into))
+    }
+
+    /// Like [`Self::push`], with the fingerprint of the violation.
+    pub(super) fn check(&mut self, event: &Event) -> Result<Option<Violation>, Malformed> {
         self.events += 1;
         let line = self.events as usize;
         self.take(event).map_err(|reason| Malformed { line, reason })
@@ -319,7 +325,7 @@ mod tests {
     use super::*;
 
     /// Judges lines of `process type f value`.
-    fn follow(judge: &mut Registers, lines: &str) -> Vec<Violation> {
+    fn follow(judge: &mut Registers, lines: &str) -> Vec<verdict::Violation> {
         let lines = lines.lines().map(str::trim).filter(|line| !line.is_empty());
         lines.filter_map(|line| judge.push(&event(judge, line)).unwrap()).collect()
     }

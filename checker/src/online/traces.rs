@@ -9,10 +9,11 @@
 use std::path::{Path, PathBuf};
 
 use super::throttle::Throttle;
+use crate::properties::consensus::raft;
 use crate::properties::guard::isolated;
-use crate::properties::raft;
+use crate::report::Report;
 use crate::trace::{self, Trace};
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// The traces of a running cluster.
 #[derive(Debug)]
@@ -40,7 +41,7 @@ impl Traces {
     /// # Errors
     ///
     /// If a trace is malformed.
-    pub(super) fn look(&mut self) -> Result<Option<CheckReport>, trace::Error> {
+    pub(super) fn look(&mut self) -> Result<Option<Report>, trace::Error> {
         if self.checks.is_empty() || !self.throttle.is_due() || !self.folder.is_dir() {
             return Ok(None);
         }
@@ -50,17 +51,13 @@ impl Traces {
 }
 
 /// Returns the first violation that the previous reading had too, and remembers all others.
-fn confirm(
-    traces: &[Trace],
-    checks: &[String],
-    suspected: &mut Vec<String>,
-) -> Option<CheckReport> {
+fn confirm(traces: &[Trace], checks: &[String], suspected: &mut Vec<String>) -> Option<Report> {
     // A check that panics is reported when the run has ended.
     let reports =
         checks.iter().filter_map(|name| isolated(name, || raft::check(name, traces)).ok()?);
     let convicting: Vec<_> = reports.filter(|report| report.verdict == Verdict::Invalid).collect();
     let before = std::mem::take(suspected);
-    let summaries = |report: &CheckReport| -> Vec<String> {
+    let summaries = |report: &Report| -> Vec<String> {
         report.violations.iter().map(|violation| violation.summary.clone()).collect()
     };
     *suspected = convicting.iter().flat_map(summaries).collect();
@@ -72,7 +69,7 @@ fn confirm(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::properties::raft::tests::traces;
+    use crate::properties::consensus::raft::tests::traces;
 
     fn named(checks: &[&str]) -> Vec<String> {
         checks.iter().map(|name| (*name).to_string()).collect()

@@ -10,7 +10,7 @@ use crate::models::Model::{
     ListAppend, Lock, Mutex, Queue, Register, RwRegister, Set, SetFull, Stream, TotalQueue,
 };
 use crate::properties::Syntax;
-use crate::properties::{delivery, lease, stream};
+use crate::properties::histories::{delivery, lease, stream};
 
 /// What an operation of another name does with its value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

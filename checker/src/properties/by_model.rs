@@ -13,10 +13,11 @@ use super::runs::{availability, state_digests};
 use crate::history::History;
 use crate::linearizability::Limits;
 use crate::models::{Family, Model};
-use crate::verdict::{CheckReport, Verdict};
+use crate::report::Report;
+use crate::verdict::Verdict;
 
 /// Checks one property of a history. The verdict is unknown for a model that is not a property.
-pub fn check(history: &History, property: Model, options: &Options) -> CheckReport {
+pub(super) fn check(history: &History, property: Model, options: &Options) -> Report {
     if property.family() == Family::Property
         && let Some(report) = guard::truncated(history, property)
     {
@@ -32,7 +33,7 @@ pub(crate) fn at_end(
     model: Model,
     options: &CheckOptions,
     limits: &Limits,
-) -> CheckReport {
+) -> Report {
     match model {
         Model::Availability => availability::check(history, options),
         Model::Bank => bank::check(history, options.total, options.negative_balances),
@@ -56,7 +57,7 @@ pub(crate) fn at_end(
         Model::UniqueIds => unique_ids::check(history),
         _ => {
             let detail = "this model is not a property of a history";
-            CheckReport::new(model.name(), Verdict::Unknown, detail)
+            Report::new(model.name(), Verdict::Unknown, detail)
         }
     }
 }
@@ -68,7 +69,7 @@ pub(crate) fn so_far(
     model: Model,
     options: &CheckOptions,
     limits: &Limits,
-) -> Option<CheckReport> {
+) -> Option<Report> {
     Some(match model {
         _ if needs_whole_history(model) => return None,
         Model::Delivery => delivery::check_so_far(history, options.delivery),
@@ -89,7 +90,7 @@ pub(crate) fn needs_whole_history(model: Model) -> bool {
 }
 
 /// Time in which the host was slow does not count towards `redelivers_within`.
-fn check_delivery(history: &History, options: &Options) -> CheckReport {
+fn check_delivery(history: &History, options: &Options) -> Report {
     let check = |slow: u64| {
         let limit = options.redelivers_within.map(|limit| limit.saturating_add(slow));
         delivery::check(history, options.delivery, limit)
@@ -99,7 +100,7 @@ fn check_delivery(history: &History, options: &Options) -> CheckReport {
 }
 
 /// A slow host relaxes the limits.
-fn check_latency(history: &History, options: &Options) -> CheckReport {
+fn check_latency(history: &History, options: &Options) -> Report {
     let report = latency::check(history, &options.latency_max);
     Excuse::apply(Host::of(history, options.slow_host).ever_slow(), report, |excuse| {
         let relaxed = options.latency_max.iter().map(|(f, it)| (f.clone(), excuse.relax(it)));

@@ -5,11 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::history::View;
-use crate::text::counted;
-use crate::text::name;
-use crate::text::operation_report;
-use crate::verdict::{CheckReport, OperationReport, Verdict, Violation};
-use crate::violation_groups::ViolationGroup;
+use crate::report::{Fingerprint, Report, Violation, ViolationGroup};
+use crate::text::{counted, name, operation_report};
+use crate::verdict::{OperationReport, Verdict};
 
 /// How many violations of one kind are reported in full. All are counted.
 const REPORTED_MAX: usize = 16;
@@ -110,11 +108,10 @@ impl Findings {
         name: &str,
         scope: String,
         doubts: &[String],
-        mut figures: BTreeMap<String, Value>,
-    ) -> CheckReport {
+        figures: BTreeMap<String, Value>,
+    ) -> Report {
         self.sort_by_time();
         let (verdict, detail) = if !self.kinds.is_empty() {
-            figures.extend([ViolationGroup::figure(&self.groups)]);
             let each: Vec<_> =
                 self.kinds.iter().map(|(kind, count)| format!("{kind}: {count}")).collect();
             let only_read = self.groups.iter().find(|group| group.kind == LOST_UNACKNOWLEDGED);
@@ -131,7 +128,8 @@ impl Findings {
         } else {
             (Verdict::Valid, scope)
         };
-        CheckReport { name: name.into(), verdict, detail, violations: self.violations, figures }
+        let Self { violations, groups, .. } = self;
+        Report { violations, groups, figures, ..Report::new(name, verdict, detail) }
     }
 }
 
@@ -139,6 +137,7 @@ impl Findings {
 /// prove it, with or without the culprit.
 pub(super) fn violation<'a>(
     culprit: View<'a>,
+    fingerprint: Fingerprint,
     summary: &str,
     explanation: Vec<String>,
     mut shown: Vec<View<'a>>,
@@ -150,6 +149,7 @@ pub(super) fn violation<'a>(
         None => summary.to_string(),
     };
     Violation {
+        fingerprint,
         summary,
         time: Some(culprit.completed_time().unwrap_or_else(|| culprit.invoked_time())),
         key,

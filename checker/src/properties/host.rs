@@ -22,15 +22,12 @@ use super::answers::is_served;
 use super::quantiles::duration;
 use super::runs::{final_reads, operations, run_complete};
 use crate::history::{Cause, History, View};
-use crate::verdict::{CheckReport, Verdict};
+pub use crate::report::EXCUSED;
+use crate::report::Report;
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "host";
-/// The figure of a check that a slow host made undecided: the lost time, in nanoseconds.
-pub const EXCUSED: &str = "slow_host_ns";
-
-/// The figure of `host` that lists the checks which it made unknown.
-pub const AFFECTED: &str = "affected";
 /// The figure of `host` with the time that the run lost, in nanoseconds.
 pub const LOST: &str = "lost_ns";
 
@@ -117,9 +114,9 @@ impl Host {
 
     /// Whether the host is why a check is unknown. Too few successes are its doing only if it
     /// slowed the requests down: a wrong password is refused at once.
-    fn has_affected(&self, check: &CheckReport, history: &History) -> bool {
+    fn has_affected(&self, check: &Report, history: &History) -> bool {
         let phase = match check.name.as_str() {
-            _ if check.figures.contains_key(EXCUSED) => return true,
+            _ if check.is_excused() => return true,
             _ if history.missing_end().is_some() || self.responses.are_mostly_quick => {
                 return false;
             }
@@ -145,13 +142,13 @@ impl Host {
     }
 
     /// Builds the report. `checks` are those that the host may have made undecided.
-    pub(crate) fn check(&self, checks: &[&CheckReport], history: &History) -> Option<CheckReport> {
+    pub(crate) fn check(&self, checks: &[&Report], history: &History) -> Option<Report> {
         let (first, last) = (self.noise.first()?, self.noise.last()?);
         let is_violated = checks.iter().any(|check| check.verdict == Verdict::Invalid);
         let excused = checks
             .iter()
             .filter(|check| check.verdict == Verdict::Unknown && self.has_affected(check, history));
-        let excused: Vec<_> = excused.map(|check| check.name.as_str()).collect();
+        let excused: Vec<_> = excused.map(|check| check.name.clone()).collect();
         let slow = self.slow(first.from, last.to);
         let of = duration(last.to.saturating_sub(first.from));
         let words = format!("{}; {} of {of} were lost", self.worst(), duration(slow));
@@ -166,8 +163,8 @@ impl Host {
             (Verdict::Valid, format!("{words}, which decided no check"))
         };
         let mut figures = self.figures();
-        figures.extend([(AFFECTED.into(), json!(excused)), (LOST.into(), json!(slow))]);
-        Some(CheckReport { figures, ..CheckReport::new(NAME, verdict, detail) })
+        figures.insert(LOST.into(), json!(slow));
+        Some(Report { figures, affected: Some(excused), ..Report::new(NAME, verdict, detail) })
     }
 
     fn worst(&self) -> String {
@@ -226,14 +223,13 @@ impl Excuse {
     /// Makes a violation unknown if the same check finds none with a relaxed deadline.
     pub(super) fn apply(
         excuse: Option<Self>,
-        report: CheckReport,
-        relaxed: impl FnOnce(Self) -> CheckReport,
-    ) -> CheckReport {
+        report: Report,
+        relaxed: impl FnOnce(Self) -> Report,
+    ) -> Report {
         match excuse.filter(|_| report.verdict == Verdict::Invalid) {
             Some(excuse) if relaxed(excuse).verdict != Verdict::Invalid => {
-                let mut unknown = excuse.report(&report.name, &report.detail);
-                unknown.figures.extend(report.figures);
-                unknown
+                let unknown = excuse.report(&report.name, &report.detail);
+                Report { figures: report.figures, groups: report.groups, ..unknown }
             }
             _ => report,
         }
@@ -250,14 +246,11 @@ impl Excuse {
     }
 
     /// The report of a check that this leaves unknown.
-    pub(super) fn report(self, name: &str, what: &str) -> CheckReport {
-        let report = CheckReport::new(name, Verdict::Unknown, self.doubt(what));
-        CheckReport { figures: [self.figure()].into(), ..report }
-    }
-
-    /// The figure of the undecided check.
-    pub(super) fn figure(self) -> (String, Value) {
-        (EXCUSED.to_string(), json!(self.slow))
+    pub(super) fn report(self, name: &str, what: &str) -> Report {
+        Report {
+            excused_ns: Some(self.slow),
+            ..Report::new(name, Verdict::Unknown, self.doubt(what))
+        }
     }
 }
 

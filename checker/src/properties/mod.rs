@@ -4,9 +4,9 @@
 //! are shared. No check needs an order of events across nodes. With nothing to check, a check is
 //! *unknown*. `docs/checks.md` describes each.
 
-mod consensus;
-mod histories;
-mod runs;
+pub(crate) mod consensus;
+pub(crate) mod histories;
+pub(crate) mod runs;
 
 mod answers;
 pub(crate) mod by_model;
@@ -18,25 +18,15 @@ pub mod host;
 mod last_reads;
 mod options;
 mod quantiles;
+mod released;
 
 pub use self::answers::is_answer;
-pub use self::by_model::check;
 pub use self::check_options::CheckOptions;
-pub use self::consensus::{
-    disk_repairs, follower_reads, raft, split_votes, told_leaders, wire_leaders,
-};
+pub use self::consensus::disk_repairs;
 pub(crate) use self::histories::syntax::Syntax;
-pub use self::histories::{
-    bank, bounded_staleness, counter_bounds, delivery, echo, eventual_counter, latency, lease,
-    long_fork, monotonic_ids, monotonic_reads, session_guarantees, set_full, stream, total_queue,
-    unique_ids,
-};
 pub use self::options::Options;
-pub use self::runs::conditions::Premise;
-pub(crate) use self::runs::excuses::setup::attribute;
+pub use self::released::*;
+pub use self::runs::timeline::conditions::Premise;
+pub use self::runs::timeline::{demands, shard_leaders};
 pub(crate) use self::runs::writes::Writes;
-pub use self::runs::{
-    availability, commands, convergence, demands, durable_copies, evidence, faults_effective,
-    final_reads, incidents, invariants, messages_per_operation, node_logs, nodes_alive, operations,
-    progress, recovery, run_complete, shard_leaders, skipped_checks, state_digests, warnings,
-};
+pub use self::runs::{commands, convergence, evidence, incidents, invariants, progress, recovery};

@@ -19,7 +19,15 @@ pub struct Drawing {
 
 /// Draws every cycle that was found.
 pub fn drawings(history: &History, model: Model, findings: &Findings) -> Vec<Drawing> {
-    let cycles = || findings.anomalies.iter().filter(|found| !found.cycle.is_empty());
+    draw_cycles(history, model, &findings.anomalies)
+}
+
+pub(crate) fn draw_cycles(
+    history: &History,
+    model: Model,
+    anomalies: &[FoundAnomaly],
+) -> Vec<Drawing> {
+    let cycles = || anomalies.iter().filter(|found| !found.cycle.is_empty());
     if cycles().next().is_none() {
         return vec![];
     }

@@ -10,8 +10,9 @@ use super::micro::{Action, Micro, Transactions};
 use crate::history::{History, Outcome, ValueId, View};
 use crate::models::Model;
 use crate::proof::{Dependency, Edge};
+use crate::report::{Fingerprint, Violation, fingerprint};
 use crate::text::{describe_interval, describe_process, operation_report, seconds};
-use crate::verdict::{DependencyReport, Violation};
+use crate::verdict::DependencyReport;
 
 /// Builds the violation for an anomaly, with its explanation.
 pub(super) fn explain(
@@ -32,6 +33,7 @@ pub(super) fn explain(
     steps.extend(witnesses.iter().map(|(key, reader)| explanation.witness(*key, *reader)));
     let key = (found.key != ValueId::NIL).then(|| transactions.history.values().words(found.key));
     Violation {
+        fingerprint: explanation.fingerprint(),
         summary: explanation.summary(),
         time,
         key,
@@ -109,6 +111,20 @@ struct Explanation<'a> {
 }
 
 impl Explanation<'_> {
+    fn fingerprint(&self) -> Fingerprint {
+        let FoundAnomaly { anomaly, key, .. } = self.found;
+        let place = if *key == ValueId::NIL { "" } else { " of key" };
+        if let Some((_, stray)) = self.transactions.stray_row {
+            return fingerprint!("{anomaly}{place}: a scan returned a row {}", stray.how);
+        }
+        let order = match anomaly {
+            Anomaly::Cycle(_, Order::Process) => ", given the order of each process",
+            Anomaly::Cycle(_, Order::RealTime) => ", given what was over before what began",
+            _ => "",
+        };
+        fingerprint!("{anomaly}{place}: {}{order}", anomaly.meaning())
+    }
+
     fn summary(&self) -> String {
         let FoundAnomaly { anomaly, key, count, .. } = self.found;
         let place = match *key {

@@ -4,6 +4,7 @@ use super::anomaly::Anomaly;
 use super::consistency::RuledOut;
 use crate::history::ValueId;
 use crate::proof::{Edge, ObjectProof};
+use crate::report::Report;
 use crate::verdict::CheckReport;
 
 /// The result of judging a history of transactions.
@@ -18,6 +19,20 @@ pub struct Findings {
     pub anomalies: Vec<FoundAnomaly>,
     /// The models that the anomalies rule out.
     pub ruled_out: RuledOut,
+}
+
+/// The same with a report that can grow.
+pub(crate) struct Results {
+    pub(crate) report: Report,
+    pub(crate) proofs: Vec<ObjectProof>,
+    pub(crate) anomalies: Vec<FoundAnomaly>,
+    pub(super) ruled_out: RuledOut,
+}
+
+impl From<Results> for Findings {
+    fn from(Results { report, proofs, anomalies, ruled_out }: Results) -> Self {
+        Self { report: report.into(), proofs, anomalies, ruled_out }
+    }
 }
 
 /// An anomaly with an example.

@@ -34,7 +34,9 @@ mod versions;
 
 pub use self::anomaly::{Anomaly, Order, Shape};
 pub use self::consistency::{Consistency, RuledOut};
+pub(crate) use self::drawing::draw_cycles;
 pub use self::drawing::{Drawing, drawings};
+use self::findings::Results;
 pub use self::findings::{Findings, FoundAnomaly};
 pub use self::micro::InvalidTransaction;
 pub(crate) use self::micro::Transactions;
@@ -83,7 +85,17 @@ pub fn check_assuming(
     assumptions: Assumptions,
     limits: &Limits,
 ) -> Result<Findings, InvalidTransaction> {
-    check_within(history, model, consistency, assumptions, Budget::new(limits))
+    check_within(history, model, consistency, assumptions, Budget::new(limits)).map(Findings::from)
+}
+
+/// Like [`check`], for the table of checks.
+pub(crate) fn find(
+    history: &History,
+    model: Model,
+    consistency: Consistency,
+    limits: &Limits,
+) -> Result<Results, InvalidTransaction> {
+    check_within(history, model, consistency, Assumptions::default(), Budget::new(limits))
 }
 
 fn check_within(
@@ -92,7 +104,7 @@ fn check_within(
     consistency: Consistency,
     assumptions: Assumptions,
     budget: Budget,
-) -> Result<Findings, InvalidTransaction> {
+) -> Result<Results, InvalidTransaction> {
     let transactions = Transactions::of(history, model)?;
     let case = Case { transactions, consistency };
     if (0..case.transactions.len() as u32)
@@ -195,7 +207,7 @@ enum LevelAnswer {
 }
 
 impl Case<'_> {
-    fn check(&self, assumptions: Assumptions, budget: Budget) -> Result<Findings, DuplicateWrite> {
+    fn check(&self, assumptions: Assumptions, budget: Budget) -> Result<Results, DuplicateWrite> {
         Ok(self.findings(match self.transactions.has_gaps() {
             true => phantoms::check(self, assumptions, budget)?,
             false => self.check_reads(assumptions, budget)?,

@@ -2,24 +2,24 @@
 
 use super::anomaly::Anomaly;
 use super::consistency::{Consistency, RuledOut};
-use super::findings::{Findings, FoundAnomaly};
+use super::findings::{FoundAnomaly, Results};
 use super::versions::DuplicateWrite;
 use super::{Case, LevelAnswer, Search, explain};
 use crate::history::ValueId;
 use crate::proof::{ObjectProof, Proof};
+use crate::report::{Report, Violation, ViolationGroup};
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict, Violation};
-use crate::violation_groups::ViolationGroup;
+use crate::verdict::Verdict;
 
 impl Case<'_> {
-    pub(super) fn findings(&self, search: Search) -> Findings {
+    pub(super) fn findings(&self, search: Search) -> Results {
         let ruled_out = search.ruled_out();
         let report = self.report(&search, &ruled_out);
         let proofs = self.proofs(&search, report.verdict);
-        Findings { report, proofs, anomalies: search.anomalies, ruled_out }
+        Results { report, proofs, anomalies: search.anomalies, ruled_out }
     }
 
-    fn report(&self, search: &Search, ruled_out: &RuledOut) -> CheckReport {
+    fn report(&self, search: &Search, ruled_out: &RuledOut) -> Report {
         let convicting: Vec<_> = self.convicting(search).collect();
         let name = self.consistency.name().to_string();
         if !convicting.is_empty() {
@@ -37,11 +37,10 @@ impl Case<'_> {
                 ViolationGroup { count: found.count, proof, ..group }
             };
             let groups = Vec::from_iter(convicting.iter().enumerate().map(group));
-            let figures = [ViolationGroup::figure(&groups)].into();
-            return CheckReport { figures, ..CheckReport::invalid(name, detail, violations) };
+            return Report { groups, ..Report::invalid(name, detail, violations) };
         }
         let (verdict, detail) = self.not_convicted(search, ruled_out);
-        CheckReport::new(name, verdict, detail)
+        Report::new(name, verdict, detail)
     }
 
     /// Lists the anomalies that the requested model forbids.
@@ -116,11 +115,11 @@ impl Case<'_> {
         format!("{} on {keys}", counted(self.transactions.len(), "transaction"))
     }
 
-    pub(super) fn undecided(&self, detail: String) -> Findings {
+    pub(super) fn undecided(&self, detail: String) -> Results {
         let name = self.consistency.name().to_string();
-        let report = CheckReport::new(name, Verdict::Unknown, detail);
+        let report = Report::new(name, Verdict::Unknown, detail);
         let ruled_out = RuledOut::default();
-        Findings { report, proofs: vec![], anomalies: vec![], ruled_out }
+        Results { report, proofs: vec![], anomalies: vec![], ruled_out }
     }
 
     /// Explains that two writers of one value make reads ambiguous, which is a fault of the

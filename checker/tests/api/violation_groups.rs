@@ -1,7 +1,7 @@
 //! Violations of one kind are counted, and the first is proven.
 
-use checker::violation_groups::ViolationGroup;
-use checker::{History, Model, Violation};
+use checker::report::{Report, Violation, ViolationGroup};
+use checker::{History, Model};
 use serde_json::{Value, json};
 
 /// Checks operations `(f, key, value, node, outcome)`, of which the nth completes at time 10 n + 1.
@@ -27,8 +27,9 @@ fn groups(
         Model::SetFull => checker::properties::set_full::check(&history, true),
         _ => checker::linearizability::check(&history, model, &Default::default()),
     };
+    let check = Report::from(check);
     let with_proof = |group: ViolationGroup| (group.clone(), check.violations[group.proof].clone());
-    ViolationGroup::all(&check, &[]).into_iter().map(with_proof).collect()
+    check.violation_groups(&[]).into_iter().map(with_proof).collect()
 }
 
 #[test]

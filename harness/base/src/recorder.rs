@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use checker::history::{Cause, Event, EventType, Process, Stage, operation_kind};
-use checker::nemesis::{FaultLine, Note};
+use checker::nemesis::{self, FaultLine, Note};
 use checker::verdict::OutcomeCounts;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Serialize;
@@ -241,7 +241,8 @@ impl Recorder {
         let is_new = state.unsupported.insert((node.into(), what.into()));
         drop(state);
         if is_new {
-            let line = Line::note(Note::Unsupported, FaultLine::default().what(what));
+            let refusal = FaultLine::default().what(what).lasting(nemesis::is_lasting(what));
+            let line = Line::note(Note::Unsupported, refusal);
             self.record(Line { node: Some(node.into()), ..line });
         }
     }

@@ -11,6 +11,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, bail};
 use checker::judge::RunVerdict;
+use checker::properties::demands::Demands;
 use checker::properties::skipped_checks::Skipped;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -61,6 +62,9 @@ pub struct RunInfo {
     pub planted: Option<String>,
     /// The plan for the checker.
     pub judge: Value,
+    /// What the workload asks of the checks beyond that plan. Older runs do not have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub demands: Option<Demands>,
     /// The checks of nodes that could not judge the run, because the nodes tell too little.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blind_checks: Vec<String>,
@@ -125,6 +129,7 @@ impl RunInfo {
             folder: None,
             planted: None,
             judge: serde_json::json!({}),
+            demands: None,
             blind_checks: vec![],
             skipped: Skipped::default(),
             coverage: BTreeSet::new(),

@@ -13,6 +13,7 @@ use checker::properties::{
     follower_reads, host, invariants, messages_per_operation, node_logs, nodes_alive, operations,
     progress, recovery, run_complete, skipped_checks, split_votes, wire_leaders,
 };
+use checker::report::WarningKind;
 use checker::verdict::ExitCode;
 use faultline_spec::shipped::READY_MADE;
 use faultline_spec::workload::{Check, ObjectKind, Workload, fault_schema};
@@ -125,6 +126,7 @@ const SYNONYMS: &[(&[&str], &[&str])] = &[
 /// Returns every entry with its heading.
 pub fn entries() -> Vec<(&'static str, Entry)> {
     let others = [
+        ("Warnings", WarningKind::all().map(warning).collect()),
         ("Terms", manual::terms()),
         ("Keys of workloads", keys::<Workload>()),
         ("Keys of system files", keys::<SystemFile>()),
@@ -264,6 +266,10 @@ fn model(model: Model) -> Entry {
 fn bug(bug: PlantedBug) -> Entry {
     let example = format!("faultline run workloads/planted/{bug}.yaml --plant {bug}");
     Entry::new(bug.name(), bug.description(), Some(example))
+}
+
+fn warning(kind: WarningKind) -> Entry {
+    Entry::new(kind.name(), kind.description(), None)
 }
 
 fn exit_code(code: ExitCode) -> Entry {
@@ -408,6 +414,30 @@ mod tests {
             (37, Model::all().count())
         );
         assert!(names(Group::Systems).contains(&"etcd".to_string()));
+    }
+
+    #[test]
+    fn every_check_is_explained() {
+        let explained = Group::Checks.names();
+        for name in checker::judge::check_names() {
+            assert!(
+                explained.iter().any(|it| it == name),
+                "{name} needs a line in `STANDING_CHECKS` of {}, or in harness/spec/src/check.rs \
+                 if workloads can name it",
+                file!()
+            );
+        }
+    }
+
+    #[test]
+    fn every_warning_is_explained() {
+        let entries = entries();
+        for kind in WarningKind::all() {
+            let found = lookup(kind.name(), &entries);
+            let is_explained =
+                |(title, it): &(_, Entry)| *title == "Warnings" && it.text.len() > 10;
+            assert!(found.iter().any(is_explained), "{kind:?} needs a doc comment");
+        }
     }
 
     #[test]

@@ -1,16 +1,13 @@
 //! What happened in a run, as every report tells it: its incidents, and its violations by kind.
 
-use checker::judge::RunVerdict;
+use checker::judge::{Class, RunVerdict};
 use checker::properties::incidents::Incident;
-use checker::properties::{availability, convergence, progress, state_digests};
-use checker::verdict::{FaultReport, Verdict, Violation};
-use checker::violation_groups::{STALE_READ, ViolationGroup};
+use checker::report::{STALE_READ, Violation, ViolationGroup};
+use checker::verdict::{FaultReport, Verdict};
 use faultline_base::console::counted;
 
 /// The most faults of one incident that are named.
 const FAULTS_MAX: usize = 4;
-/// These checks compare nodes long after they diverged, so any earlier incident may be the cause.
-const COMPARISONS: [&str; 2] = [state_digests::NAME, convergence::NAME];
 
 pub(crate) struct Story<'a> {
     pub(crate) incidents: Vec<IncidentRow<'a>>,
@@ -41,9 +38,9 @@ impl<'a> Story<'a> {
     pub(crate) fn of(verdict: &'a RunVerdict, nodes: &[String]) -> Self {
         let mut entries = Vec::new();
         for check in verdict.checks.iter().filter(|check| check.verdict == Verdict::Invalid) {
-            let mut groups = ViolationGroup::all(check, nodes);
+            let mut groups = check.violation_groups(nodes);
             // The operation that ends an outage says nothing about its cause.
-            if [progress::NAME, availability::NAME].contains(&&*check.name) {
+            if check.class() == Class::Outage {
                 groups.iter_mut().for_each(|group| group.nodes.clear());
             }
             entries.extend(groups.into_iter().map(|group| Entry {
@@ -51,7 +48,7 @@ impl<'a> Story<'a> {
                 proof: &check.violations[group.proof],
                 incident:
                     incident_of(&group, &check.violations[group.proof], &verdict.incidents).filter(
-                        |_| verdict.incidents.len() == 1 || !COMPARISONS.contains(&&*check.name),
+                        |_| verdict.incidents.len() == 1 || !check.class().compares_replicas(),
                     ),
                 group,
             }));

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::judge::RunVerdict;
+use checker::report::check_of;
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{err, out};
@@ -90,7 +91,7 @@ pub(super) fn of_finding(run: &Path, finding: &Finding, file: &Path) -> anyhow::
     let recording =
         Recording::read(run, Trust::Copies, &arguments.limits).map_err(anyhow::Error::msg)?;
     refuse_links(&recording.dir)?;
-    let violations = finding.fingerprint.split(':').take(1).map(String::from).collect();
+    let violations = [check_of(&finding.fingerprint).to_string()].into();
     let measured = Some(finding.reproduced).filter(|rate| rate.runs > 0);
     let request =
         Request { arguments: &arguments, recording, violations, may_run: false, measured };
@@ -126,8 +127,7 @@ impl<'a> Request<'a> {
         let judgement = recording.comparable_judgement(&arguments.limits)?;
         let violations = wanted(&judgement, arguments.violation.as_deref())?;
         // Each run may show another violation of the same promise.
-        let check = |violation: &String| violation.split(':').next().map(String::from);
-        let violations = violations.iter().filter_map(check).collect();
+        let violations = violations.iter().map(|it| check_of(it).to_string()).collect();
         let is_known = arguments.trust || recording.workload.system.is_reference();
         if !is_known && arguments.tries > 0 {
             err!(

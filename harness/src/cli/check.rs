@@ -133,7 +133,6 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
         && let FollowOutcome::Violation(judgement) =
             follow(&arguments.path, &settings).map_err(usage)?
     {
-        let judgement = RunVerdict::from(*judgement);
         show(arguments, &judgement);
         if arguments.report.is_some() {
             err!("faultline: the history is still growing: --report was not written");
@@ -159,7 +158,7 @@ pub(super) fn check(arguments: &CheckArguments) -> Exit {
             .output
             .announce(&format!("checked as {model} (guessed; --model chooses another)"));
     }
-    let verdict = RunVerdict::of(&analysis);
+    let verdict = analysis.run_verdict().clone();
     show(arguments, &verdict);
     arguments.judging.advise(&analysis);
     if judged.model.family() != Family::Transactions && arguments.drawings.is_some() {

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail};
 use checker::history::{Event, EventType, Process};
 use checker::input::located;
-use checker::judge::{self, JudgePlan, Settings};
+use checker::judge::{self, JudgePlan, RunVerdict, Settings};
 use checker::online::Judge;
-use checker::verdict::{CheckReport, Judgement, OutcomeCounts, Verdict};
+use checker::verdict::{CheckReport, OutcomeCounts, Verdict};
 use faultline_base::console::err;
 use faultline_spec::objects;
 use indicatif::{ProgressBar, ProgressDrawTarget};
@@ -26,7 +26,7 @@ const READ_BYTES: usize = 1 << 20;
 /// The result of following a history.
 pub(super) enum FollowOutcome {
     /// The first violation was found. The judgement contains nothing else.
-    Violation(Box<Judgement>),
+    Violation(Box<RunVerdict>),
     /// The history is complete, or the user pressed Ctrl-C. Now all of it must be judged.
     JudgeAll,
 }
@@ -184,15 +184,9 @@ impl Follower {
     fn convict(&self, mut check: CheckReport) -> FollowOutcome {
         self.bar.finish_and_clear();
         check.detail = format!("followed up to line {}: {}", self.lines.count, check.detail);
-        let (faults, operations) = (Vec::new(), self.counts.clone());
-        let (verdict, checks) = (Verdict::Invalid, vec![check]);
-        FollowOutcome::Violation(Box::new(Judgement {
-            verdict,
-            checks,
-            faults,
-            operations,
-            failures: Vec::new(),
-        }))
+        let operations = self.counts.clone();
+        let verdict = RunVerdict { operations, ..RunVerdict::of_checks(vec![check.into()]) };
+        FollowOutcome::Violation(Box::new(verdict))
     }
 }
 

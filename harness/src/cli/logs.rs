@@ -105,7 +105,7 @@ impl LogsArguments {
             None => matches!(self.around, Some(Moment::Violation)),
         };
         let check = || objects::analyze(&self.run, &JudgeOptions::default().into()).ok();
-        let again = is_outdated.then(check).flatten().map(|it| RunVerdict::of(&it));
+        let again = is_outdated.then(check).flatten().map(|it| it.run_verdict().clone());
         Ok(again.filter(|it| it.verdict == Verdict::Invalid).or(stored))
     }
 

@@ -5,7 +5,7 @@ use std::ops::Deref;
 use std::path::Path;
 
 use checker::judge::RunVerdict;
-use checker::properties::warnings::Warning;
+use checker::report::Warning;
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};

@@ -54,6 +54,7 @@ pub(super) fn plan(arguments: &PlanArguments) -> Exit {
             out!("  {}: {value}", words(path));
         }
         if !left_out.is_empty() {
+            let left_out = Vec::from_iter(left_out.iter().map(ToString::to_string));
             out!("Left out by this seed (swarm): {}", left_out.join(", "));
         }
         out!("\n{}", planned_table(&rows, &Screen::of(&std::io::stdout())));

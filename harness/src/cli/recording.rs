@@ -200,6 +200,6 @@ pub(super) fn judgement(dir: &Path, limits: &LimitArguments) -> Result<RunVerdic
 fn judge_now(dir: &Path, limits: &LimitArguments) -> Result<RunVerdict, String> {
     let options = JudgeOptions { limits: limits.limits(), ..JudgeOptions::default() };
     objects::analyze(dir, &options.into())
-        .map(|it| RunVerdict::of(&it))
+        .map(|it| it.run_verdict().clone())
         .map_err(|error| error.to_string())
 }

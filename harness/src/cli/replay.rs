@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use checker::history::{History, Stage};
+use checker::judge::RunVerdict;
 use checker::nemesis::FaultLine;
-use checker::verdict::{ExitCode, Judgement, Verdict};
+use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::console::{err, out};
 use faultline_base::sanitize;
@@ -153,8 +154,8 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
 }
 
 /// Whether two judgements agree. Violations agree if they have a check in common.
-fn came_back(then: &Judgement, now: &Judgement) -> bool {
-    let violated = |judgement: &Judgement| -> BTreeSet<String> {
+fn came_back(then: &RunVerdict, now: &RunVerdict) -> bool {
+    let violated = |judgement: &RunVerdict| -> BTreeSet<String> {
         let invalid = judgement.checks.iter().filter(|check| check.verdict == Verdict::Invalid);
         invalid.map(|check| check.name.clone()).collect()
     };
@@ -163,7 +164,7 @@ fn came_back(then: &Judgement, now: &Judgement) -> bool {
 }
 
 /// Formats a judgement as `a violation (linearizable)`.
-fn named(judgement: &Judgement) -> String {
+fn named(judgement: &RunVerdict) -> String {
     let name = match judgement.verdict {
         Verdict::Valid => "valid",
         Verdict::Unknown => "an unknown verdict",
@@ -192,23 +193,13 @@ fn tell_unmatched(dir: &Path) {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
-    use checker::verdict::CheckReport;
+    use checker::report::Report;
 
     use super::*;
 
-    fn judgement(checks: &[(&str, Verdict)]) -> Judgement {
-        let report = |(name, verdict): &(&str, Verdict)| CheckReport::new(*name, *verdict, "");
-        let verdict = checks.iter().fold(Verdict::Valid, |sum, (_, verdict)| sum.merge(*verdict));
-        let checks = checks.iter().map(report).collect();
-        Judgement {
-            verdict,
-            checks,
-            faults: Vec::new(),
-            operations: BTreeMap::new(),
-            failures: Vec::new(),
-        }
+    fn judgement(checks: &[(&str, Verdict)]) -> RunVerdict {
+        let report = |(name, verdict): &(&str, Verdict)| Report::new(*name, *verdict, "");
+        RunVerdict::of_checks(checks.iter().map(report).collect())
     }
 
     #[test]

@@ -97,7 +97,7 @@ fn judgement(arguments: &ReportArguments) -> Result<RunVerdict, String> {
     };
     let analysis = objects::analyze(path, &settings).map_err(|error| sanitize::line(&error))?;
     judging.advise(&analysis);
-    Ok(RunVerdict::of(&analysis))
+    Ok(analysis.run_verdict().clone())
 }
 
 /// Writes what was asked for. Returns the path of the page.

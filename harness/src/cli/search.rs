@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::properties::warnings::Warning;
+use checker::report::Warning;
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::bounded_file::read_text;

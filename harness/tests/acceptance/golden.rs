@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use checker::fingerprint::{fingerprints, first_fingerprint};
-use checker::judge::Unknown;
+use checker::judge::{RunVerdict, Unknown};
 use checker::verdict::Judgement;
 
 use crate::support::{Place, repository, text};
@@ -104,7 +104,8 @@ fn conclusions(judgement: &Judgement) -> String {
         let label = if is_first { "first fingerprint" } else { "fingerprint" };
         writeln!(lines, "{label}: {fingerprint}").unwrap();
     }
-    if let Some(unknown) = Unknown::of(judgement) {
+    let verdict: RunVerdict = serde_json::from_value(serde_json::json!(judgement)).unwrap();
+    if let Some(unknown) = Unknown::of(&verdict) {
         writeln!(lines, "only lacks evidence: {}", unknown.only_lacks_evidence()).unwrap();
     }
     lines

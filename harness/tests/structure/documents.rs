@@ -4,6 +4,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use checker::report::WarningKind;
+
 use crate::{crates, workspace};
 
 #[test]
@@ -45,6 +47,24 @@ fn files_that_the_documents_name_exist() {
         let missing: Vec<_> =
             code(&text).filter(is_path).filter(|path| !workspace().join(path).exists()).collect();
         assert!(missing.is_empty(), "{document} names files that do not exist: {missing:?}");
+    }
+}
+
+#[test]
+fn manual_has_every_check() {
+    let pages = ["run-checks", "history-checks", "checks", "raft-invariants"];
+    let manual = pages.map(|page| read(&format!("docs/{page}.md"))).concat();
+    for name in checker::judge::check_names() {
+        let is_there = manual.contains(&format!("`{name}`"));
+        assert!(is_there, "{name} needs a section in docs/run-checks.md or docs/history-checks.md");
+    }
+}
+
+#[test]
+fn manual_has_every_warning() {
+    let manual = read("docs/verdicts.md");
+    for name in WarningKind::all().map(WarningKind::name) {
+        assert!(manual.contains(&format!("`{name}`")), "{name} needs a row in docs/verdicts.md");
     }
 }
 

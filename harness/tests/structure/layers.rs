@@ -23,6 +23,13 @@ fn modules_of_a_crate_have_no_cycles() {
 }
 
 #[test]
+fn checks_of_runs_have_no_cycles() {
+    let source = crate::workspace().join("checker/src/properties/runs");
+    let cyclic = in_cycles(graph_below(&source, "crate::properties::runs::"));
+    assert!(cyclic.is_empty(), "see checker/src/properties/runs/mod.rs: {cyclic:?}");
+}
+
+#[test]
 fn crates_of_the_harness_have_few_modules() {
     let harness = crate::workspace().join("harness");
     for path in crates().iter().filter(|path| path.starts_with(&harness)) {
@@ -229,18 +236,23 @@ fn paths(code: &str) -> Vec<PathBuf> {
 
 /// Reads the paths into other modules, outside of comments and tests.
 fn graph(source: &Path) -> Graph {
+    graph_below(source, "crate::")
+}
+
+/// The same for the children of a module, whose paths begin with `parent`.
+fn graph_below(source: &Path, parent: &str) -> Graph {
     let mut graph = Graph::new();
     for file in files(source, &["rs"]) {
         let relative = file.strip_prefix(source).unwrap().with_extension("");
         let names = relative.iter().map(|name| name.to_str().unwrap());
         let path: Vec<_> = names.filter(|name| *name != "mod").collect();
-        if path == ["lib"] || path == ["main"] {
+        if path.is_empty() || path == ["lib"] || path == ["main"] {
             continue;
         }
         let used = graph.entry(path[0].into()).or_default();
         if !path.iter().any(|name| ["tests", "oracle"].contains(name)) {
             let code = code(&std::fs::read_to_string(&file).unwrap());
-            for root in ["crate::".into(), "super::".repeat(path.len())] {
+            for root in [parent.into(), "super::".repeat(path.len())] {
                 used.extend(code.split(&root).skip(1).flat_map(first_names));
             }
             used.remove(path[0]);

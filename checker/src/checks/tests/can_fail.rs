@@ -3,21 +3,22 @@
 
 use serde_json::{Value, json};
 
-use super::super::table::{CHECKS, When};
+use super::super::table::{CHECKS, Row, When};
 use super::super::{Input, Reads, Run, Task, compose};
 use super::cases::{self, Case};
 use crate::checks::plan::JudgePlan;
 use crate::history::History;
 use crate::models::{Family, Model};
 use crate::prepare;
-use crate::properties::evidence;
+use crate::properties::consensus::raft::tests::traces;
+use crate::properties::consensus::raft::{self};
 use crate::properties::host::Host;
-use crate::properties::raft::tests::traces;
-use crate::properties::raft::{self};
+use crate::properties::runs::evidence;
+use crate::report::Report;
 use crate::settings::Settings;
 use crate::trace::{Event, Trace};
 use crate::transactions::Consistency;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 #[test]
 fn every_row_has_a_case_for_each_of_its_names() {
@@ -25,16 +26,19 @@ fn every_row_has_a_case_for_each_of_its_names() {
     for model in Model::all().filter(|model| model.family() == Family::Property) {
         assert!(cases.iter().any(|case| case.name == model.name()), "{model} needs a case");
     }
-    for (when, _) in CHECKS {
+    for Row { when, .. } in CHECKS {
         let names = match *when {
             When::NamedRule => raft::INVARIANTS.iter().map(|(name, _)| *name).collect(),
             When::Run(names) => names.to_vec(),
             _ => Vec::new(),
         };
         let own: Vec<_> = cases.iter().filter(|case| case.row == *when).collect();
-        assert!(!own.is_empty(), "{when:?} needs a case in cases.rs");
+        assert!(!own.is_empty(), "{when:?} needs a case in checks/tests/cases.rs");
         for name in names {
-            assert!(own.iter().any(|case| case.name == name), "{name} needs a case in cases.rs");
+            assert!(
+                own.iter().any(|case| case.name == name),
+                "{name} needs a case in checks/tests/cases.rs"
+            );
         }
     }
 }
@@ -52,7 +56,7 @@ fn every_case_passes_and_fails_after_one_change() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-fn report(case: &Case, is_broken: bool) -> Option<CheckReport> {
+fn report(case: &Case, is_broken: bool) -> Option<Report> {
     let history = history(&choose(&case.history, is_broken));
     let plan: JudgePlan = serde_json::from_value(case.plan.clone()).unwrap();
     let model = if case.object.is_some() { Model::Described } else { plan.model.parse().unwrap() };
@@ -61,6 +65,7 @@ fn report(case: &Case, is_broken: bool) -> Option<CheckReport> {
     let run = Run {
         host: Host::of(&history, plan.options.slow_host),
         plan,
+        demands: Default::default(),
         skipped: Default::default(),
         traces: with_digests(traces(&choose(&case.traces, is_broken).replace(';', "\n")), model),
         wire: traces(&choose(&case.wire, is_broken).replace(';', "\n")),
@@ -70,7 +75,7 @@ fn report(case: &Case, is_broken: bool) -> Option<CheckReport> {
     let prepared = prepare::for_model(&history, model, &settings.options).unwrap();
     let input = Input::new(&history, &prepared, &settings);
     let input = if matches!(case.row, When::Alone(_)) { input } else { input.in_run(&run) };
-    let (_, check) = CHECKS.iter().find(|(when, _)| *when == case.row).unwrap();
+    let Row { check, .. } = CHECKS.iter().find(|row| row.when == case.row).unwrap();
     let consistency = Consistency::default();
     let mut tasks =
         vec![Task { name: case.name, check: *check, reads: Reads::Run, model, consistency }];
@@ -79,8 +84,7 @@ fn report(case: &Case, is_broken: bool) -> Option<CheckReport> {
     }
     // The host is unknown only together with a check that it affected.
     if case.name == "host" {
-        let (_, check) =
-            CHECKS.iter().find(|(when, _)| *when == When::Run(&["operations"])).unwrap();
+        let Row { check, .. } = Row::of("operations");
         tasks.insert(
             0,
             Task { name: "operations", check: *check, reads: Reads::Run, model, consistency },

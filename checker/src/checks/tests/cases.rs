@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::super::table::{CHECKS, When};
 use crate::models::Model;
-use crate::properties::raft;
+use crate::properties::consensus::raft;
 use crate::specification::{Call, CustomObject, ObjectConsistency, Specification};
 use crate::verdict::Verdict;
 
@@ -206,7 +206,7 @@ fn of_evidence() -> Vec<Case> {
 
 /// A case of the row of a model.
 fn of(model: Model, history: &str) -> Case {
-    let has_row = CHECKS.iter().any(|(when, _)| *when == When::Model(model));
+    let has_row = CHECKS.iter().any(|row| row.when == When::Model(model));
     let row = if has_row { When::Model(model) } else { When::Family(model.family()) };
     let mut case = Case::new(row, model.name(), history);
     case.plan["model"] = model.name().into();
@@ -219,7 +219,7 @@ fn named(name: &'static str, history: &str) -> Case {
         When::Run(names) => names.contains(&name),
         other => *other == When::Always(name),
     };
-    Case::new(CHECKS.iter().map(|(when, _)| *when).find(has_name).expect(name), name, history)
+    Case::new(CHECKS.iter().map(|row| row.when).find(has_name).expect(name), name, history)
 }
 
 impl Case {

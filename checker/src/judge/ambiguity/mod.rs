@@ -29,8 +29,8 @@ use std::time::{Duration, Instant};
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::Judged;
 use super::evaluate::check_history;
+use super::outcome::Checked;
 use crate::history::mapping::{DRAFT_HINT, has_unused_fields, uncovered};
 use crate::history::{
     Completion, History, Layout, Operation, Outcome, Part, Reading, Row, Rows, ValueId, Values,
@@ -52,14 +52,14 @@ const CAUSES_MAX: usize = 3;
 pub(super) fn rule_out(
     history: &History,
     rows: Option<&Rows>,
-    judged: &Judged,
+    checked: &Checked,
     settings: &Settings,
 ) -> Result<(), String> {
     // The harness has classified the operations of its own runs.
     if history.phase("drive").is_some() {
         return Ok(());
     }
-    let case = Case::new(history, rows, judged.model, judged.judgement.checks[0].verdict, settings);
+    let case = Case::new(history, rows, checked.model, checked.of_model().verdict, settings);
     if case.verdict == Verdict::Unknown {
         // There is no verdict to reverse, but successes that were read as errors may be the reason.
         let success = errors::meanings(&case).into_iter().find(|it| it.change == Change::Succeeded);
@@ -291,7 +291,7 @@ impl<'a> Case<'a> {
         (settings.base.certify, settings.base.measure_power) = (false, false);
         settings.base.limits.time = self.time_left().min(time_max);
         let judged = check_history(other, Path::new(""), self.model, &settings);
-        judged.map_or(Verdict::Unknown, |judged| judged.judgement.checks[0].verdict)
+        judged.map_or(Verdict::Unknown, |checked| checked.of_model().verdict)
     }
 
     /// Returns the reading of a possible refusal that is most likely to reverse the verdict. A pass

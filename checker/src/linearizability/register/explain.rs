@@ -7,10 +7,10 @@
 use super::super::argument::{Argument, IMPOSSIBLE, SHOWN_MAX, place_of};
 use super::calls::{self, Call, Dense, Function, Register};
 use crate::history::{History, Outcome, ValueId, View};
+use crate::report::STALE_READ;
 use crate::text::{
     describe, describe_interval, describe_operation, describe_process, describe_value, seconds,
 };
-use crate::violation_groups::STALE_READ;
 
 /// The evidence that a register is not linearizable.
 pub(super) struct Evidence<'a> {

@@ -30,8 +30,7 @@ use super::minimal::minimal;
 use super::objects::{Object, Objects};
 use crate::history::{History, NEVER, ValueId};
 use crate::models::Model;
-use crate::verdict::{CheckReport, Violation};
-use crate::violation_groups::{STALE_READ, ViolationGroup};
+use crate::report::{Report, STALE_READ, Violation, ViolationGroup};
 
 /// The most steps of the search that finds the culprit within a core.
 const STEPS_PER_CULPRIT: u64 = 200_000;
@@ -84,7 +83,7 @@ impl<'a> RegisterJudge<'a> {
 
     /// Counts the stale reads of the registers that are not linearizable, for their report. Adds
     /// a proof of the first if it precedes all violations there.
-    pub(super) fn count_stale_reads(&self, report: &mut CheckReport, budget: &Budget) {
+    pub(super) fn count_stale_reads(&self, report: &mut Report, budget: &Budget) {
         let by_key =
             std::mem::take(&mut *self.stale_reads.lock().expect("nothing panics under the lock"));
         let objects = Objects::of(self.history);
@@ -112,7 +111,7 @@ impl<'a> RegisterJudge<'a> {
         if all.count >= proven.count && all.from <= proven.from {
             *proven = ViolationGroup { proof: proven.proof, ..all };
         }
-        report.figures.extend([ViolationGroup::figure(&groups)]);
+        report.groups = groups;
     }
 
     /// Proves the first stale read, if it completed `before` an event. The fast algorithms find any

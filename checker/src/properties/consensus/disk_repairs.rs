@@ -7,16 +7,17 @@ use std::collections::BTreeMap;
 
 use crate::history::History;
 use crate::nemesis::FaultLine;
-use crate::properties::runs::symptoms::Processes;
+use crate::properties::runs::timeline::symptoms::Processes;
+use crate::report::{Report, Violation, fingerprint};
 use crate::text::counted;
 use crate::trace::{Event, Line, Trace};
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "disk-repairs";
 
 /// Judges a run. Returns None if no node repaired its disk.
-pub(crate) fn check(history: &History, traces: &[Trace]) -> Option<CheckReport> {
+pub(crate) fn check(history: &History, traces: &[Trace]) -> Option<Report> {
     let repairs: Vec<_> = traces.iter().filter_map(|trace| Some((trace, repair(trace)?))).collect();
     if repairs.is_empty() {
         return None;
@@ -27,11 +28,11 @@ pub(crate) fn check(history: &History, traces: &[Trace]) -> Option<CheckReport> 
     });
     let violations: Vec<_> = uninvited.map(|(trace, line)| violation(trace, line)).collect();
     Some(match violations.first() {
-        Some(first) => CheckReport::invalid(NAME, first.summary.clone(), violations),
+        Some(first) => Report::invalid(NAME, first.summary.clone(), violations),
         None => {
             let detail =
                 format!("{} of disks that faults had damaged", counted(repairs.len(), "repair"));
-            CheckReport::new(NAME, Verdict::Valid, detail)
+            Report::new(NAME, Verdict::Valid, detail)
         }
     })
 }
@@ -59,6 +60,9 @@ fn damaged(history: &History) -> BTreeMap<&str, u64> {
 fn violation(trace: &Trace, line: &Line) -> Violation {
     let Trace { node, incarnation, .. } = trace;
     Violation {
+        fingerprint: fingerprint!(
+            "{node} lacks entries of its log, and no fault had damaged its disk"
+        ),
         summary: format!("{node} lacks entries of its log, and no fault had damaged its disk"),
         time: Some(line.time),
         key: None,

@@ -1,15 +1,16 @@
 //! Reads answered by followers. A workload that is to test them can demand a minimum number.
 
 use crate::history::History;
+use crate::report::Report;
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "follower-reads";
 
 /// Compares the number of follower reads with the expected minimum. Nodes report theirs at the end
 /// of the run (nemesis lines `reads-served`).
-pub fn check(history: &History, expected: u64) -> CheckReport {
+pub(crate) fn check(history: &History, expected: u64) -> Report {
     let reports = history.nemesis().iter().filter(|event| event.f == "reads-served");
     let served: Vec<_> = reports.filter_map(|event| event.value["followed"].as_u64()).collect();
     let (sum, nodes) = (served.iter().sum::<u64>(), served.iter().filter(|n| **n > 0).count());
@@ -18,7 +19,7 @@ pub fn check(history: &History, expected: u64) -> CheckReport {
         counted(nodes, "node")
     );
     let verdict = if sum >= expected { Verdict::Valid } else { Verdict::Unknown };
-    CheckReport::new(NAME, verdict, detail)
+    Report::new(NAME, verdict, detail)
 }
 
 #[cfg(test)]

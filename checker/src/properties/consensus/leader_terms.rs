@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 
 use crate::history::{Event, History};
 use crate::nemesis::{Effect, NodeLine};
-use crate::properties::runs::operator;
+use crate::properties::runs::timeline::operator;
+use crate::report::{Violation, fingerprint};
 use crate::text::{name, seconds};
-use crate::verdict::Violation;
 
 /// A `leader` line with a term.
 #[derive(Clone, Copy)]
@@ -61,6 +61,7 @@ fn violation(earlier: Claim<'_>, later: Claim<'_>) -> Violation {
     let restart = (earlier.node != later.node)
         .then(|| format!("{node} started after that, so its voters had forgotten that term."));
     Violation {
+        fingerprint: fingerprint!("the term decreased"),
         summary: format!(
             "the term decreased at {}: {node} led term {} after term {}",
             seconds(time),

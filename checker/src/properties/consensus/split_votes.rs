@@ -3,22 +3,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::report::Report;
 use crate::text::counted;
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "split-votes";
 
 /// Compares the number of split votes with the expected minimum.
-pub fn check(traces: &[Trace], expected: u64) -> CheckReport {
+pub(crate) fn check(traces: &[Trace], expected: u64) -> Report {
     let seen = split_votes(traces);
     let detail = format!(
         "{} with several candidates and no leader, at least {expected} expected",
         counted(seen, "term")
     );
     let verdict = if seen as u64 >= expected { Verdict::Valid } else { Verdict::Unknown };
-    CheckReport::new(NAME, verdict, detail)
+    Report::new(NAME, verdict, detail)
 }
 
 fn split_votes<'a>(traces: &'a [Trace]) -> usize {

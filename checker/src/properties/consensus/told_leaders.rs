@@ -9,11 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::leader_terms;
 use super::raft::election_safety;
 use crate::history::{Event, History};
+use crate::report::{Report, Violation, fingerprint};
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::Verdict;
 
 /// Judges a history.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     let mut terms: BTreeMap<u64, BTreeMap<&str, &Event>> = BTreeMap::new();
     for event in history.nemesis().iter().filter(|event| event.f == "leader") {
         if let (Some(term), Some(node)) = (event.value["term"].as_u64(), event.node.as_deref()) {
@@ -26,18 +27,18 @@ pub fn check(history: &History) -> CheckReport {
     violations.extend(leader_terms::first_decrease(history));
     let name = election_safety::NAME;
     if let Some(first) = violations.first() {
-        return CheckReport::invalid(name, first.summary.clone(), violations);
+        return Report::invalid(name, first.summary.clone(), violations);
     }
     if pairs == 0 {
         let detail = "no node reported leading a term";
-        return CheckReport::new(name, Verdict::Unknown, detail);
+        return Report::new(name, Verdict::Unknown, detail);
     }
     let detail = format!(
         "one leader in each of {}, as reported by the nodes ({} of term and leader)",
         counted(terms.len(), "term"),
         counted(pairs, "pair")
     );
-    CheckReport::new(name, Verdict::Valid, detail)
+    Report::new(name, Verdict::Valid, detail)
 }
 
 fn several(term: u64, leaders: &BTreeMap<&str, &Event>) -> Option<Violation> {
@@ -51,6 +52,7 @@ fn several(term: u64, leaders: &BTreeMap<&str, &Event>) -> Option<Violation> {
         format!("{node} reported this in {source}: line {} of the history.", event.index + 1)
     };
     Some(Violation {
+        fingerprint: fingerprint!("{names} led term {N}"),
         summary: format!("{names} led term {term}"),
         time: leaders.values().map(|event| event.time).max(),
         key: None,

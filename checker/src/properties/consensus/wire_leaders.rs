@@ -7,15 +7,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::history::{Event, History};
+use crate::report::{Report, Violation, fingerprint};
 use crate::text::counted;
 use crate::trace::{self, Trace};
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "wire-leaders";
 
 /// Judges a run. Returns nothing if its messages were not observed.
-pub fn check(history: &History, traces: &[Trace]) -> Option<CheckReport> {
+pub(crate) fn check(history: &History, traces: &[Trace]) -> Option<Report> {
     let mut terms: BTreeMap<u64, Vec<&Event>> = BTreeMap::new();
     for event in history.nemesis().iter().filter(|event| event.f == "wire-leader") {
         terms.entry(event.value["term"].as_u64()?).or_default().push(event);
@@ -35,11 +36,11 @@ pub fn check(history: &History, traces: &[Trace]) -> Option<CheckReport> {
                 "one leader in each of {} observed on the wire",
                 counted(terms.len(), "term")
             );
-            CheckReport::new(NAME, Verdict::Valid, detail)
+            Report::new(NAME, Verdict::Valid, detail)
         }
         Some(first) => {
             let detail = first.summary.clone();
-            CheckReport::invalid(NAME, detail, violations)
+            Report::invalid(NAME, detail, violations)
         }
     })
 }
@@ -62,6 +63,7 @@ fn several(term: u64, leaders: &[&Event]) -> Option<Violation> {
     let names = nodes.into_iter().collect::<Vec<_>>().join(" and ");
     let time = leaders.iter().map(|leader| leader.time).max();
     Some(Violation {
+        fingerprint: fingerprint!("{names} sent messages as leaders of term {N}"),
         summary: format!("{names} sent messages as leaders of term {term}"),
         time,
         key: None,
@@ -86,6 +88,9 @@ fn unreported(term: u64, leader: &Event, elected: &BTreeSet<(&str, u64)>) -> Opt
         return None;
     }
     Some(Violation {
+        fingerprint: fingerprint!(
+            "{node} sent messages as leader of term {N}, but its trace has no such election"
+        ),
         summary: format!(
             "{node} sent messages as leader of term {term}, but its trace has no such election"
         ),

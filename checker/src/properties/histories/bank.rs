@@ -14,10 +14,9 @@ use super::elements::Elements;
 use crate::history::{History, Outcome, Shape, ValueId, Values, View};
 use crate::linearizability::{Object, Objects};
 use crate::properties::findings::{Findings, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::text;
-use crate::text::counted;
-use crate::text::{describe_interval, describe_process};
-use crate::verdict::{CheckReport, Violation};
+use crate::text::{counted, describe_interval, describe_process};
 
 /// Name of the check.
 pub const NAME: &str = "bank";
@@ -28,7 +27,7 @@ const NO_BALANCE: &str = "account without a balance";
 const UNEXPECTED: &str = "unexpected account";
 
 /// Judges every bank of a history. `total` is the expected sum of all balances.
-pub fn check(history: &History, total: Option<i64>, negative_balances: bool) -> CheckReport {
+pub(crate) fn check(history: &History, total: Option<i64>, negative_balances: bool) -> Report {
     let objects = Objects::of(history);
     let mut banks = Banks::new(history, negative_balances);
     for number in 0..objects.len() {
@@ -177,7 +176,7 @@ impl<'a> Banks<'a> {
         *highest = (*highest).max(value);
     }
 
-    fn report(self) -> CheckReport {
+    fn report(self) -> Report {
         let totals = match self.totals.as_slice() {
             [total] if self.reads == 1 => format!("the total {total} is that of the only read"),
             [total] => format!("total {total}"),
@@ -257,9 +256,11 @@ fn balances(history: &History, value: ValueId) -> Option<Balances<'_>> {
 }
 
 fn wrong(read: View<'_>, what: &str) -> Violation {
+    let fingerprint = fingerprint!("{} read {what}", describe_process(read));
     let summary = format!("{} read {what}", describe_process(read));
     violation(
         read,
+        fingerprint,
         &summary,
         vec![format!("{} read all accounts, {}.", describe_process(read), describe_interval(read))],
         vec![],
@@ -268,6 +269,7 @@ fn wrong(read: View<'_>, what: &str) -> Violation {
 
 fn wrong_total(read: View<'_>, sum: i128, reference: &Reference<'_>) -> Violation {
     let Reference { total, read: first } = reference;
+    let fingerprint = fingerprint!("{} read a total of {N}, not {N}", describe_process(read));
     let summary = format!("{} read a total of {sum}, not {total}", describe_process(read));
     let expected = match first {
         Some(first) => format!(
@@ -293,5 +295,5 @@ fn wrong_total(read: View<'_>, sum: i128, reference: &Reference<'_>) -> Violatio
          another total."
             .into(),
     ];
-    violation(read, &summary, steps, first.iter().copied().collect())
+    violation(read, fingerprint, &summary, steps, first.iter().copied().collect())
 }

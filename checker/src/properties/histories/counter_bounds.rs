@@ -16,9 +16,8 @@ use serde_json::json;
 use crate::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use crate::linearizability::{Object, Objects};
 use crate::properties::findings::{Findings, at_key, violation};
-use crate::text::counted;
-use crate::text::{describe_interval, describe_process};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_interval, describe_process};
 
 /// Name of the check.
 pub const NAME: &str = "counter-bounds";
@@ -26,7 +25,7 @@ pub const NAME: &str = "counter-bounds";
 const LISTED_ADDS_MAX: usize = 8;
 
 /// Judges every counter of a history.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     let objects = Objects::of(history);
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     let (mut reads, mut adds, mut widest) = (0, 0, 0);
@@ -181,6 +180,11 @@ fn outside(history: &History, object: &Object<'_>, bounds: &Bounds) -> Violation
     let read = history.view(bounds.place as usize);
     let Bounds { read: value, lower, upper, .. } = bounds;
     let side = if value < lower { "less than was certainly" } else { "more than can have been" };
+    let fingerprint = fingerprint!(
+        "{} read {N}, {side} added: possible was {}",
+        describe_process(read),
+        interval(*lower, *upper)
+    );
     let summary = format!(
         "{} read {value}, {side} added: possible was {}",
         describe_process(read),
@@ -200,7 +204,7 @@ fn outside(history: &History, object: &Object<'_>, bounds: &Bounds) -> Violation
         format!("So a read at that time must return {}.", interval(*lower, *upper)),
     ];
     let shown = if adds.len() <= LISTED_ADDS_MAX { adds } else { open_or_last(certain, open) };
-    violation(read, &summary, steps, shown)
+    violation(read, fingerprint, &summary, steps, shown)
 }
 
 /// Where there are too many adds: those that may count, or the last that certainly do.

@@ -33,24 +33,25 @@ use self::words::at_queue;
 use crate::history::History;
 use crate::properties::findings::Findings;
 pub use crate::properties::options::Guarantee;
+use crate::report::Report;
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "delivery";
 
 /// Checks every queue of a history. `redelivers_within` is how soon the broker delivers a message
 /// again that nobody acknowledges, in nanoseconds.
-pub fn check(
+pub(crate) fn check(
     history: &History,
     guarantee: Guarantee,
     redelivers_within: Option<u64>,
-) -> CheckReport {
+) -> Report {
     Rules { guarantee, redelivers_within, is_complete: true }.check(history)
 }
 
 /// Checks a history that is still being recorded. A missing message may still be delivered.
-pub(crate) fn check_so_far(history: &History, guarantee: Guarantee) -> CheckReport {
+pub(crate) fn check_so_far(history: &History, guarantee: Guarantee) -> Report {
     Rules { guarantee, redelivers_within: None, is_complete: false }.check(history)
 }
 
@@ -77,13 +78,13 @@ struct Rules {
 }
 
 impl Rules {
-    fn check(self, history: &History) -> CheckReport {
+    fn check(self, history: &History) -> Report {
         let report = self.check_all(&layout::readings(history));
-        report.unwrap_or_else(|why| CheckReport::new(NAME, Verdict::Unknown, why))
+        report.unwrap_or_else(|why| Report::new(NAME, Verdict::Unknown, why))
     }
 
     /// Returns the report of the best reading, if all have its verdict.
-    fn check_all(self, readings: &[Reading<'_>]) -> Result<CheckReport, String> {
+    fn check_all(self, readings: &[Reading<'_>]) -> Result<Report, String> {
         let (best, others) = (&readings[0], &readings[1..]);
         let report = self.check_traffic(&best.traffic);
         match others.iter().find(|it| self.check_traffic(&it.traffic).verdict != report.verdict) {
@@ -92,7 +93,7 @@ impl Rules {
         }
     }
 
-    fn check_traffic(self, traffic: &Traffic<'_>) -> CheckReport {
+    fn check_traffic(self, traffic: &Traffic<'_>) -> Report {
         let (messages, mut replies) = (ByMessage::of(traffic), Replies::of(traffic));
         cumulative::apply(traffic, &mut replies);
         let mut totals = Totals { strays: replies.strays.len(), ..Totals::default() };
@@ -171,7 +172,7 @@ impl Totals {
         }
     }
 
-    fn report(self, guarantee: Guarantee, queues: usize) -> CheckReport {
+    fn report(self, guarantee: Guarantee, queues: usize) -> Report {
         let mut scope = format!(
             "{} acknowledged of {} published, {} delivered from {}",
             self.acknowledged,

@@ -6,15 +6,14 @@ use serde_json::json;
 
 use crate::history::{History, Outcome, Shape, ValueId, Values};
 use crate::properties::findings::{Findings, violation};
-use crate::text::counted;
-use crate::text::{describe_interval, describe_process, describe_value};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_interval, describe_process, describe_value};
 
 /// Name of the check.
 pub const NAME: &str = "echo";
 
 /// Judges a history of `echo`.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     let echo = history.function("echo");
     let is_answered = |place: &usize| {
         let operation = &history.operations()[*place];
@@ -54,8 +53,9 @@ fn is_echo(values: &Values, sent: ValueId, got: ValueId) -> bool {
 fn wrong(history: &History, place: usize, sent: ValueId, got: ValueId) -> Violation {
     let view = history.view(place);
     let [sent, got] = [sent, got].map(|value| describe_value(&history.values().json(value)));
+    let fingerprint = fingerprint!("{} sent {sent} and got {got}", describe_process(view));
     let summary = format!("{} sent {sent} and got {got}", describe_process(view));
     let step =
         format!("The response must equal the request. The echo was {}.", describe_interval(view));
-    violation(view, &summary, vec![step], vec![])
+    violation(view, fingerprint, &summary, vec![step], vec![])
 }

@@ -13,9 +13,8 @@ use crate::linearizability::{Object, Objects};
 use crate::properties::findings::{Findings, at_key, violation};
 use crate::properties::last_reads::{LastRead, MAY_LEARN, QuietTime, reader_name};
 use crate::properties::options::Options;
-use crate::text::counted;
-use crate::text::{describe_interval, describe_process};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_interval, describe_process};
 
 /// Name of the check.
 pub const NAME: &str = "eventual-counter";
@@ -25,12 +24,12 @@ const RANGES_MAX: usize = 1024;
 const LISTED_ADDS_MAX: usize = 8;
 
 /// Judges every counter of a history.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     check_with(history, &Options::default())
 }
 
 /// Judges every counter of a history as the options say.
-pub(crate) fn check_with(history: &History, options: &Options) -> CheckReport {
+pub(crate) fn check_with(history: &History, options: &Options) -> Report {
     let (objects, quiet) = (Objects::of(history), QuietTime::of(history, options.slow_host));
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     let (mut adds, mut uncertain, mut reads) = (0, 0, 0);
@@ -190,6 +189,8 @@ impl<'a> Counter<'a> {
     }
 
     fn wrong(&self, read: View<'a>, value: i128) -> Violation {
+        let fingerprint =
+            fingerprint!("{} read {N} in the end, and the sum is {}", reader_name(read), self.sums);
         let summary =
             format!("{} read {value} in the end, and the sum is {}", reader_name(read), self.sums);
         let mut steps = vec![
@@ -204,13 +205,18 @@ impl<'a> Counter<'a> {
         if !self.uncertain.is_empty() {
             steps.push(format!("{} more may have taken effect.", self.uncertain.len()));
         }
-        violation(read, &summary, steps, self.some_uncertain())
+        violation(read, fingerprint, &summary, steps, self.some_uncertain())
     }
 
     fn disagreement(&self, reads: &[(View<'a>, i128)]) -> Violation {
         let (first, value) = reads[0];
         let (last, other) =
             reads.iter().rfind(|(_, other)| *other != value).expect("two values are different");
+        let fingerprint = fingerprint!(
+            "nodes disagree in the end: {} read {N}, and {} read {N}",
+            reader_name(first),
+            reader_name(*last)
+        );
         let summary = format!(
             "nodes disagree in the end: {} read {value}, and {} read {other}",
             reader_name(first),
@@ -222,7 +228,7 @@ impl<'a> Counter<'a> {
             self.sums
         );
         let shown = self.some_uncertain().into_iter().chain([first]).collect();
-        violation(*last, &summary, vec![step, self.why_late.into()], shown)
+        violation(*last, fingerprint, &summary, vec![step, self.why_late.into()], shown)
     }
 
     fn some_uncertain(&self) -> Vec<View<'a>> {

@@ -8,9 +8,8 @@ use std::collections::BTreeMap;
 use crate::history::{History, Outcome, View};
 use crate::properties::findings::{Findings, evidence};
 use crate::properties::quantiles::{self, Quantiles, duration};
-use crate::text::counted;
-use crate::text::{describe_interval, describe_operation, describe_process};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_interval, describe_operation, describe_process};
 
 /// Name of the check.
 pub const NAME: &str = "latency";
@@ -21,7 +20,7 @@ const SLOW_MAX: usize = 5;
 type Limits = BTreeMap<String, BTreeMap<String, u64>>;
 
 /// Measures a history. Reports a violation where a quantile exceeds its limit.
-pub fn check(history: &History, limits: &Limits) -> CheckReport {
+pub(crate) fn check(history: &History, limits: &Limits) -> Report {
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     let measured = measure(history);
     let (mut each, mut figures) = (Vec::new(), BTreeMap::new());
@@ -97,6 +96,7 @@ fn too_slow(history: &History, f: &str, quantile: &str, value: u64, limit: u64) 
     let summary =
         format!("the {quantile} of {f} is {}; the limit is {}", duration(value), duration(limit));
     Violation {
+        fingerprint: fingerprint!("the {quantile} of {f} is {N}; the limit is {N}"),
         summary,
         time: None,
         key: None,

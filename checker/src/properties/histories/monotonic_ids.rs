@@ -9,15 +9,14 @@ use super::growing::{COMPARABLE, Received, not_grown, precedes, ranked};
 use crate::history::{History, Operation, Outcome, ValueId};
 use crate::linearizability::{Object, Objects};
 use crate::properties::findings::{Findings, violation};
-use crate::text::counted;
-use crate::text::{describe_interval, describe_process, describe_value};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_interval, describe_process, describe_value};
 
 /// Name of the check.
 pub const NAME: &str = "monotonic-ids";
 
 /// Judges a history of `generate`. With keys, identifiers must grow within each key.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     let (mut acknowledged, mut is_ordered) = (0, false);
     let generate = history.function("generate");
@@ -83,6 +82,8 @@ fn smaller(history: &History, earlier: Received<'_>, later: Received<'_>) -> Vio
             describe_interval(b)
         ),
     ];
+    let fingerprint =
+        fingerprint!("identifier {id} is not greater than {before}, which came before");
     let summary = format!("identifier {id} is not greater than {before}, which came before");
-    violation(b, &summary, steps, vec![a, b])
+    violation(b, fingerprint, &summary, steps, vec![a, b])
 }

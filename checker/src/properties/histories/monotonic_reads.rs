@@ -5,12 +5,12 @@
 
 use super::session_guarantees::{Guarantee, judge};
 use crate::history::History;
-use crate::verdict::CheckReport;
+use crate::report::Report;
 
 /// Name of the check.
 pub const NAME: &str = "monotonic-reads";
 
 /// Judges a history.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     judge(NAME, history, &[Guarantee::MonotonicReads])
 }

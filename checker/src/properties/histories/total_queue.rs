@@ -18,9 +18,8 @@ use super::elements::Elements;
 use crate::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use crate::linearizability::{Object, Objects};
 use crate::properties::findings::{Findings, at_key, violation};
-use crate::text::counted;
-use crate::text::{describe_interval, describe_process};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_interval, describe_process};
 
 /// Name of the check.
 pub const NAME: &str = "total-queue";
@@ -28,17 +27,17 @@ pub const NAME: &str = "total-queue";
 const NONE: u32 = u32::MAX;
 
 /// Judges every queue of a history.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     report(history, true)
 }
 
 /// Judges a history that is still being recorded. A missing element may still be dequeued.
-pub(crate) fn check_so_far(history: &History) -> CheckReport {
+pub(crate) fn check_so_far(history: &History) -> Report {
     report(history, false)
 }
 
 /// Lost elements are violations only at the `end` of the history.
-fn report(history: &History, end: bool) -> CheckReport {
+fn report(history: &History, end: bool) -> Report {
     let objects = Objects::of(history);
     let mut totals = Totals::default();
     for number in 0..objects.len() {
@@ -305,7 +304,13 @@ impl<'a> Queue<'a> {
             steps
                 .push(format!("{dequeues} of unknown outcome cannot have taken all that is lost."));
         }
-        violation(look, &format!("element {words} is lost"), steps, vec![put])
+        violation(
+            look,
+            fingerprint!("element {words} is lost"),
+            &format!("element {words} is lost"),
+            steps,
+            vec![put],
+        )
     }
 
     fn unexpected(&self, number: usize, element: &Element) -> Violation {
@@ -331,8 +336,9 @@ impl<'a> Queue<'a> {
             format!("{} took {words} out, {}.", describe_process(taker), describe_interval(taker)),
             step,
         ];
+        let fingerprint = fingerprint!("unexpected element {words} came out");
         let summary = format!("unexpected element {words} came out");
-        violation(taker, &summary, steps, put.into_iter().collect())
+        violation(taker, fingerprint, &summary, steps, put.into_iter().collect())
     }
 
     /// One line for the detail: duplicates do not convict.
@@ -366,7 +372,7 @@ struct Totals {
 }
 
 impl Totals {
-    fn report(self, queues: usize) -> CheckReport {
+    fn report(self, queues: usize) -> Report {
         let mut scope = format!(
             "{} acknowledged of {} tried, {} dequeued from {}",
             self.acknowledged,

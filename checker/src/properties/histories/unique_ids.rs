@@ -8,15 +8,14 @@ use super::elements::Elements;
 use crate::history::{History, Outcome, ValueId};
 use crate::linearizability::Objects;
 use crate::properties::findings::{Findings, violation};
-use crate::text::counted;
-use crate::text::{describe_interval, describe_process};
-use crate::verdict::CheckReport;
+use crate::report::{Report, fingerprint};
+use crate::text::{counted, describe_interval, describe_process};
 
 /// Name of the check.
 pub const NAME: &str = "unique-ids";
 
 /// Judges a history of `generate`. With keys, identifiers must be unique within each key.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     let (mut findings, mut doubts) = (Findings::default(), Vec::new());
     let (mut attempted, mut acknowledged) = (0, 0);
     let generate = history.function("generate");
@@ -65,12 +64,18 @@ pub fn check(history: &History) -> CheckReport {
     )
 }
 
-fn duplicate(history: &History, id: &str, first: u32, again: u32) -> crate::verdict::Violation {
+fn duplicate(history: &History, id: &str, first: u32, again: u32) -> crate::report::Violation {
     let (a, b) = (history.view(first as usize), history.view(again as usize));
     let later = if a.completed() > b.completed() { a } else { b };
     let steps = vec![
         format!("{} got {id}, {}.", describe_process(a), describe_interval(a)),
         format!("{} got {id} as well, {}.", describe_process(b), describe_interval(b)),
     ];
-    violation(later, &format!("identifier {id} was generated twice"), steps, vec![a, b])
+    violation(
+        later,
+        fingerprint!("identifier {id} was generated twice"),
+        &format!("identifier {id} was generated twice"),
+        steps,
+        vec![a, b],
+    )
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::noise::Noise;
 use crate::history::{Cause, History, NEVER};
-use crate::properties::runs::conditions::running_nodes;
+use crate::properties::runs::timeline::conditions::running_nodes;
 
 /// A request is *quick* if it ends within the delay above which the host counts as slow.
 #[derive(Default)]

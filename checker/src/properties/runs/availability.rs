@@ -10,17 +10,17 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use super::faults_effective;
-use super::gaps::{Gap, GapTracker, steps};
+use super::timeline::faults::until_healed;
+use super::timeline::gaps::{Gap, GapTracker, steps};
 use crate::history::{History, NEVER, Outcome, View};
 use crate::properties::Options;
 use crate::properties::findings::{Findings, evidence};
 use crate::properties::host::{Excuse, Host};
 use crate::properties::last_reads::before_final_reads;
 use crate::properties::quantiles::duration;
-use crate::text::counted;
-use crate::text::{describe_interval, describe_operation, describe_process, seconds};
-use crate::verdict::{CheckReport, FaultReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_interval, describe_operation, describe_process, seconds};
+use crate::verdict::FaultReport;
 
 /// Name of the check.
 pub const NAME: &str = "availability";
@@ -30,7 +30,7 @@ const FAILURES_SHOWN: usize = 5;
 
 /// Measures a history. Reports a violation where a gap or a recovery was longer than the options
 /// allow.
-pub fn check(history: &History, options: &Options) -> CheckReport {
+pub(crate) fn check(history: &History, options: &Options) -> Report {
     let gaps = Gaps::of(history, options);
     let recoveries = recoveries(history);
     let mut limits = Limits { host: Host::of(history, options.slow_host), ..Limits::default() };
@@ -52,9 +52,9 @@ pub fn check(history: &History, options: &Options) -> CheckReport {
     let mut figures = gaps.figures();
     figures.insert("recovery_ns".to_string(), recovery_times.into());
     figures.insert("success_share".to_string(), json!(share));
-    figures.extend(limits.excuse.map(Excuse::figure));
     let scope = scope(&gaps, &recoveries, options);
-    limits.findings.report(NAME, scope, &limits.doubts, figures)
+    let excused_ns = limits.excuse.map(|excuse| excuse.slow);
+    Report { excused_ns, ..limits.findings.report(NAME, scope, &limits.doubts, figures) }
 }
 
 /// Describes the longest gaps and the slowest recovery.
@@ -123,6 +123,10 @@ impl Limits {
             return;
         }
         self.findings.add("too few successes", || Violation {
+            fingerprint: fingerprint!(
+                "{N} of {} succeeded, which is {N}; the limit is {N}",
+                counted(operations, "operation")
+            ),
             summary: format!(
                 "{} of {} succeeded, which is {:.2} %; the limit is {} %",
                 operations - failed().count(),
@@ -203,6 +207,9 @@ impl Gap {
         let (length, from, to) = (duration(self.length()), seconds(self.from), seconds(self.to));
         let limit = duration(limit);
         Violation {
+            fingerprint: fingerprint!(
+                "no {name} succeeded for {N}, from {N} to {N}; the limit is {N}"
+            ),
             summary: format!(
                 "no {name} succeeded for {length}, from {from} to {to}; the limit is {limit}"
             ),
@@ -325,7 +332,7 @@ struct Recovery {
 }
 
 fn recoveries(history: &History) -> Vec<Recovery> {
-    let faults = faults_effective::until_healed(history);
+    let faults = until_healed(history);
     let operations = history.operations();
     if faults.is_empty() {
         return Vec::new();
@@ -373,6 +380,12 @@ impl Recovery {
             |after| format!("the first success came {} later", duration(after)),
         );
         Violation {
+            fingerprint: match self.after {
+                Some(_) => {
+                    fingerprint!("after {id} the first success came {N} later; the limit is {N}")
+                }
+                None => fingerprint!("after {id} nothing succeeded; the limit is {N}"),
+            },
             summary: format!("after {id} ({action}) {seen}; the limit is {}", duration(limit)),
             time: Some(self.ended.saturating_add(self.after.unwrap_or(limit))),
             key: None,

@@ -10,12 +10,13 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::conditions::conditions_at;
 use super::recovery::no_majority;
+use super::timeline::conditions::conditions_at;
 use crate::history::{Event, History};
 use crate::properties::host::Host;
+use crate::report::{Report, Violation, fingerprint};
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "convergence";
@@ -48,7 +49,7 @@ struct LogEnds {
 }
 
 /// Judges a history. Returns nothing if the harness did not ask for the logs.
-pub(crate) fn check(history: &History, host: &Host) -> Option<CheckReport> {
+pub(crate) fn check(history: &History, host: &Host) -> Option<Report> {
     let line = history.nemesis().iter().rfind(|event| event.f == "logs")?;
     Some(match serde_json::from_value(line.value.clone()) {
         Ok(logs) => judge(history, host, line, logs),
@@ -56,11 +57,11 @@ pub(crate) fn check(history: &History, host: &Host) -> Option<CheckReport> {
     })
 }
 
-fn unknown(why: &str) -> CheckReport {
-    CheckReport::new(NAME, Verdict::Unknown, why)
+fn unknown(why: &str) -> Report {
+    Report::new(NAME, Verdict::Unknown, why)
 }
 
-fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckReport {
+fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> Report {
     let Logs { leader, nodes, waited_ns, judged } = logs;
     let started = line.time.saturating_sub(waited_ns);
     let silent = |what: &str| {
@@ -97,7 +98,7 @@ fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckRepor
         let detail =
             format!("behind {waited:.1} s after the last operation: {}", behind.join(", "));
         let detail = format!("{detail}; how long these nodes may take is unknown");
-        return CheckReport::new(NAME, Verdict::Valid, detail);
+        return Report::new(NAME, Verdict::Valid, detail);
     }
     if let Some(excuse) = host.excuse(started, line.time, LIMIT) {
         return excuse.report(NAME, "in the end not every member had the whole log");
@@ -108,23 +109,24 @@ fn judge(history: &History, host: &Host, line: &Event, logs: Logs) -> CheckRepor
 }
 
 /// The report if every member has the whole log that no fault may keep from it.
-fn converged(members: usize, kept_behind: &[(&String, &Option<LogEnds>)]) -> CheckReport {
+fn converged(members: usize, kept_behind: &[(&String, &Option<LogEnds>)]) -> Report {
     let whole = members - kept_behind.len();
     let mut detail = format!("{} with the same log in the end", counted(whole, "member"));
     if kept_behind.is_empty() {
-        return CheckReport::new(NAME, Verdict::Valid, detail);
+        return Report::new(NAME, Verdict::Valid, detail);
     }
     let names: Vec<_> = kept_behind.iter().map(|(node, _)| node.as_str()).collect();
     detail += &format!("; not checked, because a fault is still active: {}", names.join(", "));
     let verdict = if whole > 1 { Verdict::Valid } else { Verdict::Unknown };
-    CheckReport::new(NAME, verdict, detail)
+    Report::new(NAME, verdict, detail)
 }
 
-fn violation(line: &Event, waited_ns: u64, explanation: Vec<String>) -> CheckReport {
+fn violation(line: &Event, waited_ns: u64, explanation: Vec<String>) -> Report {
     let waited = waited_ns as f64 / 1e9;
     let who = if explanation.len() == 2 { "a member did" } else { "some members did" };
     let summary = format!("{waited:.1} s after the last operation {who} not have the whole log");
     let violation = Violation {
+        fingerprint: fingerprint!("{N} after the last operation {who} not have the whole log"),
         summary: summary.clone(),
         time: Some(line.time),
         key: None,
@@ -132,7 +134,7 @@ fn violation(line: &Event, waited_ns: u64, explanation: Vec<String>) -> CheckRep
         operations: vec![],
         cycle: vec![],
     };
-    CheckReport::invalid(NAME, summary, vec![violation])
+    Report::invalid(NAME, summary, vec![violation])
 }
 
 fn describe(node: &str, log: Option<LogEnds>) -> String {
@@ -151,7 +153,7 @@ mod tests {
     use crate::history::tests::{history as recorded, of_nemesis};
     use crate::properties::host::tests::noise;
 
-    fn logs(leader: &str, nodes: &str) -> Option<CheckReport> {
+    fn logs(leader: &str, nodes: &str) -> Option<Report> {
         let value = format!(r#"{{"leader":{leader},"nodes":{nodes},"waited_ns":9000000000}}"#);
         let history = of_nemesis(vec![nemesis("logs", &value)]);
         check(&history, &Host::of(&history, None))
@@ -183,7 +185,7 @@ mod tests {
     }
 
     /// The verdict if these links stay impaired, and these of three nodes are behind n1.
-    fn impaired(links: &str, behind: &[&str]) -> CheckReport {
+    fn impaired(links: &str, behind: &[&str]) -> Report {
         let conditions = format!(r#"{{"voters":[["n1","n2","n3"]],"impaired":{links}}}"#);
         let ends = |node| {
             let last = if behind.contains(&node) { 7 } else { 9 };

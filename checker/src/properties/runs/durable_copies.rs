@@ -13,12 +13,11 @@ use std::ops::Range;
 
 use serde_json::{Value, json};
 
-use super::conditions::non_voters;
+use super::timeline::conditions::non_voters;
 use crate::history::{History, Outcome, View};
 use crate::properties::findings::{Findings, violation};
-use crate::text::counted;
-use crate::text::{describe, seconds};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe, seconds};
 
 /// Name of the check.
 pub const NAME: &str = "durable-copies";
@@ -87,7 +86,7 @@ struct Disks<'a> {
 }
 
 /// Counts the durable copies of each acknowledged write. Fewer than expected are a violation.
-pub fn check(history: &History, expected: u64) -> CheckReport {
+pub(crate) fn check(history: &History, expected: u64) -> Report {
     let disks = Disks::of(history);
     let writes = disks.writes(history);
     let (mut findings, mut by_copies) = (Findings::default(), BTreeMap::new());
@@ -223,12 +222,16 @@ impl<'a> Disks<'a> {
                 None => format!("It was not found on the disk of {node}."),
             });
         }
+        let fingerprint = fingerprint!(
+            "acknowledged when it was durable on {}, not on {expected}",
+            counted(copies, "disk")
+        );
         let summary = format!(
             "acknowledged when it was durable on {}, not on {}",
             counted(copies, "disk"),
             expected
         );
-        violation(write, &summary, steps, vec![])
+        violation(write, fingerprint, &summary, steps, vec![])
     }
 }
 

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::faults_effective::by_fault;
 use super::recovery;
+use super::timeline::faults::by_fault;
 use crate::history::{Cause, History, Stage, View};
 use crate::nemesis::{FaultKind, FaultLine, Note};
 use crate::properties::answers::is_served;
-use crate::text::counted;
-use crate::text::{escaped, name};
-use crate::verdict::{CheckReport, Verdict};
+use crate::report::Report;
+use crate::text::{counted, last_error, name, printable};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "evidence";
@@ -20,23 +20,16 @@ pub const NOT_UNDERSTOOD: &str = "not understood: ";
 /// The error of the last read of a run, if its client may have turned a stored 0 into no value.
 pub const ZERO_AS_MISSING: &str = "the client read no value after a write of zero";
 
-/// The name of the lines that say that a node saw the disk of another one lose power. Their value
-/// has that `owner`, and the time `since` when the disk was away.
-pub const SHARED_DISK_LOST: &str = "shared-disk-lost";
-
 /// How long clients wait after the heal if the workload sets no limit.
 const RECOVERY_WAIT: Duration = Duration::from_secs(10);
 
-/// The most characters that are shown of an error.
-const ERROR_CHARS_MAX: usize = 400;
-
 /// Reports the evidence that a run lacks, if any. With a limit for it, `recovery` checks that the
 /// system serves at the end.
-pub(crate) fn check(history: &History, has_recovery_limit: bool) -> Option<CheckReport> {
+pub(crate) fn check(history: &History, has_recovery_limit: bool) -> Option<Report> {
     let not_serving = if has_recovery_limit { None } else { not_serving(history) };
     let doubts = [not_serving, state_elsewhere(history), not_understood(history)];
     let doubts: Vec<_> = doubts.into_iter().flatten().collect();
-    (!doubts.is_empty()).then(|| CheckReport::new(NAME, Verdict::Unknown, doubts.join("; ")))
+    (!doubts.is_empty()).then(|| Report::new(NAME, Verdict::Unknown, doubts.join("; ")))
 }
 
 /// Names the kinds of operations that were served before the heal, and only refused after it.
@@ -108,16 +101,6 @@ fn damaging_spans(history: &History) -> Vec<(u64, u64)> {
     });
     let deaths = Note::NodeDied.lines(history).map(|line| (line.time, line.time));
     faults.chain(deaths).collect()
-}
-
-/// Formats an error, which the harness has shortened already.
-pub(super) fn printable(error: &str) -> String {
-    escaped(&error.chars().take(ERROR_CHARS_MAX).collect::<String>())
-}
-
-pub(super) fn last_error(last: &View<'_>) -> String {
-    last.error()
-        .map_or_else(String::new, |error| format!(" (the last error: {})", printable(error)))
 }
 
 #[cfg(test)]

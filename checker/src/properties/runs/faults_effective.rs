@@ -6,12 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::not_ready::NotReady;
-use super::operator;
+pub use super::timeline::faults::faults;
+use super::timeline::not_ready::NotReady;
+use super::timeline::operator;
 use crate::history::{Event, History, Stage};
 use crate::nemesis::{FaultLine, Note};
+use crate::report::Report;
 use crate::text::counted;
-use crate::verdict::{CheckReport, FaultReport, Verdict};
+use crate::verdict::{FaultReport, Verdict};
 
 /// Name of the check.
 pub const NAME: &str = "faults-effective";
@@ -32,94 +34,13 @@ pub struct RuleExpectation {
     pub at_least: u64,
 }
 
-/// The faults of a history, in the order in which they were planned.
-pub fn faults(history: &History) -> Vec<FaultReport> {
-    let ends = by_fault(history, Stage::End);
-    let mut faults = until_healed(history);
-    for fault in &mut faults {
-        // The nodes of an existing cluster may come back by themselves.
-        let end = ends.get(&Some(fault.id.as_str()));
-        if let Some(over) = end.and_then(|end| FaultLine::of(end).over_ns()) {
-            fault.ended = fault.ended.min(Some(over).max(fault.began));
-        }
-    }
-    faults
-}
-
-/// Like [`faults`], but each lasts until the harness ended it. Time limits count from there.
-pub(super) fn until_healed(history: &History) -> Vec<FaultReport> {
-    let [done, ended] = [Stage::Done, Stage::End].map(|stage| by_fault(history, stage));
-    // The caller that requested such a fault got an error, and does not count on it.
-    let is_rejected = |plan: &Event| {
-        ended
-            .get(&plan.fault.as_deref())
-            .is_some_and(|end| FaultLine::of(end).rejected() == Some(true))
-    };
-    let planned =
-        history.nemesis().iter().filter(|it| it.stage == Some(Stage::Plan) && !is_rejected(it));
-    let nodes_talked = nodes_talked(history);
-    let report = |plan: &Event| {
-        let id = plan.fault.as_deref();
-        let end = ended.get(&id).copied();
-        let mut report = fault(plan, done.get(&id).copied(), end);
-        // A cut that stopped nothing counts only for a program that never needs its links.
-        if nodes_talked && end.is_some_and(|end| FaultLine::of(end).protocol() == "silence") {
-            report.effective = false;
-            report.effect = "it ended before the nodes began to send each other messages".into();
-        }
-        report
-    };
-    planned.map(report).collect()
-}
-
-/// Whether the run counted any message between nodes.
-fn nodes_talked(history: &History) -> bool {
-    let counted = history.nemesis().iter().rfind(|event| event.f == "messages");
-    counted.and_then(|event| event.value["nodes"].as_u64()).is_some_and(|count| count > 0)
-}
-
-/// The first line of each fault that says this of it.
-pub(super) fn by_fault(history: &History, stage: Stage) -> BTreeMap<Option<&str>, &Event> {
-    let mut lines = BTreeMap::new();
-    for event in history.nemesis().iter().filter(|event| event.stage == Some(stage)) {
-        lines.entry(event.fault.as_deref()).or_insert(event);
-    }
-    lines
-}
-
-fn fault(plan: &Event, done: Option<&Event>, end: Option<&Event>) -> FaultReport {
-    let kind = plan.value.as_object().and_then(|plan| plan.keys().next());
-    let action = done.and_then(|done| FaultLine::of(done).action());
-    let error = end.and_then(|end| end.error.clone());
-    let effect = match (end, error) {
-        (None, _) => "truncated: the history ends before the fault does".to_string(),
-        (Some(_), Some(error)) => format!("not applied: {error}"),
-        (Some(end), None) => FaultLine::of(end).effect().unwrap_or_default().into(),
-    };
-    FaultReport {
-        id: plan.fault.clone().unwrap_or_default(),
-        kind: kind.cloned().unwrap_or_else(|| plan.f.clone()),
-        action: action.map_or_else(|| in_words(&plan.value), Into::into),
-        began: done.map(|event| event.time),
-        ended: end.map(|event| event.time),
-        effective: end.is_some_and(|end| FaultLine::of(end).effective() == Some(true)),
-        effect,
-    }
-}
-
-/// A fault as it was planned, without the marks that only programs need:
-/// `{partition: {isolate: leader}}`.
-fn in_words(plan: &Value) -> String {
-    plan.to_string().replace('"', "").replace(':', ": ").replace(',', ", ")
-}
-
 /// Judges a history whose rules may strike as often as they like.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     check_rules(history, &[])
 }
 
 /// Judges a history. `rules` says how often each rule of the fault schedule must have struck.
-pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> CheckReport {
+pub(crate) fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
     let faults = faults(history);
     let may_miss = may_miss(history, rules);
     let (missed, vacuous): (Vec<_>, Vec<_>) = faults
@@ -147,7 +68,7 @@ pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> CheckReport 
     }
     if !doubts.is_empty() {
         doubts.extend(operator::remarks(history));
-        return CheckReport::new(
+        return Report::new(
             NAME,
             Verdict::Unknown,
             format!("faults not confirmed: {}", listed(doubts, "; ")),
@@ -169,7 +90,7 @@ pub fn check_rules(history: &History, rules: &[RuleExpectation]) -> CheckReport 
     {
         detail += &format!("; {}", listed(more, "; "));
     }
-    CheckReport::new(NAME, Verdict::Valid, detail)
+    Report::new(NAME, Verdict::Valid, detail)
 }
 
 /// The most items of a list that are named.
@@ -254,10 +175,7 @@ impl Strikes {
             skipped: BTreeMap::new(),
             withheld: BTreeMap::new(),
             suspended: BTreeMap::new(),
-            left_out: swarm(history)
-                .flat_map(|swarm| swarm.left_out())
-                .filter_map(rule_number)
-                .collect(),
+            left_out: swarm(history).flat_map(rules_left_out).collect(),
         };
         for event in history.nemesis() {
             let Some(rule) = FaultLine::of(event).rule().map(|rule| rule as usize) else {
@@ -302,9 +220,13 @@ impl Strikes {
     }
 }
 
-/// `rule 3` is 3; `kill of rule 3` means an alternative, and not the rule.
-fn rule_number(left_out: &str) -> Option<usize> {
-    left_out.strip_prefix("rule ")?.parse().ok()
+/// Returns the numbers of the rules that a swarm left out entirely.
+fn rules_left_out(swarm: FaultLine<&Value>) -> Vec<usize> {
+    if let Ok(rules) = Vec::deserialize(swarm.rules_left_out()) {
+        return rules;
+    }
+    // Older histories have only words: `rule 3`, or `kill of rule 3` for one of its alternatives.
+    swarm.left_out().filter_map(|words| words.strip_prefix("rule ")?.parse().ok()).collect()
 }
 
 /// What a pass must not hide: an operator's help, faults beyond the budget, late ones, and what a

@@ -4,18 +4,19 @@
 use serde_json::Value;
 
 use crate::history::{History, Outcome, View};
-use crate::verdict::{CheckReport, Verdict};
+use crate::report::Report;
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "final-reads";
 
 /// Checks that each of `keys` was read after the heal.
-pub fn check(history: &History, keys: &[String]) -> CheckReport {
+pub(crate) fn check(history: &History, keys: &[String]) -> Report {
     check_by(history, keys, reveals)
 }
 
 /// The same for custom objects. Only operations that reveal something are sent then.
-pub(crate) fn check_custom(history: &History, keys: &[String]) -> CheckReport {
+pub(crate) fn check_custom(history: &History, keys: &[String]) -> Report {
     check_by(history, keys, |view, key| view.key().is_some_and(|name| name == key))
 }
 
@@ -23,9 +24,9 @@ fn check_by(
     history: &History,
     keys: &[String],
     reveals: impl Fn(View<'_>, &str) -> bool,
-) -> CheckReport {
+) -> Report {
     let Some(phase) = history.phase("final-reads") else {
-        return CheckReport::new(NAME, Verdict::Unknown, "the run ended before its final reads");
+        return Report::new(NAME, Verdict::Unknown, "the run ended before its final reads");
     };
     let reads: Vec<_> = history
         .views()
@@ -46,7 +47,7 @@ fn check_by(
     });
     let missing: Vec<_> = missing.collect();
     if missing.is_empty() {
-        CheckReport::new(
+        Report::new(
             NAME,
             Verdict::Valid,
             match keys.len() {
@@ -56,7 +57,7 @@ fn check_by(
         )
     } else {
         let detail = format!("not read after the heal: {}", missing.join(", "));
-        CheckReport::new(NAME, Verdict::Unknown, detail)
+        Report::new(NAME, Verdict::Unknown, detail)
     }
 }
 

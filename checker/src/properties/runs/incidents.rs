@@ -9,12 +9,14 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::commands::Outline;
-use super::demands::Demands;
-use super::faults_effective::{by_fault, faults};
-use super::gaps::{self, Gap};
-use super::shard_leaders::ShardLeaders;
-use super::symptoms::Processes;
+use super::timeline::demands::Demands;
+use super::timeline::faults::{by_fault, faults};
+use super::timeline::gaps::{self, Gap};
+use super::timeline::leaders::Leaders;
+use super::timeline::service::{Requests, Service};
+use super::timeline::shard_leaders::ShardLeaders;
+use super::timeline::suite::is_single_test;
+use super::timeline::symptoms::Processes;
 use crate::history::{History, Outcome, Stage, View};
 use crate::properties::answers::is_served;
 
@@ -48,133 +50,125 @@ impl Incident {
     pub fn end(&self) -> u64 {
         self.recovered.unwrap_or(u64::MAX)
     }
-
-    /// A gap that begins in it counts until the `next` incident: reads may return after writes.
-    fn longest(&self, gaps: &[Gap], next: u64) -> Option<u64> {
-        let length = |gap: &Gap| gap.to.min(next).saturating_sub(gap.from.max(self.began));
-        gaps::overlapping(gaps, self.began, self.end()).map(length).max()
-    }
 }
 
 /// Derives the incidents of a history, in order.
-pub fn incidents(history: &History) -> Vec<Incident> {
-    let mut incidents = spans(history);
+pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
+    let mut incidents = spans(history, demands);
     if incidents.is_empty() {
         return incidents;
     }
-    let (demands, leaders) = (Demands::of(history), Leaders::of(history));
-    let shards = ShardLeaders::of(history);
-    let has_clients = !is_test(history);
-    let [writes, reads] = [true, false].map(|writes| {
-        gaps::among(
-            history,
-            |it| has_clients && demands.is_write(it) == writes,
-            |it| it.outcome() == Outcome::Ok,
-        )
-    });
-    // Clients that hang in reads attempt no write, and the other way round.
-    let total = gaps::among(history, |_| true, is_served);
-    let mut next = u64::MAX;
-    for incident in incidents.iter_mut().rev() {
-        let began = incident.began;
-        incident.leader_before = leaders.at(began).cloned().or_else(|| shards.only_at(began, next));
-        incident.leader_after = leaders.at(next).cloned().or_else(|| shards.only_at(next, began));
-        [incident.write_gap_ns, incident.read_gap_ns] = [&writes, &reads].map(|own| {
-            incident
-                .longest(own, next)
-                .max(incident.longest(&total, next).filter(|_| !own.is_empty()))
-        });
-        next = incident.began;
-    }
-    for exit in Processes::of(history).all_exits(history) {
-        let place = incidents.partition_point(|incident| incident.end() < exit.time);
-        if let Some(incident) = incidents.get_mut(place).filter(|it| it.began <= exit.time) {
-            incident.exited.insert(exit.node.into());
-        }
-    }
+    add_leaders(&mut incidents, history);
+    add_gaps(&mut incidents, history, demands);
+    add_exits(&mut incidents, history);
     incidents
 }
 
 /// Returns the incidents with only their faults and times.
-pub(super) fn spans(history: &History) -> Vec<Incident> {
+pub(super) fn spans(history: &History, demands: &Demands) -> Vec<Incident> {
     let plans = by_fault(history, Stage::Plan);
     if plans.is_empty() {
         return Vec::new();
     }
-    let demands = Demands::of(history);
-    let writes = FirstServed::among(history, |it| demands.tests_writing(it));
-    let all = FirstServed::among(history, |_| true);
-    let is_test = is_test(history);
-    let recovery =
-        |heal| if is_test { Some(heal) } else { writes.after(heal).or_else(|| all.after(heal))? };
+    let recovery = Recovery::of(history, demands);
     let mut incidents: Vec<Incident> = Vec::new();
-    for fault in faults(history).into_iter().filter(|fault| fault.began.is_some()) {
+    for fault in faults(history) {
+        if fault.began.is_none() {
+            continue; // It was never injected.
+        }
         let began = plans.get(&Some(fault.id.as_str())).map_or(0, |plan| plan.time);
-        let open = incidents.pop_if(|last| began <= last.end());
-        let mut incident =
-            open.unwrap_or_else(|| Incident { began, healed: Some(began), ..Incident::default() });
+        let mut incident = match incidents.pop_if(|last| began <= last.end()) {
+            Some(open) => open,
+            None => Incident { began, healed: Some(began), ..Incident::default() },
+        };
         incident.faults.push(fault.id);
-        incident.healed = incident.healed.zip(fault.ended).map(|(others, own)| others.max(own));
-        incident.recovered = incident.healed.and_then(recovery);
+        (incident.healed, incident.recovered) = match (incident.healed, fault.ended) {
+            (Some(others), Some(own)) => (Some(others.max(own)), recovery.after(others.max(own))),
+            // One of its faults lasts until the history ends.
+            _ => (None, None),
+        };
         incidents.push(incident);
     }
     incidents
 }
 
-fn is_test(history: &History) -> bool {
-    Outline::of(history).is_some_and(|outline| outline.is_test)
+/// Decides when the system serves again.
+enum Recovery {
+    /// By the requests of its clients.
+    ByRequests { writes: Requests, all: Requests },
+    /// With the heal, because a `test` is one operation that spans all its faults.
+    WithHeal,
 }
 
-/// For each operation: when it began, and when it or a later one was first served.
-struct FirstServed(Vec<(u64, Option<u64>)>);
-
-impl FirstServed {
-    fn among(history: &History, is_included: impl Fn(&View<'_>) -> bool) -> Self {
-        let (mut all, mut first) = (Vec::new(), None);
-        for operation in history.views().rev().filter(is_included) {
-            let served = operation.completed_time().filter(|_| is_served(&operation));
-            first = served.into_iter().chain(first).min();
-            all.push((operation.invoked_time(), first));
+impl Recovery {
+    fn of(history: &History, demands: &Demands) -> Self {
+        if is_single_test(history) {
+            return Self::WithHeal;
         }
-        all.reverse();
-        Self(all)
+        let writes = Requests::among(history, |operation| demands.tests_writing(operation));
+        Self::ByRequests { writes, all: Requests::among(history, |_| true) }
     }
 
-    /// Returns None if no operation began after a time, and `Some(None)` if none was served.
-    fn after(&self, time: u64) -> Option<Option<u64>> {
-        self.0.get(self.0.partition_point(|(invoked, _)| *invoked < time)).map(|(_, first)| *first)
+    /// Returns when the system served again after a heal, if it did.
+    fn after(&self, heal: u64) -> Option<u64> {
+        let Self::ByRequests { writes, all } = self else { return Some(heal) };
+        match (writes.since(heal), all.since(heal)) {
+            (Service::Served(time), _) => Some(time),
+            // Reads do not make up for writes: a replica without a leader serves them too.
+            (Service::NeverServed, _) => None,
+            // No client writes any more, so any operation counts.
+            (Service::NotRequested, Service::Served(time)) => Some(time),
+            (Service::NotRequested, _) => None,
+        }
     }
 }
 
-/// When which node was first seen to lead.
-pub(super) struct Leaders<'a>(Vec<(u64, &'a String)>);
-
-impl<'a> Leaders<'a> {
-    pub(super) fn of(history: &'a History) -> Self {
-        let lines = history.nemesis().iter().filter(|line| line.f == "leader");
-        // A deposed leader may claim its old term again after a pause.
-        let (mut known, mut latest) = (BTreeSet::new(), None);
-        let lines = lines.filter(|line| {
-            let term = line.value["term"].as_u64();
-            let is_deposed = !known.insert((&line.node, term)) && term.is_some() && term < latest;
-            latest = if is_deposed { latest } else { term };
-            !is_deposed
-        });
-        Self(lines.filter_map(|line| Some((line.time, line.node.as_ref()?))).collect())
+fn add_leaders(incidents: &mut [Incident], history: &History) {
+    let (leaders, shards) = (Leaders::of(history), ShardLeaders::of(history));
+    let mut next = u64::MAX;
+    for incident in incidents.iter_mut().rev() {
+        let began = incident.began;
+        incident.leader_before = leaders.at(began).cloned().or_else(|| shards.only_at(began, next));
+        incident.leader_after = leaders.at(next).cloned().or_else(|| shards.only_at(next, began));
+        next = began;
     }
+}
 
-    /// Returns the last node that was seen to lead until a time.
-    pub(super) fn at(&self, time: u64) -> Option<&'a String> {
-        self.0[..self.0.partition_point(|(seen, _)| *seen <= time)].last().map(|(_, node)| *node)
+fn add_gaps(incidents: &mut [Incident], history: &History, demands: &Demands) {
+    if is_single_test(history) {
+        return; // It has no clients.
     }
-
-    /// Returns when the next leader after a time was seen.
-    pub(super) fn next_change(&self, time: u64) -> Option<u64> {
-        self.0.get(self.0.partition_point(|(seen, _)| *seen <= time)).map(|(seen, _)| *seen)
+    let is_ok = |operation: &View<'_>| operation.outcome() == Outcome::Ok;
+    let of_writes = gaps::among(history, |operation| demands.is_write(operation), is_ok);
+    let of_reads = gaps::among(history, |operation| !demands.is_write(operation), is_ok);
+    let of_all = gaps::among(history, |_| true, is_served);
+    let mut next = u64::MAX;
+    for incident in incidents.iter_mut().rev() {
+        // Clients that hang in reads attempt no write, and the other way round.
+        let total = longest_gap(incident, &of_all, next);
+        if !of_writes.is_empty() {
+            incident.write_gap_ns = longest_gap(incident, &of_writes, next).max(total);
+        }
+        if !of_reads.is_empty() {
+            incident.read_gap_ns = longest_gap(incident, &of_reads, next).max(total);
+        }
+        next = incident.began;
     }
+}
 
-    /// Lists the nodes that were seen to become the leader after a time.
-    pub(super) fn after(&self, time: u64) -> impl Iterator<Item = &'a String> {
-        self.0.iter().filter(move |(seen, _)| *seen > time).map(|(_, node)| *node)
+/// A gap that begins in an incident counts until the `next` one: reads may return after writes.
+fn longest_gap(incident: &Incident, gaps: &[Gap], next: u64) -> Option<u64> {
+    let length = |gap: &Gap| gap.to.min(next).saturating_sub(gap.from.max(incident.began));
+    gaps::overlapping(gaps, incident.began, incident.end()).map(length).max()
+}
+
+fn add_exits(incidents: &mut [Incident], history: &History) {
+    for exit in Processes::of(history).all_exits(history) {
+        let ended_before = incidents.partition_point(|incident| incident.end() < exit.time);
+        if let Some(incident) = incidents.get_mut(ended_before)
+            && incident.began <= exit.time
+        {
+            incident.exited.insert(exit.node.into());
+        }
     }
 }

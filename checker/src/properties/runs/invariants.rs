@@ -8,13 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::evidence::printable;
 use crate::history::History;
 use crate::nemesis::Note;
 use crate::properties::disk_losses::disk_losses;
-use crate::text::counted;
-use crate::text::{describe_value, escaped, name, seconds};
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_value, escaped, name, printable, seconds};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "invariants";
@@ -73,7 +72,7 @@ pub struct Totals {
 }
 
 /// Checks a history, if its system has invariants.
-pub(crate) fn check(history: &History) -> Option<CheckReport> {
+pub(crate) fn check(history: &History) -> Option<Report> {
     let totals = Note::Invariants.lines(history).next_back();
     totals.or_else(|| Note::InvariantViolated.lines(history).next())?;
     let totals = totals.map_or_else(|| Ok(BTreeMap::new()), |it| BTreeMap::deserialize(&it.value));
@@ -83,7 +82,7 @@ pub(crate) fn check(history: &History) -> Option<CheckReport> {
         (Ok(found), Ok(totals)) => report(history, found, &totals),
         (Err(error), _) | (_, Err(error)) => {
             let error = printable(&error.to_string());
-            CheckReport::new(NAME, Verdict::Unknown, format!("a line is malformed: {error}"))
+            Report::new(NAME, Verdict::Unknown, format!("a line is malformed: {error}"))
         }
     })
 }
@@ -92,7 +91,7 @@ fn report(
     history: &History,
     found: Vec<Counterexample>,
     totals: &BTreeMap<String, Totals>,
-) -> CheckReport {
+) -> Report {
     let (excused, found): (Vec<_>, Vec<_>) =
         found.into_iter().partition(|it| it.is_excused(history));
     let (mut names, mut violations) = (Vec::new(), Vec::new());
@@ -120,7 +119,7 @@ fn report(
     let evaluations: BTreeMap<_, _> =
         totals.iter().map(|(key, it)| (key, it.evaluations)).collect();
     let figures = BTreeMap::from([("evaluations".into(), json!(evaluations))]);
-    CheckReport { name: NAME.into(), verdict, detail, violations, figures }
+    Report { violations, figures, ..Report::new(NAME, verdict, detail) }
 }
 
 impl Totals {
@@ -157,7 +156,7 @@ impl Counterexample {
         let samples = self.earlier.iter().chain([&self.sample]).map(|it| self.describe(it));
         let response = format!("The response was: {}", escaped(&self.response));
         Violation {
-            // The fingerprint ends before the time.
+            fingerprint: fingerprint!("{} was violated", name(&self.name)),
             summary: format!("{} was violated at {} by {node}", name(&self.name), seconds(time)),
             time: Some(time),
             key: None,

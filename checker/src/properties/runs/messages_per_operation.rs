@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::history::History;
 use crate::properties::findings::Findings;
 use crate::properties::last_reads::before_final_reads;
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
 
 /// Name of the check.
 pub const NAME: &str = "messages-per-operation";
@@ -19,7 +19,7 @@ const STORM: f64 = 1_000.0;
 
 /// Compares the messages between servers with the limit for each operation. None if nobody counted
 /// them, and none is demanded.
-pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
+pub(crate) fn check(history: &History, limit: Option<f64>) -> Option<Report> {
     let counted = history.nemesis().iter().rfind(|event| event.f == "messages");
     let count = |of| counted.and_then(|event| event.value[of].as_u64()).unwrap_or_default();
     let (clients, servers) = (count("clients"), count("nodes") + count("services"));
@@ -60,6 +60,7 @@ pub fn check(history: &History, limit: Option<f64>) -> Option<CheckReport> {
 fn too_many(servers: u64, operations: usize, limit: f64) -> Violation {
     let each = servers as f64 / operations as f64;
     Violation {
+        fingerprint: fingerprint!("{N} messages between servers for each operation, not {N}"),
         summary: format!("{each:.2} messages between servers for each operation, not {limit}"),
         time: None,
         key: None,

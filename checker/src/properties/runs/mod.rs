@@ -1,32 +1,37 @@
 //! Checks of a run: whether the system stayed up and recovered, and whether the run proves
 //! anything.
+//!
+//! The modules are in layers, and each uses only those below it:
+//!
+//! 1. `warnings`: what makes a pass worth less.
+//! 2. The checks, one module each.
+//! 3. `excuses`: which failures are not the system's fault.
+//! 4. `incidents`: from a fault until the system serves again.
+//! 5. `timeline`: what the history says about faults, nodes and clients.
 
-pub mod availability;
+pub(crate) mod warnings;
+
+pub(crate) mod availability;
 pub mod commands;
 pub mod convergence;
-pub mod demands;
-pub mod durable_copies;
+pub(crate) mod durable_copies;
 pub mod evidence;
-pub mod faults_effective;
-pub mod final_reads;
-pub mod incidents;
+pub(crate) mod faults_effective;
+pub(crate) mod final_reads;
 pub mod invariants;
-pub mod messages_per_operation;
-pub mod node_logs;
-pub mod nodes_alive;
-pub mod operations;
+pub(crate) mod messages_per_operation;
+pub(crate) mod node_logs;
+pub(crate) mod nodes_alive;
+pub(crate) mod operations;
 pub mod progress;
 pub mod recovery;
-pub mod run_complete;
-pub mod shard_leaders;
-pub mod skipped_checks;
-pub mod state_digests;
-pub mod warnings;
-
-pub(super) mod conditions;
-pub(super) mod excuses;
-mod gaps;
-mod not_ready;
-pub(super) mod operator;
-pub(super) mod symptoms;
+pub(crate) mod run_complete;
+pub(crate) mod skipped_checks;
+pub(crate) mod state_digests;
 pub(super) mod writes;
+
+pub(crate) mod excuses;
+
+pub mod incidents;
+
+pub(crate) mod timeline;

@@ -2,12 +2,14 @@
 //! the patterns, and the harness records the lines that match (`log-match`). Lines that a broken
 //! disk explains are no proof.
 
-use super::excuses::{Excuses, first_doubt, violations};
-use super::symptoms::Symptom;
+use super::excuses::crashes::{Blamed, Contract, Excuses};
+use super::timeline::demands::Demands;
+use super::timeline::symptoms::Symptom;
 use crate::history::{Event, History};
 use crate::nemesis::{NodeLine, Note};
+use crate::report::{Report, Violation, fingerprint};
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "node-logs";
@@ -15,21 +17,30 @@ pub const NAME: &str = "node-logs";
 /// Separates the pattern from the signature of a crash, in summaries and fingerprints.
 const BEFORE_SIGNATURE: &str = " and reports ";
 
-/// Judges a history. Returns nothing if no line matched, because then there may be no patterns.
-pub fn check(history: &History) -> Option<CheckReport> {
+/// Checks a history. Returns nothing if no line matched, because then there may be no patterns.
+pub(crate) fn check(history: &History) -> Option<Report> {
+    check_on(history, &Demands::of(history))
+}
+
+/// The same for the history of a run.
+pub(crate) fn check_on(history: &History, demands: &Demands) -> Option<Report> {
     Note::LogMatch.lines(history).next()?;
-    let excuses = Excuses::of(history, false);
-    let finding = |event| (violation(event, history), excuses.blame(&Symptom::of(event)));
-    let findings: Vec<_> = Note::LogMatch.lines(history).map(finding).collect();
-    let violations = violations(&findings);
-    if !violations.is_empty() {
-        let lines = counted(violations.len(), "line");
-        let detail = format!("nodes printed {lines} matching a failure pattern");
-        return Some(CheckReport::invalid(NAME, detail, violations));
+    let excuses = Excuses::of(history, demands, Contract::AnyProgram);
+    let mut matches = Blamed::default();
+    for line in Note::LogMatch.lines(history) {
+        matches.add(violation(line, history), excuses.blame(&Symptom::of(line)));
     }
-    let lines = counted(findings.len(), "line");
+    if !matches.violations.is_empty() {
+        let lines = counted(matches.violations.len(), "line");
+        let detail = format!("nodes printed {lines} matching a failure pattern");
+        return Some(Report::invalid(NAME, detail, matches.violations));
+    }
+    if let Some(unknown) = matches.doubt(NAME) {
+        return Some(unknown);
+    }
+    let lines = counted(matches.excused, "line");
     let detail = format!("{lines} of nodes whose disk a fault had broken, which explains them");
-    first_doubt(NAME, &findings).or_else(|| Some(CheckReport::new(NAME, Verdict::Valid, detail)))
+    Some(Report::new(NAME, Verdict::Valid, detail))
 }
 
 /// Returns a fingerprint without the signature of its crash, which covers all matches of a pattern.
@@ -43,16 +54,17 @@ fn violation(event: &Event, history: &History) -> Violation {
     let node = event.node.as_deref().unwrap_or("a node");
     let line = NodeLine::of(event);
     let pattern = line.pattern().unwrap_or_default();
-    let mut summary = format!("{node} printed a line that matches `{pattern}`");
+    let mut signature = String::new();
     let first = line.line().unwrap_or_default();
     let mut explanation = vec![first.to_string()];
     let crashes = Note::CrashMessage.lines(history).filter(|crash| crash.node == event.node);
     if let Some(crash) = crashes.map(NodeLine::of).find(|it| it.matched_ns() == Some(event.time)) {
-        summary.extend([BEFORE_SIGNATURE, crash.what().unwrap_or_default()]);
+        signature.extend([BEFORE_SIGNATURE, crash.what().unwrap_or_default()]);
         explanation.extend(crash.line().filter(|text| !first.contains(text)).map(String::from));
     }
     Violation {
-        summary,
+        fingerprint: fingerprint!("{node} printed a line that matches `{pattern}`{signature}"),
+        summary: format!("{node} printed a line that matches `{pattern}`{signature}"),
         time: Some(event.time),
         key: None,
         explanation,

@@ -2,62 +2,83 @@
 //! the fault injector killed do not count as long as they are down, and neither do those that end
 //! because a fault broke their disk. A node that runs and does not serve leaves the check unknown.
 
-use super::excuses::{Blame, Excuses, first_doubt, violations};
-use super::not_ready::NotReady;
-use super::symptoms::{FailedStart, Symptom};
+use super::excuses::crashes::{Blame, Blamed, Contract, Excuses};
+use super::timeline::demands::Demands;
+use super::timeline::not_ready::NotReady;
+use super::timeline::symptoms::{FailedStart, Symptom};
 use crate::history::History;
 use crate::nemesis::{FaultKind, Note};
 use crate::properties::host::Host;
 use crate::properties::quantiles::duration;
+use crate::report::{Fingerprint, Report, Violation, fingerprint};
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "nodes-alive";
 
-/// Judges a history of nodes that may end as they like when a fault damages their files. A slow
+/// Checks a history of nodes that may end as they like when a fault damages their files. A slow
 /// host excuses nothing.
-pub fn check(history: &History) -> CheckReport {
-    check_on(history, &Host::of(history, None), false)
+pub(crate) fn check(history: &History) -> Report {
+    check_on(history, &Demands::of(history), &Host::of(history, None), Contract::AnyProgram)
 }
 
-/// Judges a history. `are_ours` says whether the nodes keep our contract for nodes: they end only
-/// with a certain status, and start on damaged data.
-pub(crate) fn check_on(history: &History, host: &Host, are_ours: bool) -> CheckReport {
-    let excuses = Excuses::of(history, are_ours);
+/// Checks the history of a run.
+pub(crate) fn check_on(
+    history: &History,
+    demands: &Demands,
+    host: &Host,
+    contract: Contract,
+) -> Report {
+    let excuses = Excuses::of(history, demands, contract);
     let exits = exits(history, &excuses);
-    let starts = excuses.processes.failed_starts(history).filter(|start| !may_fail(start));
-    let starts = starts.map(|start| (start.symptom, excuses.blame(&start.symptom)));
-    // Nobody knows how long a program may take to read its data.
-    let (late, starts): (Vec<_>, Vec<_>) = starts
-        .filter(|(_, blame)| *blame != Blame::Fault)
-        .partition(|(start, _)| start.evidence.waited_ns().is_some());
-    let starts: Vec<_> = starts
-        .into_iter()
-        .map(|(start, blame)| (violation(&start, "did not start again on its own data"), blame))
-        .collect();
+    let (failed_starts, late_starts) = starts(history, &excuses);
+    if let Some(report) = failure(&exits, &failed_starts) {
+        return report;
+    }
+    if let Some(start) = late_starts.first() {
+        return late_start(start, host);
+    }
     let (damaged, not_ready): (Vec<_>, Vec<_>) =
         NotReady::all(history).partition(|node| excuses.refuses_damaged_files(&node.symptom()));
-    if let Some(report) = failure(&exits, &starts) {
-        report
-    } else if let Some((start, _)) = late.first() {
-        late_start(start, host)
-    } else if let Some(first) = not_ready.first() {
-        let all: Vec<_> = not_ready.iter().map(NotReady::describe).collect();
-        unknown(all.join("; "), first.wait(), host)
-    } else {
-        CheckReport::new(NAME, Verdict::Valid, all_alive(exits.len(), &damaged))
+    if let Some(first) = not_ready.first() {
+        let all = Vec::from_iter(not_ready.iter().map(NotReady::describe));
+        return never_ready(all.join("; "), first.wait(), host);
     }
+    Report::new(NAME, Verdict::Valid, all_alive(exits.excused, &damaged))
 }
 
-fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Vec<(Violation, Blame)> {
+fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Blamed {
     let died = Note::NodeDied.lines(history).map(Symptom::of);
     // The system file expects these exits, but it cannot mean a segmentation fault.
     let expected = Note::NodeExited.lines(history).map(Symptom::of);
-    let all = died
-        .chain(excuses.processes.gave_up(history))
-        .chain(expected.filter(Symptom::has_fatal_signal));
-    all.map(|exit| (violation(&exit, "terminated unexpectedly"), excuses.blame(&exit))).collect()
+    let crashed = expected.filter(Symptom::has_fatal_signal);
+    let mut exits = Blamed::default();
+    for exit in died.chain(excuses.processes.gave_up(history)).chain(crashed) {
+        let fingerprint = fingerprint!("{} terminated unexpectedly", exit.node);
+        exits.add(violation(&exit, fingerprint, "terminated unexpectedly"), excuses.blame(&exit));
+    }
+    exits
+}
+
+/// Returns the starts that failed, and those that were only late.
+fn starts<'a>(history: &'a History, excuses: &Excuses<'a>) -> (Blamed, Vec<Symptom<'a>>) {
+    let (mut failed, mut late) = (Blamed::default(), Vec::new());
+    for start in excuses.processes.failed_starts(history) {
+        let (symptom, blame) = (start.symptom, excuses.blame(&start.symptom));
+        if may_fail(&start) || blame == Blame::Fault {
+            continue;
+        }
+        // Nobody knows how long a program may take to read its data.
+        let is_still_running = symptom.evidence.waited_ns().is_some();
+        if is_still_running {
+            late.push(symptom);
+            continue;
+        }
+        let fingerprint = fingerprint!("{} did not start again on its own data", symptom.node);
+        failed.add(violation(&symptom, fingerprint, "did not start again on its own data"), blame);
+    }
+    (failed, late)
 }
 
 /// Whether a node may refuse to start: the fault took its data away (`aside`) or damaged it, or
@@ -70,23 +91,24 @@ fn may_fail(FailedStart { end, line, symptom }: &FailedStart<'_>) -> bool {
 }
 
 /// Reports the exits and failed starts that no fault excuses, if there are any.
-fn failure(exits: &[(Violation, Blame)], starts: &[(Violation, Blame)]) -> Option<CheckReport> {
-    let found = [exits, starts].map(violations);
-    let kinds = found.iter().zip(["terminated unexpectedly", "did not start again"]);
-    let details: Vec<_> = kinds
-        .filter(|(found, _)| !found.is_empty())
-        .map(|(found, what)| format!("{} {what}", counted(found.len(), "node")))
-        .collect();
-    match details.is_empty() {
-        true => first_doubt(NAME, exits).or_else(|| first_doubt(NAME, starts)),
-        false => Some(CheckReport::invalid(NAME, details.join("; "), found.concat())),
+fn failure(exits: &Blamed, starts: &Blamed) -> Option<Report> {
+    let (mut details, mut violations) = (Vec::new(), Vec::new());
+    for (found, what) in [(exits, "terminated unexpectedly"), (starts, "did not start again")] {
+        if !found.violations.is_empty() {
+            details.push(format!("{} {what}", counted(found.violations.len(), "node")));
+            violations.extend_from_slice(&found.violations);
+        }
     }
+    if violations.is_empty() {
+        return exits.doubt(NAME).or_else(|| starts.doubt(NAME));
+    }
+    Some(Report::invalid(NAME, details.join("; "), violations))
 }
 
 /// The report on nodes that the harness awaited in vain, and that may only be slow.
-fn unknown(late: String, (from, to): (u64, u64), host: &Host) -> CheckReport {
+fn never_ready(late: String, (from, to): (u64, u64), host: &Host) -> Report {
     match host.excuse_outage(from, to, (to - from) / 2) {
-        None => CheckReport::new(NAME, Verdict::Unknown, late),
+        None => Report::new(NAME, Verdict::Unknown, late),
         Some(excuse) => excuse.report(NAME, &late),
     }
 }
@@ -104,17 +126,19 @@ fn all_alive(explained: usize, damaged: &[NotReady<'_>]) -> String {
 }
 
 /// The report if a node that ran was not ready in time.
-fn late_start(start: &Symptom<'_>, host: &Host) -> CheckReport {
+fn late_start(start: &Symptom<'_>, host: &Host) -> Report {
     let waited = start.evidence.waited_ns().unwrap_or_default();
     let late = format!("{} was not ready {} after its restart", start.node, duration(waited));
     match host.mostly_slow(start.time.saturating_sub(waited), start.time) {
-        None => CheckReport::new(NAME, Verdict::Unknown, late + ", and may need longer"),
+        None => Report::new(NAME, Verdict::Unknown, late + ", and may need longer"),
         Some(excuse) => excuse.report(NAME, &late),
     }
 }
 
-fn violation(Symptom { node, time, evidence, .. }: &Symptom<'_>, what: &str) -> Violation {
+fn violation(symptom: &Symptom<'_>, fingerprint: Fingerprint, what: &str) -> Violation {
+    let Symptom { node, time, evidence, .. } = symptom;
     Violation {
+        fingerprint,
         summary: format!(
             "{node} {what} ({})",
             evidence.status().unwrap_or("for an unknown reason")
@@ -139,7 +163,7 @@ mod tests {
     use crate::history::{Event, Stage};
     use crate::properties::host::tests::noise;
 
-    fn check(events: Vec<Event>) -> CheckReport {
+    fn check(events: Vec<Event>) -> Report {
         let history = of_nemesis(events);
         super::check(&history)
     }
@@ -178,7 +202,12 @@ mod tests {
             let value = noise.split_once("host-noise ").unwrap().1;
             let noise = Event { time, ..nemesis("host-noise", value) };
             let history = of_nemesis(vec![noise, late.clone()]);
-            let report = check_on(&history, &Host::of(&history, Some(75_000_000)), false);
+            let report = check_on(
+                &history,
+                &Demands::default(),
+                &Host::of(&history, Some(75_000_000)),
+                Contract::AnyProgram,
+            );
             assert_eq!(report.verdict, Verdict::Unknown, "{report:?}");
             report.detail
         };
@@ -195,7 +224,7 @@ mod tests {
             let value = format!(r#"{{"nodes":[{{"node":"n1","pid":7{line}}}]}}"#);
             Event { fault: Some("f1".into()), stage: Some(stage), ..nemesis(f, &value) }
         };
-        let judged = |node: &str, status: &str, are_ours| {
+        let judged = |node: &str, status: &str, contract| {
             let death = format!(r#"{{"pid":7,"incarnation":1,"status":"{status}"}}"#);
             let death = Event { node: Some(node.into()), ..nemesis("node-died", &death) };
             let events = vec![
@@ -204,12 +233,12 @@ mod tests {
                 death,
             ];
             let history = of_nemesis(events);
-            check_on(&history, &Host::of(&history, None), are_ours).verdict
+            check_on(&history, &Demands::default(), &Host::of(&history, None), contract).verdict
         };
-        assert_eq!(judged("n1", "signal 6", false), Verdict::Valid);
-        assert_eq!(judged("n2", "signal 6", false), Verdict::Invalid);
-        assert_eq!(judged("n1", "exit status: 4", true), Verdict::Valid);
-        assert_eq!(judged("n1", "signal 6", true), Verdict::Invalid);
+        assert_eq!(judged("n1", "signal 6", Contract::AnyProgram), Verdict::Valid);
+        assert_eq!(judged("n2", "signal 6", Contract::AnyProgram), Verdict::Invalid);
+        assert_eq!(judged("n1", "exit status: 4", Contract::ReferenceNode), Verdict::Valid);
+        assert_eq!(judged("n1", "signal 6", Contract::ReferenceNode), Verdict::Invalid);
     }
 
     #[test]
@@ -267,7 +296,7 @@ mod tests {
     }
 
     /// Checks these lines of n1, the last of which says that it was not ready after 10 s.
-    fn not_ready(lines: &[(u64, &str)], running: bool) -> CheckReport {
+    fn not_ready(lines: &[(u64, &str)], running: bool) -> Report {
         let last = format!(
             r#"nemesis info not-ready {{"incarnation":3,"waited_ns":10000000000,"running":{running}}}"#
         );
@@ -287,7 +316,12 @@ mod tests {
             serde_json::from_value(event).unwrap()
         };
         let history = History::pair(lines.enumerate().map(event).collect()).unwrap();
-        check_on(&history, &Host::of(&history, Some(75_000_000)), false)
+        check_on(
+            &history,
+            &Demands::default(),
+            &Host::of(&history, Some(75_000_000)),
+            Contract::AnyProgram,
+        )
     }
 
     #[test]

@@ -4,14 +4,15 @@ use std::collections::BTreeMap;
 
 use super::writes::Writes;
 use crate::history::History;
+use crate::report::Report;
 use crate::text::{counted, name};
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "operations";
 
 /// Checks that each kind of operation succeeded at least as often as expected.
-pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport {
+pub(crate) fn check(history: &History, expected: &BTreeMap<String, u64>) -> Report {
     let counts = history.counts();
     let ok = |f: &str| counts.get(f).map_or(0, |count| count.ok);
     let missed: Vec<_> = expected
@@ -21,7 +22,7 @@ pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport
         .collect();
     let all: u64 = counts.values().map(|count| count.ok).sum();
     if !missed.is_empty() {
-        CheckReport::new(
+        Report::new(
             NAME,
             Verdict::Unknown,
             format!(
@@ -33,10 +34,10 @@ pub fn check(history: &History, expected: &BTreeMap<String, u64>) -> CheckReport
     } else if all == 0 {
         let error = commonest_error(history);
         let detail = format!("no operation succeeded, so the result is unknown{error}");
-        CheckReport::new(NAME, Verdict::Unknown, detail)
+        Report::new(NAME, Verdict::Unknown, detail)
     } else {
         let each: Vec<_> = counts.iter().map(|(f, count)| format!("{f} {}", count.ok)).collect();
-        CheckReport::new(
+        Report::new(
             NAME,
             Verdict::Valid,
             format!("{all} operations succeeded: {}", each.join(", ")),
@@ -49,14 +50,14 @@ pub(crate) fn check_with_writes(
     history: &History,
     expected: &BTreeMap<String, u64>,
     writes: &Writes<'_>,
-) -> CheckReport {
+) -> Report {
     let report = check(history, expected);
     let Some(count) = writes.all_in_vain().filter(|_| report.verdict == Verdict::Valid) else {
         return report;
     };
     let (tried, error) = (counted(count, "write"), commonest_error(history));
     let detail = format!("no write succeeded ({tried} tried), so the result is unknown{error}");
-    CheckReport::new(NAME, Verdict::Unknown, detail)
+    Report::new(NAME, Verdict::Unknown, detail)
 }
 
 /// Quotes the error that most operations ended with, which often tells what is wrong.

@@ -16,18 +16,19 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::conditions::{HealthyStretch, Period, Premise, healthy_stretches, periods};
-use super::demands::{Demands, ProgressOf};
-use super::incidents::Leaders;
-use super::operator;
-use super::shard_leaders::ShardLeaders;
+use super::timeline::conditions::{HealthyStretch, Period, Premise, healthy_stretches, periods};
+use super::timeline::demands::{Demands, ProgressOf};
+use super::timeline::leaders::Leaders;
+use super::timeline::operator;
+use super::timeline::shard_leaders::ShardLeaders;
 use crate::history::{History, View};
 use crate::properties::answers::is_served;
 use crate::properties::findings::evidence;
 use crate::properties::host::Host;
 use crate::properties::quantiles::duration;
+use crate::report::{Report, Violation, fingerprint};
 use crate::text::seconds;
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "progress";
@@ -47,10 +48,11 @@ pub struct ProgressLimit {
 pub(crate) fn check(
     history: &History,
     limit: ProgressLimit,
+    demands: &Demands,
     host: &Host,
-) -> Result<CheckReport, String> {
+) -> Result<Report, String> {
     let ProgressLimit { within_ns: within, premise } = limit;
-    let goal = Goal(Demands::of(history));
+    let goal = Goal(demands.clone());
     let end = goal.end(history).ok_or("no client attempted a write")?;
     let periods = periods(history);
     if periods.is_empty() {
@@ -87,9 +89,9 @@ fn conclude(
     within: u64,
     host: &Host,
     scope: String,
-    mut figures: BTreeMap<String, Value>,
-) -> CheckReport {
-    let (mut violations, mut doubt) = (Vec::new(), None);
+    figures: BTreeMap<String, Value>,
+) -> Report {
+    let (mut violations, mut doubt, mut excused_ns) = (Vec::new(), None, None);
     for stall in too_long {
         match host.excuse_outage(stall.from, stall.to, within) {
             None if operator::was_needed(history, stall.from, stall.to) => {
@@ -101,16 +103,16 @@ fn conclude(
                 let length = duration(stall.length());
                 doubt =
                     Some(excuse.doubt(&format!("{} succeeded for {length}", stall.goal.none())));
-                figures.extend([excuse.figure()]);
+                excused_ns = Some(excuse.slow);
             }
         }
     }
     let report = match (violations.is_empty(), doubt) {
-        (false, _) => CheckReport::invalid(NAME, scope, violations),
-        (true, Some(doubt)) => CheckReport::new(NAME, Verdict::Unknown, doubt),
-        (true, None) => CheckReport::new(NAME, Verdict::Valid, scope),
+        (false, _) => Report::invalid(NAME, scope, violations),
+        (true, Some(doubt)) => Report::new(NAME, Verdict::Unknown, doubt),
+        (true, None) => Report::new(NAME, Verdict::Valid, scope),
     };
-    CheckReport { figures, ..report }
+    Report { figures, excused_ns, ..report }
 }
 
 /// What counts as progress.
@@ -296,6 +298,11 @@ impl Stall<'_> {
         let asked: Vec<_> =
             history.views().filter(during).filter(|it| self.goal.includes(it)).collect();
         Violation {
+            fingerprint: fingerprint!(
+                "{} succeeded for {N}, from {N} to {N}, though a majority was healthy; the \
+                 limit is {N}",
+                self.goal.none()
+            ),
             summary: format!(
                 "{} succeeded for {}, from {from} to {to}, though a majority was healthy; the limit is {}",
                 self.goal.none(),

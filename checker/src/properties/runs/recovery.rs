@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::conditions::conditions_at;
-use super::faults_effective::by_fault;
-use super::operator;
+use super::timeline::conditions::conditions_at;
+use super::timeline::faults::by_fault;
+use super::timeline::operator;
 use crate::history::{History, Stage, View};
 use crate::nemesis::FaultLine;
 use crate::properties::answers::is_served;
 use crate::properties::host::Host;
-use crate::verdict::{CheckReport, Verdict, Violation};
+use crate::report::{Fingerprint, Report, Violation, fingerprint};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "recovery";
@@ -21,9 +22,9 @@ pub const NAME: &str = "recovery";
 ///
 /// A run that stopped its clients before the limit, as soon as anything was served, says nothing of
 /// the kinds that were not. Runs wait for every kind today, but their recordings outlive them.
-pub(crate) fn check(history: &History, within: Duration, host: &Host) -> CheckReport {
+pub(crate) fn check(history: &History, within: Duration, host: &Host) -> Report {
     let Some(heal) = history.phase("heal").map(|heal| heal.time) else {
-        return CheckReport::new(NAME, Verdict::Unknown, "the run ended before the heal");
+        return Report::new(NAME, Verdict::Unknown, "the run ended before the heal");
     };
     let Some(delay) = operator::delay(history, heal) else {
         return check_since(history, heal, within, host);
@@ -38,7 +39,7 @@ pub(crate) fn check(history: &History, within: Duration, host: &Host) -> CheckRe
     report
 }
 
-fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> CheckReport {
+fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> Report {
     let waits = Wait::of_each_kind(history, heal);
     let is_served = waits.iter().any(|wait| wait.served.is_some());
     let (waits, not_awaited): (Vec<_>, Vec<_>) = match is_served && stopped_early(history, within) {
@@ -69,7 +70,7 @@ fn stopped_early(history: &History, within: Duration) -> bool {
 }
 
 /// The report if every kind of operation was served in time, but those that the run did not await.
-fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> CheckReport {
+fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> Report {
     let asked = || waits.iter().filter(|wait| wait.served.is_some());
     let length = asked().map(Wait::length).max().unwrap_or_default().as_secs_f64();
     let mut detail = format!("served again {length:.3} s after the heal");
@@ -86,7 +87,7 @@ fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> CheckReport {
     if !not_awaited.is_empty() {
         detail += &format!("; the run did not wait for {}", not_awaited.join(", "));
     }
-    CheckReport::new(NAME, Verdict::Valid, detail)
+    Report::new(NAME, Verdict::Valid, detail)
 }
 
 /// The time that clients waited after the heal for one kind of operation.
@@ -141,9 +142,9 @@ impl<'a> Wait<'a> {
         Self { kind, heal, asked, served: served.min(), end: end(history) }
     }
 
-    fn judge(&self, history: &History, within: Duration, host: &Host) -> CheckReport {
+    fn judge(&self, history: &History, within: Duration, host: &Host) -> Report {
         if self.asked.is_none() || self.served.is_some() && self.length() <= within {
-            return CheckReport::new(NAME, Verdict::Valid, "");
+            return Report::new(NAME, Verdict::Valid, "");
         }
         self.excused(history, within, host).unwrap_or_else(|| self.violation(history, within))
     }
@@ -164,6 +165,18 @@ impl<'a> Wait<'a> {
         stopped.max(last.map_or(0, |it| it.completed_time().unwrap_or_else(|| it.invoked_time())))
     }
 
+    fn fingerprint(&self) -> Fingerprint {
+        let what = self.kind.map(|kind| format!("a {kind}")).unwrap_or_default();
+        match self.served {
+            None => fingerprint!(
+                "after the heal the system never served {what} again; the limit is {N}"
+            ),
+            Some(_) => fingerprint!(
+                "after the heal the system served {what} again only after {N}; the limit is {N}"
+            ),
+        }
+    }
+
     fn describe(&self) -> String {
         let length = self.length().as_secs_f64();
         let what = match self.kind {
@@ -178,8 +191,8 @@ impl<'a> Wait<'a> {
     }
 
     /// Returns an unknown verdict if the wait was too long, but not by a fault of the system.
-    fn excused(&self, history: &History, within: Duration, host: &Host) -> Option<CheckReport> {
-        let unknown = |detail: &str| Some(CheckReport::new(NAME, Verdict::Unknown, detail));
+    fn excused(&self, history: &History, within: Duration, host: &Host) -> Option<Report> {
+        let unknown = |detail: &str| Some(Report::new(NAME, Verdict::Unknown, detail));
         if self.served.is_none() && interrupted(history) {
             return unknown("the run was interrupted before an operation succeeded");
         }
@@ -195,13 +208,10 @@ impl<'a> Wait<'a> {
         }
         let to = self.served.unwrap_or_else(|| self.asked_until(history));
         let excuse = host.excuse_outage(self.since(), to, within.as_nanos() as u64)?;
-        let mut report =
-            unknown(&excuse.doubt(&format!("after the heal the system {}", self.describe())))?;
-        report.figures.extend([excuse.figure()]);
-        Some(report)
+        Some(excuse.report(NAME, &format!("after the heal the system {}", self.describe())))
     }
 
-    fn violation(&self, history: &History, within: Duration) -> CheckReport {
+    fn violation(&self, history: &History, within: Duration) -> Report {
         let limit = within.as_secs_f64();
         let summary =
             format!("after the heal the system {}; the limit is {limit} s", self.describe());
@@ -211,6 +221,7 @@ impl<'a> Wait<'a> {
         };
         let what = self.kind.map_or_else(|| "No operation".into(), |kind| format!("No {kind}"));
         let violation = Violation {
+            fingerprint: self.fingerprint(),
             summary: summary.clone(),
             time: Some(self.heal),
             key: None,
@@ -218,7 +229,7 @@ impl<'a> Wait<'a> {
             operations: vec![],
             cycle: vec![],
         };
-        CheckReport::invalid(NAME, summary, vec![violation])
+        Report::invalid(NAME, summary, vec![violation])
     }
 }
 

@@ -2,30 +2,27 @@
 
 use crate::history::{History, Outcome};
 use crate::nemesis::{FaultLine, Note};
+use crate::report::Report;
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "run-complete";
 
 /// Checks that the harness ended the recording, and noted no problem of its own.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     check_files(history, Vec::new())
 }
 
 /// Like [`check`]. `missing` names what the run directory lacks.
-pub fn check_files(history: &History, missing: Vec<String>) -> CheckReport {
+pub(crate) fn check_files(history: &History, missing: Vec<String>) -> Report {
     let unfinished = |missing: &str| {
-        CheckReport::new(NAME, Verdict::Unknown, format!("the history is incomplete: {missing}"))
+        Report::new(NAME, Verdict::Unknown, format!("the history is incomplete: {missing}"))
     };
     if history.is_interrupted() && history.cut_off().is_none() {
         let problem = Note::Problem.lines(history).find_map(|event| FaultLine::of(event).what());
         let problem = problem.map(|what| format!(": {what}")).unwrap_or_default();
-        return CheckReport::new(
-            NAME,
-            Verdict::Unknown,
-            format!("the run was interrupted{problem}"),
-        );
+        return Report::new(NAME, Verdict::Unknown, format!("the run was interrupted{problem}"));
     }
     if let Some(missing) = history.missing_end() {
         return unfinished(&missing);
@@ -43,9 +40,9 @@ pub fn check_files(history: &History, missing: Vec<String>) -> CheckReport {
         problems.push("no leader was elected, so no client began".to_string());
     }
     if problems.is_empty() {
-        CheckReport::new(NAME, Verdict::Valid, "the run went through every phase")
+        Report::new(NAME, Verdict::Valid, "the run went through every phase")
     } else {
-        CheckReport::new(NAME, Verdict::Unknown, problems.join("; "))
+        Report::new(NAME, Verdict::Unknown, problems.join("; "))
     }
 }
 

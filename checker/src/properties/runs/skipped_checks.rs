@@ -1,18 +1,15 @@
 //! The checks that a workload leaves out. They run all the same, and reports show their results,
 //! but these do not count for the verdict.
 //!
-//! So they stand in the figures of one report, which is always valid: every other report of a
-//! judgement counts.
+//! So they stand within one report, which is always valid: every other report of a run counts.
 
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 
-use crate::verdict::{CheckReport, Judgement, Verdict};
+use crate::report::Report;
+use crate::verdict::Verdict;
 
 /// Name of the report.
 pub const NAME: &str = "skipped-checks";
-/// The figure that has the reports of the skipped checks.
-const REPORTS: &str = "reports";
 
 /// The checks that a run skips: the object `skipped` of `run.json`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,15 +29,8 @@ impl Skipped {
     }
 }
 
-/// Returns the reports of the checks that a run skipped.
-pub fn reports(judgement: &Judgement) -> Vec<CheckReport> {
-    let own = judgement.checks.iter().find(|check| check.name == NAME);
-    let reports = own.and_then(|own| own.figures.get(REPORTS));
-    reports.and_then(|reports| Vec::deserialize(reports).ok()).unwrap_or_default()
-}
-
 /// Wraps the reports of skipped checks into one. Returns nothing if there are none.
-pub fn wrap(reports: &[CheckReport]) -> Option<CheckReport> {
+pub(crate) fn wrap(reports: &[Report]) -> Option<Report> {
     let with = |(verdict, words): (Verdict, &str)| {
         let own = reports.iter().filter(|report| report.verdict == verdict);
         let names: Vec<_> = own.map(|report| report.name.as_str()).collect();
@@ -50,7 +40,6 @@ pub fn wrap(reports: &[CheckReport]) -> Option<CheckReport> {
         [(Verdict::Invalid, "violated"), (Verdict::Unknown, "unknown"), (Verdict::Valid, "valid")];
     let groups: Vec<_> = groups.into_iter().filter_map(with).collect();
     let detail = format!("left out by `checks`, so they do not count; {}", groups.join("; "));
-    let figures = [(REPORTS.to_string(), json!(reports))].into();
-    let report = CheckReport { figures, ..CheckReport::new(NAME, Verdict::Valid, detail) };
+    let report = Report { skipped: reports.to_vec(), ..Report::new(NAME, Verdict::Valid, detail) };
     (!reports.is_empty()).then_some(report)
 }

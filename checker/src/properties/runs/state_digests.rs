@@ -15,16 +15,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::conditions::conditions_at;
-use super::evidence::printable;
-use super::not_ready::NotReady;
+use super::timeline::conditions::conditions_at;
+use super::timeline::not_ready::NotReady;
 use crate::history::{Event, History};
 use crate::properties::findings::Findings;
 use crate::properties::host::{Excuse, Host};
-use crate::text::counted;
-use crate::text::{name, seconds};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, name, printable, seconds};
 use crate::trace::{self, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "state-digests";
@@ -38,19 +36,19 @@ struct Digest<'a> {
 }
 
 /// Compares the digests of a history and of the traces of a run.
-pub fn check(history: &History, traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(history: &History, traces: &[Trace]) -> Report {
     compare(history, traces, true)
 }
 
 /// The same on a host that may be slow. That excuses a node that is still behind in its last
 /// digest, and no difference at an index.
-pub(crate) fn check_on(history: &History, traces: &[Trace], host: &Host) -> CheckReport {
+pub(crate) fn check_on(history: &History, traces: &[Trace], host: &Host) -> Report {
     let excuse = host.mostly_slow_end(history);
     Excuse::apply(excuse, check(history, traces), |_| compare(history, traces, false))
 }
 
 /// Compares the digests with an index, and the last ones without if the nodes had time to catch up.
-fn compare(history: &History, traces: &[Trace], had_time: bool) -> CheckReport {
+fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
     let mut findings = Findings::default();
     let (mut digests, mut doubts) = collect(history, traces);
     let touched = kept_behind(history, &digests);
@@ -117,7 +115,7 @@ fn collect<'a>(history: &'a History, traces: &'a [Trace]) -> (Vec<Digest<'a>>, V
 }
 
 /// Whether the history has digests, and none has an index.
-pub(super) fn are_without_index(history: &History) -> bool {
+pub(crate) fn are_without_index(history: &History) -> bool {
     let lines = history.nemesis().iter().filter(|event| event.f == "state-digest");
     let indexes: Vec<_> = lines.filter_map(read).map(|digest| digest.applied).collect();
     !indexes.is_empty() && indexes.iter().all(Option::is_none)
@@ -233,6 +231,7 @@ fn unequal(first: &Digest<'_>, other: &Digest<'_>) -> Violation {
         format!("{} reported {} at {}.", digest.node, digest.digest, seconds(digest.time))
     };
     Violation {
+        fingerprint: fingerprint!("{pair} {state}"),
         summary: format!("{pair} {state}"),
         time: Some(first.time.max(other.time)),
         key: None,

@@ -3,7 +3,9 @@
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-use checker::verdict::{CheckReport, FaultReport, Judgement, OperationReport, Verdict, Violation};
+use checker::judge::RunVerdict;
+use checker::report::{Report, Violation};
+use checker::verdict::{FaultReport, OperationReport, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{markdown, markdown_code, message};
 use regex::Regex;
@@ -25,12 +27,12 @@ static TIME: LazyLock<Regex> =
 pub(super) fn text(
     about: &About,
     info: &RunInfo,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     repetition: &Repetition,
     log: &MergedLog,
 ) -> String {
-    let violated = |check: &&CheckReport| check.verdict == Verdict::Invalid;
-    let named = |check: &&CheckReport| check.name == repetition.check;
+    let violated = |check: &&Report| check.verdict == Verdict::Invalid;
+    let named = |check: &&Report| check.name == repetition.check;
     let mut checks = judgement.checks.iter().filter(violated);
     let check = checks.clone().find(named).or_else(|| checks.next());
     let violation = check.and_then(|check| check.violations.first());
@@ -74,9 +76,9 @@ fn logs(log: &MergedLog) -> String {
 }
 
 /// Lists the checks without a result, whose causes may also explain the violation.
-fn undecided(judgement: &Judgement) -> String {
+fn undecided(judgement: &RunVerdict) -> String {
     let checks = judgement.checks.iter().filter(|check| check.verdict == Verdict::Unknown);
-    let line = |check: &CheckReport| {
+    let line = |check: &Report| {
         format!("* {}: {}\n", markdown_code(&check.name), markdown(&in_their_words(&check.detail)))
     };
     section("## Caveats\n\nThese checks could not be decided:", checks.map(line).collect())
@@ -87,7 +89,7 @@ fn section(head: &str, items: String) -> String {
 }
 
 /// Returns what is wrong without key, time and client: `stale read`.
-fn title(check: Option<&CheckReport>, violation: Option<&Violation>) -> String {
+fn title(check: Option<&Report>, violation: Option<&Violation>) -> String {
     let Some(violation) = violation else {
         return check.map_or_else(String::new, |check| check.detail.clone());
     };
@@ -137,8 +139,8 @@ fn expectation(check: &str) -> String {
 fn happened(
     about: &About,
     info: &RunInfo,
-    judgement: &Judgement,
-    check: Option<&CheckReport>,
+    judgement: &RunVerdict,
+    check: Option<&Report>,
     violation: Option<&Violation>,
 ) -> String {
     let mut text = format!(
@@ -272,7 +274,7 @@ mod tests {
 
     #[test]
     fn report_tells_what_clients_saw_without_our_words() {
-        let judgement: Judgement = serde_json::from_value(serde_json::json!({
+        let judgement: RunVerdict = serde_json::from_value(serde_json::json!({
             "verdict": "invalid",
             "checks": [{
                 "name": "linearizable", "verdict": "invalid", "detail": "1 key not linearizable",
@@ -323,7 +325,7 @@ mod tests {
             "id": "f", "kind": "kill", "action": "kill n1", "effective": true, "began": 9,
             "effect": "",
         });
-        let judgement: Judgement = serde_json::from_value(serde_json::json!({
+        let judgement: RunVerdict = serde_json::from_value(serde_json::json!({
             "verdict": "invalid",
             "checks": [{ "name": "host", "verdict": "unknown", "detail": "slow", "violations": [] }],
             "faults": vec![fault; 30],

@@ -16,9 +16,10 @@ use std::rc::Rc;
 
 use checker::history::History;
 use checker::judge::RunVerdict;
+use checker::properties::demands::Demands;
 use checker::properties::{faults_effective, incidents};
 use checker::trace::{self, Trace};
-use checker::verdict::{Judgement, Verdict};
+use checker::verdict::Verdict;
 use faultline_base::bounded_file::read_text;
 use faultline_base::run_directory::logs::kinds;
 use faultline_base::run_directory::{RunInfo, read_judgement};
@@ -103,9 +104,8 @@ impl MergedLog {
     ) -> anyhow::Result<Self> {
         let history = History::read(&run.join("history.jsonl"))?;
         let verdict = verdict.unwrap_or_else(|| {
-            let (checks, operations, failures) = Default::default();
             let faults = faults_effective::faults(&history);
-            Judgement { verdict: Verdict::Unknown, faults, checks, operations, failures }.into()
+            RunVerdict { verdict: Verdict::Unknown, faults, ..RunVerdict::of_checks(Vec::new()) }
         });
         let mut caveats = Vec::new();
         let traces = read_traces(&run.join("trace"), &mut caveats);
@@ -231,7 +231,7 @@ pub(crate) fn with_incidents<'a>(
 ) -> Cow<'a, RunVerdict> {
     let mut verdict = Cow::Borrowed(verdict);
     if verdict.incidents.is_empty() && !verdict.faults.is_empty() {
-        verdict.to_mut().incidents = incidents::incidents(history);
+        verdict.to_mut().incidents = incidents::incidents(history, &Demands::of(history));
     }
     verdict
 }

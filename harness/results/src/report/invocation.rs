@@ -92,7 +92,11 @@ impl Invocation {
             let (workload, seed) = (run.workload.clone(), run.seed.to_string());
             table.add_row([run.word().to_string(), workload, seed, run.violated().join(", ")]);
         }
-        let reached = self.runs.iter().filter_map(RunRecord::judgement).map(commands::reached);
+        let reached = self
+            .runs
+            .iter()
+            .filter_map(RunRecord::judgement)
+            .map(|it| commands::reached(&it.checks));
         text + "\n\n" + &Assertions::sum(reached).text() + &painted_rows(&table.trim_fmt(), screen)
     }
 }

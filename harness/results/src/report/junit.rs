@@ -6,10 +6,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use checker::judge::RunVerdict;
-use checker::properties::{run_complete, skipped_checks};
-use checker::verdict::{CheckReport, Verdict};
+use checker::properties::run_complete;
+use checker::report::Report;
+use checker::verdict::Verdict;
 use faultline_base::sanitize;
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestRerun, TestSuite};
+use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestRerun, TestSuite};
 
 use super::run_record::{Outcome, RunRecord};
 use super::{NO_FAULTS, cause, decisive, had_no_faults, not_started, skipped};
@@ -27,7 +28,7 @@ struct Recording<'a> {
 
 /// Returns JUnit with a suite for each run. `left` runs have not started.
 pub(super) fn junit(runs: &[RunRecord], left: u64) -> anyhow::Result<String> {
-    let mut report = Report::new("faultline");
+    let mut report = quick_junit::Report::new("faultline");
     let mut times: BTreeMap<&str, usize> = BTreeMap::new();
     for run in runs {
         let time = times.entry(&run.workload).or_default();
@@ -64,7 +65,7 @@ pub(super) fn of_history(path: &Path, judgement: &RunVerdict) -> anyhow::Result<
     let command = format!("faultline check {quoted}");
     let outcome = Ok(judgement);
     let recording = Recording { name, run: None, command, took: Duration::ZERO, outcome };
-    let mut report = Report::new("faultline");
+    let mut report = quick_junit::Report::new("faultline");
     report.add_test_suite(recording.suite());
     text(&report)
 }
@@ -80,7 +81,7 @@ pub(super) fn rerun(reason: &str, took: Duration) -> TestRerun {
 
 /// Formats a report. The schema of Jenkins allows no count of skipped tests at the top, and
 /// each suite has its own.
-pub(super) fn text(report: &Report) -> anyhow::Result<String> {
+pub(super) fn text(report: &quick_junit::Report) -> anyhow::Result<String> {
     Ok(report.to_string()?.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1))
 }
 
@@ -103,12 +104,12 @@ impl Recording<'_> {
                 for check in skipped::counted(judgement) {
                     suite.add_test_case(self.case(&sanitize::texts(check)));
                 }
-                for check in skipped_checks::reports(judgement) {
-                    suite.add_test_case(self.skipped_case(&sanitize::texts(&check)));
+                for check in judgement.skipped() {
+                    suite.add_test_case(self.skipped_case(&sanitize::texts(check)));
                 }
             }
             Err(reason) => {
-                let check = CheckReport::new(run_complete::NAME, Verdict::Unknown, reason);
+                let check = Report::new(run_complete::NAME, Verdict::Unknown, reason);
                 suite.add_property(("verdict", "the run failed"));
                 suite.add_test_case(self.case(&sanitize::texts(&check)));
             }
@@ -116,7 +117,7 @@ impl Recording<'_> {
         suite
     }
 
-    fn case(&self, check: &CheckReport) -> TestCase {
+    fn case(&self, check: &Report) -> TestCase {
         let mut status = match check.verdict {
             Verdict::Valid => TestCaseStatus::success(),
             Verdict::Invalid => self.non_success(NonSuccessKind::Failure, check),
@@ -152,11 +153,11 @@ impl Recording<'_> {
         }
         if self.run.is_some_and(|run| run.denies_warnings) {
             let result = if lines.is_empty() { Verdict::Valid } else { Verdict::Unknown };
-            suite.add_test_case(self.case(&CheckReport::new("warnings", result, lines.join("; "))));
+            suite.add_test_case(self.case(&Report::new("warnings", result, lines.join("; "))));
         }
     }
 
-    fn skipped_case(&self, check: &CheckReport) -> TestCase {
+    fn skipped_case(&self, check: &Report) -> TestCase {
         let mut case = self.case(check);
         case.status = TestCaseStatus::skipped();
         // The older schema of Jenkins allows no `message` here.
@@ -164,7 +165,7 @@ impl Recording<'_> {
         case
     }
 
-    fn non_success(&self, kind: NonSuccessKind, check: &CheckReport) -> TestCaseStatus {
+    fn non_success(&self, kind: NonSuccessKind, check: &Report) -> TestCaseStatus {
         let mut status = TestCaseStatus::non_success(kind);
         let first = check.violations.first();
         let message = first.map_or(&check.detail, |violation| &violation.summary);
@@ -193,7 +194,7 @@ mod tests {
         let counts = |verdict| {
             let xml = junit(&[record(verdict)], 0).unwrap();
             assert!(!xml.contains("<skipped"), "{xml}");
-            let report = Report::deserialize_from_str(&xml).unwrap();
+            let report = quick_junit::Report::deserialize_from_str(&xml).unwrap();
             (report.tests, report.failures, report.errors)
         };
         assert_eq!(counts(Some(Verdict::Valid)), (2, 0, 0));

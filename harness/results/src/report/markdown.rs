@@ -4,7 +4,8 @@
 use std::fmt::Write;
 
 use checker::judge::RunVerdict;
-use checker::verdict::{ExitCode, Verdict, Violation};
+use checker::report::Violation;
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{markdown, markdown_code};
 

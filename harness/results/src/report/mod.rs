@@ -21,13 +21,10 @@ use std::time::Duration;
 use anyhow::Context;
 use checker::history::{History, ReadOptions};
 use checker::input::{InputLimits, located};
-use checker::judge::{RunVerdict, Unknown};
-use checker::mutation;
-use checker::properties::{
-    self, availability, convergence, faults_effective, nodes_alive, operations, recovery,
-    run_complete,
-};
-use checker::verdict::{CheckReport, ExitCode, Judgement, Verdict};
+use checker::judge::{Class, RunVerdict, Unknown};
+use checker::properties::faults_effective;
+use checker::report::Report;
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::{RunInfo, read_judgement};
 use faultline_base::{output_file, sanitize};
 
@@ -139,11 +136,11 @@ pub(crate) fn run_page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<Str
 
 /// Builds the page that compares two runs.
 pub(crate) fn comparison_page(runs: &[OldRun; 2], limits: &InputLimits) -> anyhow::Result<String> {
-    let judged = |run| -> anyhow::Result<(_, Judgement)> {
+    let judged = |run| -> anyhow::Result<(_, RunVerdict)> {
         let run: &OldRun = run;
         let judgement = read_judgement(&run.path)?;
         let judgement = judgement.with_context(|| format!("{} has no verdict yet", run.name()))?;
-        Ok((run, sanitize::texts(&judgement.judgement)))
+        Ok((run, sanitize::texts(&judgement)))
     };
     let [first, second] = runs;
     html::comparison_page([judged(first)?, judged(second)?], limits)
@@ -178,13 +175,13 @@ fn not_started(left: u64) -> String {
 
 /// Returns the check that decided the verdict: the first violated one, or the most specific reason
 /// for an unknown.
-fn decisive(judgement: &Judgement) -> Option<&CheckReport> {
+fn decisive(judgement: &RunVerdict) -> Option<&Report> {
     let violated = judgement.checks.iter().find(|check| check.verdict == Verdict::Invalid);
     violated.or_else(|| Some(Unknown::of(judgement)?.check))
 }
 
 /// Says what to do about a run whose verdict is unknown.
-fn next_step(judgement: &Judgement) -> Option<&'static str> {
+fn next_step(judgement: &RunVerdict) -> Option<&'static str> {
     Unknown::of(judgement).filter(|_| is_run(judgement)).map(|unknown| unknown.next_step())
 }
 
@@ -195,7 +192,7 @@ fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)>
 }
 
 /// Returns the command that shows what led to the violation of a run, if it has one.
-fn logs_command(directory: Option<&Path>, judgement: &Judgement) -> Option<String> {
+fn logs_command(directory: Option<&Path>, judgement: &RunVerdict) -> Option<String> {
     let run = directory.filter(|_| judgement.verdict == Verdict::Invalid)?.to_string_lossy();
     let has_proof = judgement.checks.iter().any(|check| !check.violations.is_empty());
     let around = if has_proof { " --around violation" } else { "" };
@@ -208,7 +205,7 @@ fn nodes_of(info: Option<&RunInfo>, directory: Option<&Path>) -> Vec<String> {
     info.map(|info| info.nodes.clone()).or_else(stored).unwrap_or_default()
 }
 
-fn is_run(judgement: &Judgement) -> bool {
+fn is_run(judgement: &RunVerdict) -> bool {
     judgement.checks.iter().any(|check| check.name == faults_effective::NAME)
 }
 
@@ -223,12 +220,12 @@ fn blind_checks(info: &RunInfo) -> Option<String> {
 const NO_FAULTS: &str = "no faults were injected";
 
 /// Whether a run had no faults. Of a history that stands alone, nobody knows that.
-fn had_no_faults(judgement: &Judgement) -> bool {
+fn had_no_faults(judgement: &RunVerdict) -> bool {
     is_run(judgement) && judgement.faults.is_empty()
 }
 
 /// Summarises the reason for the verdict in a line.
-fn reason(judgement: &Judgement) -> String {
+fn reason(judgement: &RunVerdict) -> String {
     let Some(check) = decisive(judgement) else {
         let holds = qualified_pass(judgement).unwrap_or_else(|| "every check holds".into());
         return match had_no_faults(judgement) {
@@ -248,25 +245,24 @@ fn reason(judgement: &Judgement) -> String {
 }
 
 /// Describes a pass of a run in which a skipped check does not hold.
-fn qualified_pass(judgement: &Judgement) -> Option<String> {
+fn qualified_pass(judgement: &RunVerdict) -> Option<String> {
     let caveat = skipped::caveat(judgement).filter(|_| judgement.verdict == Verdict::Valid)?;
     Some(sanitize::line(&format!("only the selected checks hold; {caveat}")))
 }
 
 /// Returns the last line of every report. (If the harness failed, there is no judgement: exit 4.)
-fn cause(judgement: &Judgement) -> String {
+fn cause(judgement: &RunVerdict) -> String {
     qualified_pass(judgement).unwrap_or_else(|| culprit(judgement).into())
 }
 
-fn culprit(judgement: &Judgement) -> &'static str {
+fn culprit(judgement: &RunVerdict) -> &'static str {
     let worst = judgement.checks.iter().filter(|check| check.verdict == judgement.verdict);
-    let has = |name: &str| worst.clone().any(|check| check.name == name);
     match judgement.verdict {
         Verdict::Valid => "pass",
         // Who is late and also wrong is wrong.
         Verdict::Invalid => {
-            match worst.clone().all(|check| UNAVAILABLE.contains(&check.name.as_str())) {
-                true if has(nodes_alive::NAME) => {
+            match worst.clone().all(|check| check.class().is_about_availability()) {
+                true if worst.clone().any(|check| check.class() == Class::Crash) => {
                     "fail: the system was unavailable (a node exited or did not restart)"
                 }
                 true => "fail: the system was unavailable",
@@ -274,32 +270,18 @@ fn culprit(judgement: &Judgement) -> &'static str {
             }
         }
         Verdict::Unknown => match Unknown::of(judgement).filter(Unknown::is_due_to_host) {
-            Some(it) if it.check.figures.contains_key(properties::host::EXCUSED) => {
-                "unknown: the host was too slow to check timing"
-            }
+            Some(it) if it.check.is_excused() => "unknown: the host was too slow to check timing",
             Some(_) => "unknown: the host was too slow",
             None => "unknown",
         },
     }
 }
 
-/// Checks that convict a system of not serving, not of a wrong answer.
-const UNAVAILABLE: [&str; 5] = [
-    availability::NAME,
-    convergence::NAME,
-    nodes_alive::NAME,
-    properties::progress::NAME,
-    recovery::NAME,
-];
-
 /// Says what was judged of a history that stands alone. It may be any recording of any system, so
 /// nothing is said of the system's other promises.
-fn finding(judgement: &Judgement) -> String {
-    // These judge the recording, not the system.
-    let of_recording = [operations::NAME, run_complete::NAME, mutation::NAME];
-    let decisive = |check: &&CheckReport| {
-        check.verdict == judgement.verdict && !of_recording.contains(&check.name.as_str())
-    };
+fn finding(judgement: &RunVerdict) -> String {
+    let decisive =
+        |check: &&Report| check.verdict == judgement.verdict && check.class().is_about_system();
     let names: Vec<_> =
         judgement.checks.iter().filter(decisive).map(|check| check.name.as_str()).collect();
     let names = names.join(", ");
@@ -323,7 +305,8 @@ fn span(began: Option<u64>, ended: Option<u64>) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
-    use checker::verdict::{FailureReason, FaultReport, OperationReport, OutcomeCounts, Violation};
+    use checker::report::{Fingerprint, Violation};
+    use checker::verdict::{FailureReason, FaultReport, OperationReport, OutcomeCounts};
 
     use super::*;
 
@@ -331,8 +314,8 @@ mod tests {
         RunInfo::sample("leader-storm")
     }
 
-    fn check(name: &str, verdict: Verdict, detail: &str) -> CheckReport {
-        CheckReport::new(name, verdict, detail)
+    fn check(name: &str, verdict: Verdict, detail: &str) -> Report {
+        Report::new(name, verdict, detail)
     }
 
     /// A judgement with this verdict, by a check that is called `linearizable`.
@@ -340,6 +323,7 @@ mod tests {
         let mut linearizable = check("linearizable", verdict, "8 keys, 2 <b> & \"more\"");
         if verdict == Verdict::Invalid {
             linearizable.violations.push(Violation {
+                fingerprint: Fingerprint::new("stale read"),
                 summary: "key k3: stale read at 2.000 s: <script>alert(1)</script>".into(),
                 time: Some(2_000_000_000),
                 key: Some("k3".into()),
@@ -355,7 +339,7 @@ mod tests {
                 cycle: vec![],
             });
         }
-        Judgement {
+        RunVerdict {
             verdict,
             checks: vec![
                 linearizable,
@@ -379,8 +363,9 @@ mod tests {
                 outcome: "fail".into(),
                 operations: BTreeMap::from([("read".to_string(), 2)]),
             }],
+            incidents: Vec::new(),
+            warnings: Vec::new(),
         }
-        .into()
     }
 
     #[test]

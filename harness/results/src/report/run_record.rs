@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::judge::RunVerdict;
-use checker::properties::warnings::Warning;
-use checker::verdict::{ExitCode, Judgement, Verdict};
+use checker::report::Warning;
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
@@ -51,7 +51,7 @@ pub enum Outcome {
 }
 
 impl RunRecord {
-    pub(super) fn judgement(&self) -> Option<&Judgement> {
+    pub(super) fn judgement(&self) -> Option<&RunVerdict> {
         let Outcome::Judged { judgement, .. } = &self.outcome else { return None };
         Some(judgement)
     }
@@ -166,7 +166,7 @@ pub(super) fn conclusion_word(conclusion: Conclusion) -> &'static str {
 }
 
 /// Returns a judgement in one line. `subject` names what was judged.
-pub fn result_line(judgement: &Judgement, subject: &str, screen: &Screen) -> String {
+pub fn result_line(judgement: &RunVerdict, subject: &str, screen: &Screen) -> String {
     let word = word(judgement.verdict);
     let is_plain = qualified_pass(judgement).is_none();
     let line = match judgement.verdict {

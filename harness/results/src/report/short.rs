@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::path::Path;
 
 use checker::judge::RunVerdict;
-use checker::verdict::{Judgement, Verdict};
+use checker::verdict::Verdict;
 use faultline_base::console::{Screen, counted};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
@@ -99,7 +99,7 @@ fn cut(text: &str, chars_max: usize) -> String {
 }
 
 /// Proves the earliest violation, and names the other kinds.
-fn violations(story: &Story<'_>, verdict: &Judgement, lines: usize, screen: &Screen) -> String {
+fn violations(story: &Story<'_>, verdict: &RunVerdict, lines: usize, screen: &Screen) -> String {
     let Some((first, others)) = story.entries.split_first() else { return String::new() };
     let mut others = Vec::from_iter(others);
     // The line of the verdict names this check.
@@ -153,13 +153,13 @@ fn closing(info: Option<&RunInfo>, directory: Option<&Path>, verdict: &RunVerdic
 }
 
 /// Counts the checks and the operations.
-pub(super) fn totals(info: Option<&RunInfo>, verdict: &Judgement) -> String {
+pub(super) fn totals(info: Option<&RunInfo>, verdict: &RunVerdict) -> String {
     let with = |result| skipped::counted(verdict).filter(|check| check.verdict == result).count();
     let mut text = format!("{} passed", counted(with(Verdict::Valid) as u64, "check"));
     let others = [
         (with(Verdict::Invalid), "failed"),
         (with(Verdict::Unknown), "unknown"),
-        (checker::properties::skipped_checks::reports(verdict).len(), "left out"),
+        (verdict.skipped().count(), "left out"),
         (info.map_or(0, |info| info.blind_checks.len()), "lack Raft traces"),
     ];
     text.extend(

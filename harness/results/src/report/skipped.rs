@@ -1,7 +1,9 @@
 //! How reports show the checks that a workload leaves out.
 
+use checker::judge::RunVerdict;
 use checker::properties::skipped_checks;
-use checker::verdict::{CheckReport, Judgement, Verdict};
+use checker::report::Report;
+use checker::verdict::Verdict;
 
 use super::word;
 
@@ -20,18 +22,17 @@ impl Row {
 }
 
 /// Returns the checks that count for the verdict.
-pub(super) fn counted(judgement: &Judgement) -> impl Iterator<Item = &CheckReport> {
+pub(super) fn counted(judgement: &RunVerdict) -> impl Iterator<Item = &Report> {
     judgement.checks.iter().filter(|check| check.name != skipped_checks::NAME)
 }
 
 /// Returns the table of checks. The skipped ones come last, and those that hold share a row.
-pub(super) fn rows(judgement: &Judgement) -> Vec<Row> {
+pub(super) fn rows(judgement: &RunVerdict) -> Vec<Row> {
     let row = |verdict, name: &str, detail| Row { verdict, name: name.into(), detail };
-    let counts = |check: &CheckReport| row(Some(check.verdict), &check.name, check.detail.clone());
+    let counts = |check: &Report| row(Some(check.verdict), &check.name, check.detail.clone());
     let mut rows: Vec<_> = counted(judgement).map(counts).collect();
-    let skipped = skipped_checks::reports(judgement);
     let (valid, others): (Vec<_>, Vec<_>) =
-        skipped.iter().partition(|check| check.verdict == Verdict::Valid);
+        judgement.skipped().partition(|check| check.verdict == Verdict::Valid);
     rows.extend(others.into_iter().map(|check| row(None, &check.name, result(check))));
     match valid[..] {
         [] => {}
@@ -45,17 +46,17 @@ pub(super) fn rows(judgement: &Judgement) -> Vec<Row> {
 }
 
 /// Describes the result of a skipped check.
-pub(super) fn result(check: &CheckReport) -> String {
+pub(super) fn result(check: &Report) -> String {
     let first = check.violations.first().map(|first| format!("; first: {}", first.summary));
     let (state, first) = (state(check.verdict), first.unwrap_or_default());
     format!("left out by `checks`, and {state}: {}{first}", check.detail)
 }
 
 /// Names the skipped checks with the worst result, unless all hold. A pass says less then.
-pub(super) fn caveat(judgement: &Judgement) -> Option<String> {
-    let skipped = skipped_checks::reports(judgement);
-    let worst = skipped.iter().map(|check| check.verdict).max().filter(|v| *v != Verdict::Valid)?;
-    let names = names(skipped.iter().filter(|check| check.verdict == worst));
+pub(super) fn caveat(judgement: &RunVerdict) -> Option<String> {
+    let worst =
+        judgement.skipped().map(|check| check.verdict).max().filter(|v| *v != Verdict::Valid)?;
+    let names = names(judgement.skipped().filter(|check| check.verdict == worst));
     Some(format!("left out by `checks`, and {}: {names}", state(worst)))
 }
 
@@ -67,6 +68,6 @@ fn state(verdict: Verdict) -> &'static str {
     }
 }
 
-fn names<'a>(checks: impl IntoIterator<Item = &'a CheckReport>) -> String {
+fn names<'a>(checks: impl IntoIterator<Item = &'a Report>) -> String {
     checks.into_iter().map(|check| check.name.as_str()).collect::<Vec<_>>().join(", ")
 }

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::path::Path;
 
 use checker::judge::RunVerdict;
-use checker::verdict::{Judgement, Violation};
+use checker::report::Violation;
 use comfy_table::{ColumnConstraint, ContentArrangement, Table, presets};
 use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
@@ -87,7 +87,7 @@ pub(super) fn painted_rows(text: &str, screen: &Screen) -> String {
 const WORDS: [(&str, &str); 5] =
     [("PASS", "1;32"), ("FAIL", "1;31"), ("UNKNOWN", "1;33"), ("FLAKY", "1;33"), ("ERROR", "1;31")];
 
-fn faults(judgement: &Judgement, screen: &Screen) -> String {
+fn faults(judgement: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["id", "fault", "active", "effect"], screen);
     for fault in &judgement.faults {
         let effect = match fault.effective {
@@ -100,7 +100,7 @@ fn faults(judgement: &Judgement, screen: &Screen) -> String {
     table.trim_fmt()
 }
 
-fn operations(judgement: &Judgement, screen: &Screen) -> String {
+fn operations(judgement: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["operation", "ok", "fail", "info"], screen);
     for (name, counts) in &judgement.operations {
         let [ok, fail, info] = [counts.ok, counts.fail, counts.info].map(|count| count.to_string());
@@ -110,7 +110,7 @@ fn operations(judgement: &Judgement, screen: &Screen) -> String {
 }
 
 /// Lists the most frequent reasons why operations did not succeed.
-fn failures(judgement: &Judgement, screen: &Screen) -> String {
+fn failures(judgement: &RunVerdict, screen: &Screen) -> String {
     if judgement.failures.is_empty() {
         return String::new();
     }
@@ -127,7 +127,7 @@ fn failures(judgement: &Judgement, screen: &Screen) -> String {
     format!("\n{}{more}\n", table.trim_fmt())
 }
 
-fn checks(info: Option<&RunInfo>, judgement: &Judgement, screen: &Screen) -> String {
+fn checks(info: Option<&RunInfo>, judgement: &RunVerdict, screen: &Screen) -> String {
     let mut table = table(&["verdict", "check", "details"], screen);
     for row in skipped::rows(judgement) {
         table.add_row([row.word(), &row.name, &row.detail]);

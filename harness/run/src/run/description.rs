@@ -60,6 +60,7 @@ pub(super) fn describe(
         folder: folder(workload, options),
         planted: options.plant.clone(),
         judge: serde_json::to_value(judge_plan(workload, options))?,
+        demands: Some(demands(workload)),
         blind_checks: names(&workload.blind_checks()),
         skipped: skipped(workload),
         coverage: BTreeSet::new(),

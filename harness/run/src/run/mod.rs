@@ -34,7 +34,7 @@ use faultline_os::host_noise::HostNoise;
 use faultline_os::ledger;
 use faultline_os::processes::Programs;
 use faultline_spec::objects::{self, ObjectFile};
-use faultline_spec::plan::{Schedule, drawn};
+use faultline_spec::plan::{LeftOut, Schedule, drawn};
 use faultline_spec::workload::Workload;
 use faultline_systems::load::for_seed;
 use serde_json::json;
@@ -225,7 +225,7 @@ pub fn judge_run(
 ) -> anyhow::Result<RunVerdict> {
     let analysis =
         with_status("checking…", || objects::analyze(directory, &question.clone().into()))?;
-    let judgement = RunVerdict::of(&analysis);
+    let judgement = analysis.run_verdict().clone();
     info.coverage = analysis.judged.coverage;
     let is_judged = |name: &String| judgement.checks.iter().any(|check| check.name == *name);
     info.blind_checks.retain(|name| !is_judged(name));
@@ -364,7 +364,9 @@ async fn run_phases(
 fn schedule(workload: &Workload, seed: u64, recorder: &Recorder) -> Schedule {
     let (schedule, left_out) = drawn(workload, seed);
     if workload.swarm {
-        let mut value = FaultLine::default().left_out(&left_out);
+        let rules = Vec::from_iter(left_out.iter().filter_map(LeftOut::whole_rule));
+        let words = Vec::from_iter(left_out.iter().map(LeftOut::to_string));
+        let mut value = FaultLine::default().left_out(&words).rules_left_out(rules);
         if !workload.adapted.is_empty() {
             value = value.adapted(&workload.adapted);
         }

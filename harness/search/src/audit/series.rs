@@ -113,7 +113,8 @@ mod tests {
     use std::path::PathBuf;
     use std::time::Duration;
 
-    use checker::verdict::{CheckReport, Judgement};
+    use checker::judge::RunVerdict;
+    use checker::report::Report;
 
     use super::*;
     use crate::runner::{RunResult, Variant};
@@ -125,14 +126,8 @@ mod tests {
     fn run(seed: u64, exit_code: ExitCode, judged_by: Option<&str>) -> Run {
         let verdict = if exit_code == ExitCode::Valid { Verdict::Valid } else { Verdict::Invalid };
         let result = judged_by.map(|check| {
-            let judgement = Judgement {
-                verdict,
-                checks: vec![CheckReport::new(check, verdict, "")],
-                faults: vec![],
-                operations: Default::default(),
-                failures: vec![],
-            };
-            RunResult { directory: PathBuf::new(), judgement: judgement.into() }
+            let judgement = RunVerdict::of_checks(vec![Report::new(check, verdict, "")]);
+            RunResult { directory: PathBuf::new(), judgement }
         });
         let (took, folder) = (Duration::from_secs(10), PathBuf::new());
         Run {

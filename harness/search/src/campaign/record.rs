@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use checker::History;
-use checker::fingerprint::first_fingerprint;
+use checker::judge::RunVerdict;
 use checker::mutation::{self, Noticed};
-use checker::properties::warnings::Warning;
-use checker::properties::{availability, commands, latency, skipped_checks};
-use checker::verdict::{CheckReport, ExitCode, Judgement, Verdict};
+use checker::properties::{availability, commands, latency};
+use checker::report::Warning;
+use checker::verdict::{CheckReport, ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -74,7 +74,7 @@ pub struct Record {
 
 impl Record {
     pub(super) fn new(run: &Run) -> Self {
-        let judgement = run.result.as_ref().map(|result| &*result.judgement);
+        let judgement = run.result.as_ref().map(|result| &result.judgement);
         let reason = run.unknown().map(|unknown| unknown.to_string());
         let warnings = run.result.as_ref().map(|result| result.judgement.warnings.clone());
         let recording = run.result.as_ref().map(|result| result.directory.clone());
@@ -92,7 +92,7 @@ impl Record {
             notices: judgement.map(notices).unwrap_or_default(),
             faults: faults.collect(),
             reached: info.map(|info| info.coverage).unwrap_or_default(),
-            assertions: judgement.map(commands::reached).unwrap_or_default(),
+            assertions: judgement.map(|it| commands::reached(&it.checks)).unwrap_or_default(),
             recording,
             warnings: warnings.unwrap_or_default(),
             earlier: run.earlier.clone(),
@@ -129,25 +129,25 @@ impl Record {
     }
 }
 
-fn skipped_violations(judgement: &Judgement) -> BTreeSet<String> {
-    let skipped = skipped_checks::reports(judgement).into_iter();
-    skipped.filter(|check| check.verdict == Verdict::Invalid).map(|check| check.name).collect()
+fn skipped_violations(judgement: &RunVerdict) -> BTreeSet<String> {
+    let violated = judgement.skipped().filter(|check| check.verdict == Verdict::Invalid);
+    violated.map(|check| check.name.clone()).collect()
 }
 
-fn notices(judgement: &Judgement) -> BTreeMap<String, Noticed> {
-    let found = mutation::scores(judgement).into_iter();
+fn notices(judgement: &RunVerdict) -> BTreeMap<String, Noticed> {
+    let found = mutation::scores_in(&judgement.checks).into_iter();
     found.map(|(kind, noticed)| (kind.name().to_string(), noticed)).collect()
 }
 
 /// Returns all fingerprints, that of the report's first violation first.
 fn violations(run: &Run) -> Vec<String> {
-    let first = run.result.as_ref().and_then(|result| first_fingerprint(&result.judgement));
+    let first = run.result.as_ref().and_then(|result| result.judgement.first_fingerprint());
     let others = run.fingerprints().into_iter().filter(|other| Some(other) != first.as_ref());
     first.clone().into_iter().chain(others).collect()
 }
 
 /// Returns the figures by which systems are compared.
-fn figures((judgement, recording): (&Judgement, &Path)) -> BTreeMap<String, u64> {
+fn figures((judgement, recording): (&RunVerdict, &Path)) -> BTreeMap<String, u64> {
     let mut figures = BTreeMap::new();
     let ok = judgement.operations.values().map(|counts| counts.ok).sum();
     figures.insert("succeeded_operations".to_string(), ok);

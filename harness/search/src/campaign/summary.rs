@@ -236,7 +236,7 @@ fn warnings(trials: &[&Record]) -> Vec<Group> {
     for record in trials {
         for warning in &record.warnings {
             groups
-                .entry(&warning.name)
+                .entry(warning.kind.name())
                 .or_insert_with(|| Group::new(warning.to_string(), record))
                 .trials += 1;
         }

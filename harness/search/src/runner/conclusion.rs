@@ -1,7 +1,7 @@
 //! The rules for retries, flaky runs and `--deny-warnings`, which all commands share.
 
 use checker::judge::{RunVerdict, Unknown};
-use checker::properties::warnings::Warning;
+use checker::report::Warning;
 use checker::verdict::ExitCode;
 
 /// Whether another attempt may take the place of a run. It may not if anything points to a bug,

@@ -9,7 +9,6 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use checker::fingerprint::fingerprints;
 use checker::judge::{RunVerdict, Unknown};
 use checker::properties::host;
 use checker::verdict::ExitCode;
@@ -136,7 +135,7 @@ impl RunPlan {
 impl Run {
     /// Returns the fingerprints of all violations.
     pub(crate) fn fingerprints(&self) -> BTreeSet<String> {
-        self.result.as_ref().map(|result| fingerprints(&result.judgement)).unwrap_or_default()
+        self.result.as_ref().map(|result| result.judgement.fingerprints()).unwrap_or_default()
     }
 
     /// Returns why the verdict is unknown, if it is.

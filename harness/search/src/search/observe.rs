@@ -7,12 +7,13 @@ use std::ops::Range;
 use std::path::Path;
 
 use checker::history::{self, Access, Event, History, Recorder, View};
-use checker::judge::Unknown;
+use checker::judge::{RunVerdict, Unknown};
 use checker::nemesis::{FaultLine, Note};
 use checker::properties::{
     commands, convergence, durable_copies, evidence, nodes_alive, progress, recovery,
 };
-use checker::verdict::{CheckReport, Judgement, Verdict};
+use checker::report::Report;
+use checker::verdict::Verdict;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use faultline_base::recorder::STALLED;
 use serde_json::Value;
@@ -35,7 +36,7 @@ const NOT_SUPPORTED: &str = "error 10:";
 struct Observed<'a> {
     job: &'a Job,
     directory: &'a Path,
-    judgement: &'a Judgement,
+    judgement: &'a RunVerdict,
     history: History,
     /// The time of each rule with `after` that began, until the next one does.
     spans: Vec<Range<u64>>,
@@ -115,7 +116,7 @@ impl Observed<'_> {
         (record.outcome, record.unknown_cause) = self.final_outcome(record);
         record.timing = self.timing();
         self.fill_scenarios(record);
-        record.assertions = commands::reached(self.judgement);
+        record.assertions = commands::reached(&self.judgement.checks);
         record.copies = self.copies();
         let refusals =
             self.judgement.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
@@ -182,7 +183,7 @@ impl Observed<'_> {
     }
 
     /// A limit that the search has chosen counts only if the stall repeats (`stalls.rs`).
-    fn is_users_limit(&self, check: &CheckReport) -> bool {
+    fn is_users_limit(&self, check: &Report) -> bool {
         match check.name.as_str() {
             recovery::NAME => self.job.requires_recovery,
             progress::NAME => self.job.requires_progress,
@@ -199,7 +200,7 @@ impl Observed<'_> {
         note.lines(&self.history)
     }
 
-    fn check(&self, name: &str) -> Option<&CheckReport> {
+    fn check(&self, name: &str) -> Option<&Report> {
         self.judgement.checks.iter().find(|check| check.name == name)
     }
 
@@ -231,12 +232,11 @@ impl Observed<'_> {
 
     /// Returns the outcome of a run without a violation, and the cause if that is unknown.
     fn outcome(&self) -> (Outcome, Option<UnknownCause>) {
-        let is_open = |check: &&CheckReport| {
-            check.verdict != Verdict::Valid && check.name != durable_copies::NAME
-        };
+        let is_open =
+            |check: &&Report| check.verdict != Verdict::Valid && check.name != durable_copies::NAME;
         // Missing evidence decides the search. A cluster that did not recover explains the others.
         let cause = Unknown::of(self.judgement).map(|unknown| &unknown.check.name);
-        let rank = |check: &&CheckReport| {
+        let rank = |check: &&Report| {
             (
                 check.name != evidence::NAME,
                 check.verdict != Verdict::Invalid,

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use checker::fingerprint::first_fingerprint;
 use checker::history::History;
+use checker::judge::RunVerdict;
 use checker::properties::{convergence, progress, recovery};
-use checker::verdict::{CheckReport, Judgement, Verdict, Violation};
+use checker::report::{Report, Violation};
+use checker::verdict::Verdict;
 
 use super::data_loss::{DATA_LOSS, STALE_READ, first_loss};
 use super::job::Job;
@@ -18,12 +19,12 @@ use crate::shrink::list;
 /// rule that began.
 pub(super) fn sightings(
     job: &Job,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     history: &History,
     spans: &[Range<u64>],
 ) -> Vec<Sighting> {
     // The search's own limits give stalls instead.
-    let counts = |check: &&CheckReport| match check.name.as_str() {
+    let counts = |check: &&Report| match check.name.as_str() {
         recovery::NAME => job.requires_recovery,
         progress::NAME => !job.expects_failover,
         _ => true,
@@ -47,7 +48,7 @@ pub(super) fn sightings(
 
 fn sighting(
     job: &Job,
-    check: &CheckReport,
+    check: &Report,
     violation: Option<&Violation>,
     spans: &[Range<u64>],
 ) -> Sighting {
@@ -55,7 +56,8 @@ fn sighting(
     let is_timeout =
         check.name == convergence::NAME || check.name == progress::NAME && !job.requires_progress;
     let time = violation.and_then(time_of);
-    Sighting { is_timeout, ..attributed(job, fingerprint(check, violation), summary, time, spans) }
+    let fingerprint = violation.map_or_else(|| check.name.clone(), |it| check.fingerprint(it));
+    Sighting { is_timeout, ..attributed(job, fingerprint, summary, time, spans) }
 }
 
 /// Suspects the rules that were active at that time, or else all that began.
@@ -76,13 +78,6 @@ fn attributed(
     }
     let needs = Needs::of_rules(&job.workload, rules.iter().filter_map(|rule| all.get(*rule)));
     Sighting { fingerprint, summary, is_timeout: false, may_reroute: false, rules, needs }
-}
-
-fn fingerprint(check: &CheckReport, violation: Option<&Violation>) -> String {
-    let checks = vec![CheckReport::invalid(&check.name, "", Vec::from_iter(violation.cloned()))];
-    let (faults, operations, failures) = Default::default();
-    let alone = Judgement { verdict: Verdict::Invalid, checks, faults, operations, failures };
-    first_fingerprint(&alone).unwrap_or_default()
 }
 
 /// Returns the time between the last two operations of a violation. One showed the correct state,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use checker::properties::{evidence, nodes_alive};
+use checker::report::check_of;
 
 use super::crash_points::CrashPoint;
 use super::findings::Findings;
@@ -283,7 +284,7 @@ impl State {
         plays.tries += 1;
         plays.complete += u64::from(plays.missed.is_none());
         let breaks_cluster =
-            |it: &Sighting| it.is_timeout || it.fingerprint.starts_with(nodes_alive::NAME);
+            |it: &Sighting| it.is_timeout || check_of(&it.fingerprint) == nodes_alive::NAME;
         plays.has_passed |= plays.missed.is_none() && !record.violations.iter().any(breaks_cluster);
         plays.futile += u64::from(played.stalled || played.missed.is_some());
         let is_outage = |it: &&Sighting| {

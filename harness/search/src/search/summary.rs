@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use checker::properties::warnings::Warning;
+use checker::report::Warning;
 use checker::verdict::ExitCode;
 use faultline_base::console::counted;
 use serde::Serialize;

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use checker::properties::host;
-use checker::properties::warnings::Warning;
-use checker::verdict::{CheckReport, ExitCode, POSSIBLE_VIOLATION, Verdict};
+use checker::report::{Report, Warning};
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::console::counted;
 
 use super::findings::Group;
@@ -80,11 +79,9 @@ fn open_question(group: &Group) -> Option<String> {
 
 /// Describes a violation that a check saw, but could not blame on the system. Bugs are rare, so
 /// other runs that pass do not outweigh it.
-pub(super) fn withheld(check: &CheckReport, is_users_limit: bool) -> Option<String> {
-    let is_late = is_users_limit && check.figures.contains_key(host::EXCUSED);
-    (check.verdict == Verdict::Unknown
-        && (is_late || check.figures.contains_key(POSSIBLE_VIOLATION)))
-    .then(|| {
+pub(super) fn withheld(check: &Report, is_users_limit: bool) -> Option<String> {
+    let is_late = is_users_limit && check.is_excused();
+    (check.verdict == Verdict::Unknown && (is_late || check.has_possible_violation)).then(|| {
         format!("{}: {}: {}", UnknownCause::PossibleViolation.name(), check.name, check.detail)
     })
 }

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use checker::fingerprint::{fingerprints, first_fingerprint};
-use checker::verdict::Judgement;
+use checker::judge::RunVerdict;
 
 use super::case::Case;
 use crate::runner::Variant;
@@ -33,9 +32,9 @@ impl Failure {
 }
 
 /// Returns the violations to look for: the first one, or those that the user names.
-pub fn wanted(judgement: &Judgement, named: Option<&str>) -> Result<BTreeSet<String>, String> {
-    let known = fingerprints(judgement);
-    let first = first_fingerprint(judgement);
+pub fn wanted(judgement: &RunVerdict, named: Option<&str>) -> Result<BTreeSet<String>, String> {
+    let known = judgement.fingerprints();
+    let first = judgement.first_fingerprint();
     let first = first.ok_or("the run has no violation to reproduce")?;
     let begin = named.unwrap_or(&first);
     let wanted: BTreeSet<_> = known.iter().filter(|one| one.starts_with(begin)).cloned().collect();

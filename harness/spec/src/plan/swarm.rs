@@ -5,6 +5,7 @@
 //! within a rule, is therefore kept or omitted at random. Periods, durations, probabilities and
 //! delays are scaled up or down.
 
+use std::fmt;
 use std::time::Duration;
 
 use faultline_base::random::{Random, stream};
@@ -16,9 +17,39 @@ use crate::workload::{Choice, FaultRule, Lasts, When, Workload};
 /// mistakes in our own node with probability 0.22. When half of the rules were kept, it was 0.19.
 const RULE_KEPT: f64 = 0.75;
 
+/// What a swarm run leaves out. Rules count from 1.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum LeftOut {
+    Rule(usize),
+    /// One of the kinds of faults among which a rule chooses.
+    Alternative {
+        kind: String,
+        rule: usize,
+    },
+}
+
+impl LeftOut {
+    /// Returns the number of the rule, if all of it is left out.
+    pub fn whole_rule(&self) -> Option<usize> {
+        match self {
+            Self::Rule(rule) => Some(*rule),
+            Self::Alternative { .. } => None,
+        }
+    }
+}
+
+impl fmt::Display for LeftOut {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Rule(rule) => write!(f, "rule {rule}"),
+            Self::Alternative { kind, rule } => write!(f, "{kind} of rule {rule}"),
+        }
+    }
+}
+
 /// Derives the fault schedule of a run from workload and seed. Also describes the faults that a
 /// swarm run leaves out.
-pub fn drawn(workload: &Workload, seed: u64) -> (Schedule, Vec<String>) {
+pub fn drawn(workload: &Workload, seed: u64) -> (Schedule, Vec<LeftOut>) {
     if !workload.swarm {
         return (Schedule::new(workload, seed), Vec::new());
     }
@@ -30,7 +61,7 @@ pub fn drawn(workload: &Workload, seed: u64) -> (Schedule, Vec<String>) {
 
 /// Returns the faults that this seed selects from a workload, and a description of the omitted
 /// ones.
-fn swarm(workload: &Workload, seed: u64) -> (Vec<FaultRule>, Vec<String>) {
+fn swarm(workload: &Workload, seed: u64) -> (Vec<FaultRule>, Vec<LeftOut>) {
     let mut random = stream(seed, "swarm");
     let mut rules: Vec<_> = workload
         .faults
@@ -50,11 +81,14 @@ fn swarm(workload: &Workload, seed: u64) -> (Vec<FaultRule>, Vec<String>) {
     let mut faults = Vec::new();
     for (number, (kept, (rule, dropped))) in rules.into_iter().enumerate() {
         if kept {
-            left_out
-                .extend(dropped.into_iter().map(|kind| format!("{kind} of rule {}", number + 1)));
+            left_out.extend(
+                dropped
+                    .into_iter()
+                    .map(|kind| LeftOut::Alternative { kind: kind.to_string(), rule: number + 1 }),
+            );
             faults.push(fitted(rule, workload.duration));
         } else {
-            left_out.push(format!("rule {}", number + 1));
+            left_out.push(LeftOut::Rule(number + 1));
         }
     }
     (faults, left_out)

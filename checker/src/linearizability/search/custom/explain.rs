@@ -3,12 +3,13 @@
 use super::super::explain::possible_states;
 use super::state_sets::{Ending, Kind};
 use crate::history::{self, Exchange, Exchanges, History, Outcome, ValueId};
+use crate::report::{Fingerprint, Violation};
 use crate::specification::Specification;
 use crate::text::{
     describe_interval, describe_process, describe_value, name, object_name, operation_report,
     seconds,
 };
-use crate::verdict::{OperationReport, Violation};
+use crate::verdict::OperationReport;
 
 /// More operations than this do not help a reader.
 const SHOWN_MAX: usize = 12;
@@ -64,6 +65,7 @@ pub(super) fn explain<S: Specification + ?Sized>(evidence: &Evidence<'_, S>) -> 
     let said = if culprit.outcome() == Outcome::Fail { "was refused" } else { "got ok for" };
     let (at, object) = (seconds(end), object_name(culprit, &object));
     Violation {
+        fingerprint: Fingerprint::of_object("impossible result", culprit.key().is_some(), &object),
         summary: format!("{object}: impossible result at {at}: {process} {said} {words}"),
         time: Some(end),
         key: culprit.key().map(|key| key.into_owned()),

@@ -9,14 +9,14 @@ use std::collections::HashMap;
 
 use super::node_log::{Ancestry, NodeLog};
 use super::{Place, by_node, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Hash, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "acknowledged-log";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let acks = acks(traces);
     let (mut judged, mut violations) = (0, Vec::new());
     for incarnations in by_node(traces) {
@@ -87,6 +87,9 @@ impl Ack<'_> {
         let Self { index, hash, place } = self;
         let (node, leader, term) = (&place.trace.node, &elected.trace.node, place.line().term);
         violation(
+            fingerprint!(
+                "{node} acknowledged index {N} to {leader} in term {N}, but its log was another"
+            ),
             format!(
                 "{node} acknowledged index {index} to {leader} in term {term}, but its log was another"
             ),

@@ -12,23 +12,23 @@ use std::collections::HashMap;
 
 use super::voters::Voters;
 use super::{Place, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Position, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "commit-quorum";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     check_with(traces, &Acks::collect(traces, false))
 }
 
 /// Checks traces whose times are in causal order: acknowledgements after a commit do not count.
-pub(super) fn check_in_order(traces: &[Trace]) -> CheckReport {
+pub(super) fn check_in_order(traces: &[Trace]) -> Report {
     check_with(traces, &Acks::collect(traces, true))
 }
 
-fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> CheckReport {
+fn check_with<'a>(traces: &'a [Trace], acks: &Acks<'a>) -> Report {
     let (mut judged, mut voters_unknown, mut violations) = (0, false, Vec::new());
     for trace in traces {
         let mut leadership: Option<Leadership<'_>> = None;
@@ -135,6 +135,7 @@ impl<'a> Leadership<'a> {
         let (node, term) = (&place.trace.node, self.elected.line().term);
         let Position { index, entry_term, .. } = at;
         violation(
+            fingerprint!("{node}, leader of term {N}, committed up to index {N} of term {N}"),
             format!("{node}, leader of term {term}, committed up to index {index} of term {entry_term}"),
             place.line().time,
             vec![
@@ -164,6 +165,9 @@ impl<'a> Leadership<'a> {
         });
         let committed = place.cite(format_args!("committed up to index {index} in term {term}"));
         violation(
+            fingerprint!(
+                "{node} committed index {N} in term {N}, which only {N} of {N} voters have"
+            ),
             format!(
                 "{node} committed index {index} in term {term}, which only {have} of {} voters have",
                 voters.len()

@@ -7,14 +7,14 @@
 use super::agreement::Agreement;
 use super::voter_duty::VoterDuty;
 use super::{Place, by_node, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Hash, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "commit-stability";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let (mut commits, mut judged, mut violations) = (Agreement::new(), 0, Vec::new());
     for incarnations in by_node(traces) {
         let mut node = Commits::default();
@@ -108,6 +108,7 @@ impl<'a> Commits<'a> {
         let (index, committed) = self.highest.filter(|(highest, _)| *highest > kept)?;
         self.highest = None; // Reported once.
         Some(violation(
+            fingerprint!("{} lost entry {N}, which it had committed", place.trace.node),
             format!("{} lost entry {index}, which it had committed", place.trace.node),
             place.line().time,
             vec![committed.cite(format_args!("committed up to index {index}")), place.cite(did)],
@@ -123,6 +124,7 @@ fn hash_at(index: u64, last_index: u64, last_hashes: &[Hash]) -> Option<Hash> {
 
 fn regressed(from: u64, earlier: Place<'_>, to: u64, place: Place<'_>) -> Violation {
     violation(
+        fingerprint!("the commit index of {} did not grow from {N} to {N}", place.who()),
         format!("the commit index of {} did not grow from {from} to {to}", place.who()),
         place.line().time,
         vec![
@@ -152,7 +154,8 @@ fn changed(index: u64, places: [Place<'_>; 2]) -> Violation {
         }
     });
     let summary = format!("{first} and {second} committed different logs up to index {index}");
-    violation(summary, time[0].max(time[1]), cites.to_vec())
+    let fingerprint = fingerprint!("{first} and {second} committed different logs up to index {N}");
+    violation(fingerprint, summary, time[0].max(time[1]), cites.to_vec())
 }
 
 #[cfg(test)]

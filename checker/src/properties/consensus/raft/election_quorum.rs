@@ -10,14 +10,14 @@ use std::collections::{BTreeSet, HashMap};
 
 use super::voters::Voters;
 use super::{Place, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "election-quorum";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let votes = Votes::collect(traces);
     let (mut judged, mut unclear, mut violations) = (0, 0, Vec::new());
     for trace in traces {
@@ -90,6 +90,7 @@ fn elected_by_a_minority<'a>(
     });
     let have = voters.iter().filter(|voter| votes.of(leader, voter).is_some()).count();
     violation(
+        fingerprint!("{node} became leader of term {N} with {N} of {N} votes"),
         format!("{node} became leader of term {term} with {have} of {} votes", voters.len()),
         leader.line().time,
         std::iter::once(leader.cite(format_args!("became leader of term {term}")))

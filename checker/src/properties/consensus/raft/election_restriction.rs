@@ -8,14 +8,14 @@ use std::collections::HashMap;
 
 use super::log_end::LogEnd;
 use super::{Place, by_node, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "election-restriction";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let mut candidates: HashMap<(u64, &str), Ends<'_>> = HashMap::new();
     let mut votes = Vec::new();
     for incarnations in by_node(traces) {
@@ -72,6 +72,7 @@ fn behind(candidate: Ends<'_>, voter: Ends<'_>) -> Violation {
     let term = voter.place.line().term;
     let (node, asked) = (&voter.place.trace.node, &candidate.place.trace.node);
     violation(
+        fingerprint!("{node} voted for {asked} in term {N}, whose log was behind its own"),
         format!("{node} voted for {asked} in term {term}, whose log was behind its own"),
         voter.place.line().time,
         vec![

@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 
 use super::{Place, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "election-safety";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let mut leaders: BTreeMap<u64, Vec<Place<'_>>> = BTreeMap::new();
     for place in traces.iter().flat_map(places) {
         if matches!(place.line().event, Event::BecameLeader { .. }) {
@@ -37,6 +37,7 @@ fn several(term: u64, leaders: &[Place<'_>]) -> Option<Violation> {
     let time = leaders[0].line().time.max(second.line().time);
     let names = names.join(" and ");
     Some(violation(
+        fingerprint!("term {N} had {N} leaders: {names}"),
         format!("term {term} had {} leaders: {names}", leaders.len()),
         time,
         explanation,

@@ -2,14 +2,14 @@
 //! no gaps, and a node acknowledges only entries that its log has.
 
 use super::{Place, conclude, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "index-order";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let (mut judged, mut violations) = (0, Vec::new());
     for trace in traces {
         let mut indexes = Indexes::default();
@@ -100,6 +100,10 @@ fn out_of_order(wrong: String, before: &Indexes, place: Place<'_>) -> Violation 
     let last = before.last.map_or_else(|| "unknown".into(), |last| last.to_string());
     let Indexes { committed, applied, .. } = before;
     violation(
+        fingerprint!(
+            "{} {wrong}: its log went up to {last}, it had committed {N} and applied {N}",
+            place.who()
+        ),
         format!(
             "{} {wrong}: its log went up to {last}, it had committed {committed} and applied {applied}",
             place.who()

@@ -2,14 +2,14 @@
 //! entries of its own term (Raft, figure 3).
 
 use super::{Place, conclude, entries, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "leader-append-only";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let (mut appended, mut violations) = (0, Vec::new());
     for trace in traces {
         let mut leadership = None;
@@ -72,6 +72,7 @@ fn broken(leader: Leadership<'_>, place: Place<'_>, did: String) -> Violation {
     let Leadership { elected, last_index } = leader;
     let term = elected.line().term;
     violation(
+        fingerprint!("{} {did} while it was leader of term {N}", place.trace.node),
         format!("{} {did} while it was leader of term {term}", place.trace.node),
         place.line().time,
         vec![

@@ -9,14 +9,14 @@ use std::collections::BTreeMap;
 
 use super::node_log::{Ancestry, NodeLog};
 use super::{Place, by_node, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Hash, Position, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "leader-completeness";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let (commits, ancestry) = (furthest_commits(traces), Ancestry::collect(traces));
     let (mut judged, mut unclear, mut violations) = (0, 0, Vec::new());
     for incarnations in by_node(traces) {
@@ -110,7 +110,15 @@ impl<'a> Leader<'a, '_> {
             None => format!("its log went up to index {}", self.last_index),
         };
         violation(
-            format!("{node} became leader of term {term} without entry {index}, which was committed in term {} or earlier", committed.line().term),
+            fingerprint!(
+                "{node} became leader of term {N} without entry {N}, which was committed in term \
+                 {N} or earlier"
+            ),
+            format!(
+                "{node} became leader of term {term} without entry {index}, which was committed in \
+                 term {} or earlier",
+                committed.line().term
+            ),
             self.place.line().time,
             vec![
                 committed.cite(format_args!(

@@ -4,14 +4,14 @@
 
 use super::agreement::Agreement;
 use super::{Place, conclude, entries, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "log-matching";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let mut logs = Agreement::new();
     for place in traces.iter().flat_map(places) {
         if let Some(at) = place.line().event.position() {
@@ -34,6 +34,7 @@ fn differ((index, term): (u64, u64), places: [Place<'_>; 2]) -> Violation {
     let mut explanation = cites.to_vec();
     explanation.push("A leader creates one entry for an index. A follower appends it only after the same previous entry.".into());
     violation(
+        fingerprint!("{first} and {second} have different logs up to index {N} of term {N}"),
         format!("{first} and {second} have different logs up to index {index} of term {term}"),
         time[0].max(time[1]),
         explanation,

@@ -7,14 +7,14 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use super::{Place, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Hash, Position, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "members-in-force";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let changes = Changes::collect(traces);
     let (mut judged, mut violations) = (0, Vec::new());
     for trace in traces {
@@ -165,6 +165,7 @@ fn not_in_force(place: Place<'_>, members: &Configuration<'_>, why: &str) -> Vio
         told += &(if ids.is_empty() { String::new() } else { format!(" {what} {ids}") });
     }
     violation(
+        fingerprint!("{} does not use the members {told}, though it {why}", place.who()),
         format!("{} does not use the members {told}, though it {why}", place.who()),
         place.line().time,
         vec![

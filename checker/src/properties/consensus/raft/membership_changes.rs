@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 use super::voter_duty::VoterDuty;
 use super::voters::Voters;
 use super::{Place, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "membership-changes";
@@ -25,7 +25,7 @@ pub const NAME: &str = "membership-changes";
 const UNFINISHED_MAX: u64 = 500;
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let (mut judged, mut violations) = (0, Vec::new());
     for trace in traces {
         let (mut leader, mut committed) = (None, 0);
@@ -145,6 +145,7 @@ impl Voters<'_> {
 fn unfinished(joint: Place<'_>, commit: Place<'_>) -> Violation {
     let (node, term) = (&commit.trace.node, commit.line().term);
     violation(
+        fingerprint!("{node}, leader of term {N}, never ended a membership change"),
         format!("{node}, leader of term {term}, never ended a membership change"),
         commit.line().time,
         vec![
@@ -158,6 +159,7 @@ fn unfinished(joint: Place<'_>, commit: Place<'_>) -> Violation {
 fn still_leads(lost: Place<'_>, commit: Place<'_>) -> Violation {
     let (node, term) = (&commit.trace.node, commit.line().term);
     violation(
+        fingerprint!("{node} went on as leader of term {N}, though it was no longer a voter"),
         format!("{node} went on as leader of term {term}, though it was no longer a voter"),
         commit.line().time,
         vec![
@@ -171,6 +173,7 @@ fn still_leads(lost: Place<'_>, commit: Place<'_>) -> Violation {
 fn learner_campaigned(candidate: Place<'_>) -> Violation {
     let (node, term) = (&candidate.trace.node, candidate.line().term);
     violation(
+        fingerprint!("{node} stood for election in term {N}, though it was not a voter"),
         format!("{node} stood for election in term {term}, though it was not a voter"),
         candidate.line().time,
         vec![
@@ -183,6 +186,7 @@ fn learner_campaigned(candidate: Place<'_>) -> Violation {
 fn broken(elected: Place<'_>, change: Place<'_>, wrong: &str) -> Violation {
     let (node, term) = (&change.trace.node, elected.line().term);
     violation(
+        fingerprint!("{node}, leader of term {N}, changed the members {wrong}"),
         format!("{node}, leader of term {term}, changed the members {wrong}"),
         change.line().time,
         vec![

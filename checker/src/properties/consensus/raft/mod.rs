@@ -6,21 +6,21 @@
 //! so a missing line at the end of a trace proves nothing. But a node writes its trace before it
 //! sends a message, so whatever others heard from it is there.
 
-pub mod acknowledged_log;
-pub mod commit_quorum;
-pub mod commit_stability;
-pub mod election_quorum;
-pub mod election_restriction;
-pub mod election_safety;
-pub mod index_order;
-pub mod leader_append_only;
-pub mod leader_completeness;
-pub mod log_matching;
-pub mod members_in_force;
-pub mod membership_changes;
-pub mod state_machine_safety;
-pub mod term_monotone;
-pub mod vote_once;
+pub(crate) mod acknowledged_log;
+pub(crate) mod commit_quorum;
+pub(crate) mod commit_stability;
+pub(crate) mod election_quorum;
+pub(crate) mod election_restriction;
+pub(crate) mod election_safety;
+pub(crate) mod index_order;
+pub(crate) mod leader_append_only;
+pub(crate) mod leader_completeness;
+pub(crate) mod log_matching;
+pub(crate) mod members_in_force;
+pub(crate) mod membership_changes;
+pub(crate) mod state_machine_safety;
+pub(crate) mod term_monotone;
+pub(crate) mod vote_once;
 
 mod agreement;
 mod log_end;
@@ -33,14 +33,13 @@ pub(crate) mod wire;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::history::History;
+use crate::report::{Fingerprint, Report, Violation, ViolationGroup};
 use crate::text::counted;
 use crate::trace::{Event, Line, Trace};
-use crate::verdict::{CheckReport, Verdict, Violation};
-use crate::violation_groups::ViolationGroup;
+use crate::verdict::Verdict;
 
 /// A check of the traces of a run.
-pub type Check = fn(&[Trace]) -> CheckReport;
+pub(crate) type Check = fn(&[Trace]) -> Report;
 
 /// Every property with its name, in the order in which they are shown. New ones go at the end.
 pub const INVARIANTS: &[(&str, Check)] = &[
@@ -61,11 +60,8 @@ pub const INVARIANTS: &[(&str, Check)] = &[
     (members_in_force::NAME, members_in_force::check),
 ];
 
-/// The first [`INVARIANTS`], whose number is released API.
-pub const PROPERTIES: [(&str, Check); 15] = *INVARIANTS.first_chunk().unwrap();
-
 /// Checks the property of that name, if there is one.
-pub fn check(name: &str, traces: &[Trace]) -> Option<CheckReport> {
+pub(crate) fn check(name: &str, traces: &[Trace]) -> Option<Report> {
     let (_, check) = INVARIANTS.iter().find(|(known, _)| *known == name)?;
     Some(check(traces))
 }
@@ -79,12 +75,6 @@ pub const OF_MESSAGES: [&str; 5] = [
     commit_quorum::NAME,
 ];
 
-/// Judges what nodes said to each other on their links, where that can be read. It has the form of
-/// traces, and lacks what a node does without telling the others.
-pub fn check_said(said: &[Trace]) -> impl Iterator<Item = CheckReport> {
-    OF_MESSAGES.into_iter().filter_map(|name| wire::check(name, said, &History::default()))
-}
-
 /// How many violations are reported in full. A log that is wrong at one index is wrong at all later
 /// ones.
 const VIOLATIONS_MAX: usize = 10;
@@ -96,7 +86,7 @@ fn conclude(
     nothing: &str,
     good: impl Into<String>,
     mut violations: Vec<Violation>,
-) -> CheckReport {
+) -> Report {
     if !violations.is_empty() {
         let detail =
             format!("{}: {}", counted(violations.len(), "violation"), violations[0].summary);
@@ -107,17 +97,22 @@ fn conclude(
             violations.push(rest[group.proof - VIOLATIONS_MAX].clone());
             group.proof = violations.len() - 1;
         }
-        let figures = [ViolationGroup::figure(&groups)].into();
-        CheckReport { figures, ..CheckReport::invalid(name, detail, violations) }
+        Report { groups, ..Report::invalid(name, detail, violations) }
     } else if judged == 0 {
-        CheckReport::new(name, Verdict::Unknown, format!("{nothing}, so the result is unknown"))
+        Report::new(name, Verdict::Unknown, format!("{nothing}, so the result is unknown"))
     } else {
-        CheckReport::new(name, Verdict::Valid, good)
+        Report::new(name, Verdict::Valid, good)
     }
 }
 
-fn violation(summary: String, time: u64, explanation: Vec<String>) -> Violation {
+fn violation(
+    fingerprint: Fingerprint,
+    summary: String,
+    time: u64,
+    explanation: Vec<String>,
+) -> Violation {
     Violation {
+        fingerprint,
         summary,
         time: Some(time),
         key: None,

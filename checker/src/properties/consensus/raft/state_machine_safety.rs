@@ -6,14 +6,14 @@
 
 use super::agreement::Agreement;
 use super::{Place, conclude, counted, entries, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "state-machine-safety";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let (mut logs, mut states, mut violations) = (Agreement::new(), Agreement::new(), Vec::new());
     for trace in traces {
         let mut applied = 0;
@@ -58,6 +58,7 @@ fn skipped(before: u64, index: u64, place: Place<'_>) -> Violation {
         _ => format!("after index {before}"),
     };
     violation(
+        fingerprint!("{} applied index {N} {after}", place.who()),
         format!("{} applied index {index} {after}", place.who()),
         place.line().time,
         vec![
@@ -84,7 +85,8 @@ fn differ(index: u64, places: [Place<'_>; 2], what: &str) -> Violation {
         _ => place.who(),
     });
     let summary = format!("{first} and {second} {what}, up to index {index}");
-    violation(summary, time[0].max(time[1]), cites.to_vec())
+    let fingerprint = fingerprint!("{first} and {second} {what}, up to index {N}");
+    violation(fingerprint, summary, time[0].max(time[1]), cites.to_vec())
 }
 
 #[cfg(test)]

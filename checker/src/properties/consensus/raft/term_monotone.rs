@@ -7,14 +7,14 @@
 
 use super::voter_duty::VoterDuty;
 use super::{Place, by_node, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "term-monotone";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     check_except(traces, |_, _| false)
 }
 
@@ -22,7 +22,7 @@ pub fn check(traces: &[Trace]) -> CheckReport {
 pub(super) fn check_except(
     traces: &[Trace],
     may_forget: impl Fn(Place<'_>, Place<'_>) -> bool,
-) -> CheckReport {
+) -> Report {
     let (mut steps, mut violations) = (0, Vec::new());
     for incarnations in by_node(traces) {
         let mut duty = VoterDuty::default();
@@ -57,6 +57,7 @@ fn campaign(before: Place<'_>, place: Place<'_>) -> Option<Violation> {
         _ => return None,
     };
     Some(violation(
+        fingerprint!("{node} {wrong}"),
         format!("{node} {wrong} (term {term})"),
         place.line().time,
         vec![before.cite(format_args!("was in term {}", before.line().term)), place.cite(wrong)],
@@ -68,6 +69,7 @@ fn back(before: Place<'_>, after: Place<'_>) -> Violation {
     let restarted = after.trace.incarnation != before.trace.incarnation;
     let when = if restarted { " when it was restarted" } else { "" };
     violation(
+        fingerprint!("{} went back from term {N} to term {N}{when}", after.trace.node),
         format!("{} went back from term {from} to term {to}{when}", after.trace.node),
         after.line().time,
         vec![

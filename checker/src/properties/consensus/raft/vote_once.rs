@@ -6,14 +6,14 @@ use std::collections::HashMap;
 
 use super::log_repair::LogRepair;
 use super::{Place, by_node, conclude, counted, places, violation};
+use crate::report::{Report, Violation, fingerprint};
 use crate::trace::{Event, Trace};
-use crate::verdict::{CheckReport, Violation};
 
 /// Name of the check.
 pub const NAME: &str = "vote-once";
 
 /// Judges the traces of a run.
-pub fn check(traces: &[Trace]) -> CheckReport {
+pub(crate) fn check(traces: &[Trace]) -> Report {
     let (mut votes, mut violations) = (0, Vec::new());
     for incarnations in by_node(traces) {
         let mut node = Votes::default();
@@ -67,6 +67,7 @@ impl<'a> Votes<'a> {
 fn twice(first: &str, given: Place<'_>, second: &str, place: Place<'_>) -> Violation {
     let (node, term) = (&place.trace.node, place.line().term);
     violation(
+        fingerprint!("{node} voted twice in term {N}: for {first} and for {second}"),
         format!("{node} voted twice in term {term}: for {first} and for {second}"),
         place.line().time,
         vec![given.cite(says(given, first)), place.cite(says(place, second))],
@@ -76,6 +77,7 @@ fn twice(first: &str, given: Place<'_>, second: &str, place: Place<'_>) -> Viola
 fn unfit(candidate: &str, place: Place<'_>) -> Violation {
     let (node, term) = (&place.trace.node, place.line().term);
     violation(
+        fingerprint!("{node} voted for {candidate} in term {N} before its damaged log was whole"),
         format!("{node} voted for {candidate} in term {term} before its damaged log was whole"),
         place.line().time,
         vec![
@@ -89,6 +91,7 @@ fn forgotten(first: &str, given: Place<'_>, vote: Option<&str>, place: Place<'_>
     let (node, term) = (&place.trace.node, place.line().term);
     let remembered = vote.map_or_else(|| "none".into(), |vote| format!("one for {vote}"));
     violation(
+        fingerprint!("{node} forgot its vote of term {N} for {first} when it was restarted"),
         format!("{node} forgot its vote of term {term} for {first} when it was restarted"),
         place.line().time,
         vec![

@@ -6,21 +6,21 @@
 use super::{Place, commit_quorum, term_monotone};
 use crate::history::History;
 use crate::properties::disk_losses::disk_losses;
+use crate::report::Report;
 use crate::trace::Trace;
-use crate::verdict::CheckReport;
 
 /// Checks the rule of that name, if there is one.
-pub(crate) fn check(name: &str, wire: &[Trace], history: &History) -> Option<CheckReport> {
+pub(crate) fn check(name: &str, wire: &[Trace], history: &History) -> Option<Report> {
     let report = match name {
         commit_quorum::NAME => commit_quorum::check_in_order(wire),
         term_monotone::NAME => check_terms(wire, history),
         _ => super::check(name, wire)?,
     };
-    Some(CheckReport { detail: format!("{} (observed on the wire)", report.detail), ..report })
+    Some(Report { detail: format!("{} (observed on the wire)", report.detail), ..report })
 }
 
 /// A node that lost its disk may return as a new member at the same address, and begin anew.
-fn check_terms(wire: &[Trace], history: &History) -> CheckReport {
+fn check_terms(wire: &[Trace], history: &History) -> Report {
     let losses = disk_losses(history);
     term_monotone::check_except(wire, |before: Place<'_>, after: Place<'_>| {
         losses.iter().any(|(node, during)| {

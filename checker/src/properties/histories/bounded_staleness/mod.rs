@@ -25,22 +25,21 @@ use crate::linearizability::{Limits, Object, Objects};
 use crate::properties::findings::Findings;
 use crate::properties::options::Options;
 use crate::properties::quantiles::{Quantiles, duration};
-use crate::text::counted;
-use crate::text::key_name;
-use crate::verdict::CheckReport;
+use crate::report::{Report, fingerprint};
+use crate::text::{counted, key_name};
 
 /// Name of the check.
 pub const NAME: &str = "bounded-staleness";
 
 /// Checks every register of a history. Without a limit in the options, only values that nobody
 /// wrote are violations.
-pub fn check(history: &History, options: &Options) -> CheckReport {
+pub(crate) fn check(history: &History, options: &Options) -> Report {
     check_within(history, options, &Limits::default())
 }
 
 /// Checks all registers within one time limit. Each read is compared with the limits of staleness
 /// even after that.
-pub(crate) fn check_within(history: &History, options: &Options, limits: &Limits) -> CheckReport {
+pub(crate) fn check_within(history: &History, options: &Options, limits: &Limits) -> Report {
     let budget = Budget::start(limits);
     let (objects, times) = (Objects::of(history), history.times());
     let mut totals = Totals::default();
@@ -103,15 +102,18 @@ impl Totals {
         let Staleness { age, missed, .. } = *staleness;
         self.ages.push(age);
         self.missed = self.missed.max(missed);
-        let stale =
-            |summary: String, writes| register.stale(found.read, staleness, &summary, writes);
+        let stale = |fingerprint, summary: String, writes| {
+            register.stale(found.read, staleness, fingerprint, &summary, writes)
+        };
         let age_max = options.staleness_max.filter(|limit| age > *limit);
         if let Some(limit) = age_max {
             self.findings.add_at("read that was too old", register.view(found.read.place), || {
                 let [age, limit] = [age, limit].map(duration);
                 let summary =
                     format!("a read returned what was replaced {age} before; the limit is {limit}");
-                stale(summary, 1)
+                let fingerprint =
+                    fingerprint!("a read returned what was replaced {N} before; the limit is {N}");
+                stale(fingerprint, summary, 1)
             });
         }
         let missed_max = options.versions_behind_max.filter(|limit| missed > *limit);
@@ -122,7 +124,9 @@ impl Totals {
                 || {
                     let summary =
                         format!("a read missed {missed} later writes; the limit is {limit}");
-                    stale(summary, limit as usize + 1)
+                    let fingerprint =
+                        fingerprint!("a read missed {N} later writes; the limit is {N}");
+                    stale(fingerprint, summary, limit as usize + 1)
                 },
             );
         }
@@ -159,7 +163,7 @@ impl Totals {
         }
     }
 
-    fn report(self, options: &Options) -> CheckReport {
+    fn report(self, options: &Options) -> Report {
         let doubts: Vec<_> = self.doubt(options).into_iter().chain(self.doubts).collect();
         let ages = Quantiles::of(self.ages);
         let scope = match ages.named("max") {

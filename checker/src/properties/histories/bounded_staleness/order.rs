@@ -9,8 +9,8 @@ use super::primary::Primary;
 use super::versions::Bounds;
 use crate::history::{History, NEVER};
 use crate::properties::findings::violation;
+use crate::report::{Violation, fingerprint};
 use crate::text::describe;
-use crate::verdict::Violation;
 
 /// The most writes that are compared with the observers of one part.
 const COMPARISONS_MAX: usize = 20_000_000;
@@ -81,8 +81,10 @@ pub(super) fn explain(history: &History, accesses: &[Access], limits: &str) -> V
         }
         .into(),
     );
+    let fingerprint =
+        fingerprint!("no order of the writes explains all responses; the limit is {limits}");
     let summary = format!("no order of the writes explains all responses; the limit is {limits}");
-    violation(view(culprit), &summary, steps, accesses.iter().map(view).collect())
+    violation(view(culprit), fingerprint, &summary, steps, accesses.iter().map(view).collect())
 }
 
 /// Numbers values densely, so that the search of a part takes time for that part only.

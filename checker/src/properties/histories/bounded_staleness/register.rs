@@ -15,8 +15,8 @@ use crate::history::{History, NEVER, Operation, Outcome, ValueId, View};
 use crate::linearizability::Object;
 use crate::properties::findings::violation;
 use crate::properties::quantiles::duration;
+use crate::report::{Fingerprint, Violation, fingerprint};
 use crate::text::{describe, describe_process, describe_value, seconds};
-use crate::verdict::Violation;
 
 /// A position among the events, from 1. The initial value was there at position 0.
 type Position = u64;
@@ -245,6 +245,7 @@ impl<'a> Register<'a> {
         &self,
         read: &Read<'_>,
         found: &Staleness,
+        fingerprint: Fingerprint,
         summary: &str,
         writes: usize,
     ) -> Violation {
@@ -266,7 +267,7 @@ impl<'a> Register<'a> {
             self.written("It was definitely overwritten by", found.replaced_by, &mut shown),
             format!("That had completed {} before the read began.", duration(found.age)),
         ];
-        violation(read, summary, steps, shown)
+        violation(read, fingerprint, summary, steps, shown)
     }
 
     /// Describes a write, and the read that shows that it had taken effect.
@@ -301,9 +302,11 @@ impl<'a> Register<'a> {
             Some(writer) => format!("{step}: {}.", describe(writer)),
         };
         let value = describe_value(&read.value());
+        let fingerprint = fingerprint!("a read returned {value}, which nobody had written");
         let summary = format!("a read returned {value}, which nobody had written");
         violation(
             read,
+            fingerprint,
             &summary,
             vec![format!("{}.", describe(read)), step],
             writer.into_iter().collect(),

@@ -5,8 +5,8 @@ use super::drain::{Drain, Looks};
 use super::traffic::Traffic;
 use crate::history::{ValueId, View};
 use crate::properties::findings::{at_key, violation};
+use crate::report::{Violation, fingerprint};
 use crate::text::{describe_interval, describe_process, describe_value, seconds};
-use crate::verdict::Violation;
 
 /// A violation lists so many publishes and so many deliveries of equal messages.
 const LISTED_MAX: usize = 8;
@@ -20,8 +20,9 @@ impl<'a> Copies<'a> {
             _ => format!("It was never delivered: {}", self.equal_ones()),
         };
         let steps = vec![published(publish, &words), never, self.empty(drain, looks)];
+        let fingerprint = fingerprint!("message {words} is lost");
         let summary = format!("message {words} is lost");
-        violation(self.traffic.view(looks.last), &summary, steps, vec![publish])
+        violation(self.traffic.view(looks.last), fingerprint, &summary, steps, vec![publish])
     }
 
     /// A delivery that no consumer acknowledged, and that never came back. It is contested if acks
@@ -42,9 +43,10 @@ impl<'a> Copies<'a> {
             false => "No consumer acknowledged it, and it was not delivered again.",
         };
         let steps = vec![received(last, &words), again.into(), self.empty(drain, looks)];
+        let fingerprint = fingerprint!("message {words} was not delivered again");
         let summary = format!("message {words} was not delivered again");
         let shown = vec![self.traffic.view(publish), last];
-        violation(self.traffic.view(looks.last), &summary, steps, shown)
+        violation(self.traffic.view(looks.last), fingerprint, &summary, steps, shown)
     }
 
     /// A message that came without having been published.
@@ -65,8 +67,9 @@ impl<'a> Copies<'a> {
         };
         let first = self.receive(self.deliveries[0]);
         let steps = vec![received(first, &words), step];
+        let fingerprint = fingerprint!("unexpected message {words} was delivered");
         let summary = format!("unexpected message {words} was delivered");
-        violation(first, &summary, steps, publish.into_iter().collect())
+        violation(first, fingerprint, &summary, steps, publish.into_iter().collect())
     }
 
     /// A message that came more often than it had been published, first by this delivery.
@@ -81,8 +84,9 @@ impl<'a> Copies<'a> {
             steps.push(format!("Only {surplus} of its publishes had begun by then."));
         }
         shown.extend(self.some_publishes(surplus));
+        let fingerprint = fingerprint!("message {words} was delivered {N} times");
         let summary = format!("message {words} was delivered {times} times");
-        violation(self.receive(self.deliveries[last]), &summary, steps, shown)
+        violation(self.receive(self.deliveries[last]), fingerprint, &summary, steps, shown)
     }
 
     /// A message that came again after the broker had confirmed its acknowledgement.
@@ -97,9 +101,16 @@ impl<'a> Copies<'a> {
         if self.publishes.len() > 1 {
             steps.push("All equal messages published by then had been acknowledged.".into());
         }
+        let fingerprint = fingerprint!("message {words} was delivered again after its ack");
         let summary = format!("message {words} was delivered again after its ack");
         let begun = self.publishes.partition_point(|publish| self.follows(*publish, delivery));
-        violation(again, &summary, steps, self.some_publishes(begun).chain([ack]).collect())
+        violation(
+            again,
+            fingerprint,
+            &summary,
+            steps,
+            self.some_publishes(begun).chain([ack]).collect(),
+        )
     }
 
     /// A doubt: a message came again after an ack that fits several deliveries.

@@ -8,8 +8,8 @@ use super::server::Call;
 use super::tokens;
 use crate::history::{History, ValueId, View};
 use crate::properties::findings::violation;
+use crate::report::{Fingerprint, Violation, fingerprint};
 use crate::text::{describe, describe_value, seconds};
-use crate::verdict::Violation;
 
 /// The most operations of a contradiction that get a sentence each.
 const SENTENCES_MAX: usize = 16;
@@ -24,10 +24,12 @@ impl<'a> Explainer<'a> {
     pub(super) fn two_holders(&self, first: &Hold<'_>, second: &Hold<'_>) -> Violation {
         let [a, b] = [first, second].map(|hold| self.view(hold.request.place));
         let steps = [first, second].map(|hold| self.relies(hold.request, hold.until));
+        let fingerprint = fingerprint!("two clients held the lease");
         let summary = format!("two clients held the lease at {}", seconds(second.from));
         let acquisitions = [first, second].map(|hold| self.acquisition(hold.request));
         violation(
             b,
+            fingerprint,
             &summary,
             steps.into(),
             acquisitions.into_iter().flatten().chain([a]).collect(),
@@ -38,8 +40,9 @@ impl<'a> Explainer<'a> {
         let [a, b] = [before, after].map(|request| self.view(request.place));
         let [old, new] = [before, after].map(|request| self.words(request.token));
         let steps = [before, after].map(|request| self.sentence(request));
+        let fingerprint = fingerprint!("token {new} is not greater than {old}, which came before");
         let summary = format!("token {new} is not greater than {old}, which came before");
-        violation(b, &summary, steps.into(), vec![a, b])
+        violation(b, fingerprint, &summary, steps.into(), vec![a, b])
     }
 
     pub(super) fn stale_write(&self, before: &Line, after: &Line) -> Violation {
@@ -49,8 +52,10 @@ impl<'a> Explainer<'a> {
             format!("{}. The storage accepted token {new}.", describe(a)),
             format!("{}. It had to reject token {old}.", describe(b)),
         ];
+        let fingerprint =
+            fingerprint!("a write with token {old} succeeded after one with token {new}");
         let summary = format!("a write with token {old} succeeded after one with token {new}");
-        violation(b, &summary, steps, vec![a, b])
+        violation(b, fingerprint, &summary, steps, vec![a, b])
     }
 
     /// Explains calls that no correct server can have executed, in any order.
@@ -58,6 +63,7 @@ impl<'a> Explainer<'a> {
         &self,
         calls: &[Call],
         culprit: &Request,
+        fingerprint: Fingerprint,
         summary: &str,
     ) -> Violation {
         let step = |Call { request, .. }: &Call| match request.effect.grants() {
@@ -77,7 +83,7 @@ impl<'a> Explainer<'a> {
                 .push(format!("The last lease of that client was another: {}", self.sentence(own)));
             shown.push(self.view(own.place));
         }
-        violation(self.view(culprit.place), summary, steps, shown)
+        violation(self.view(culprit.place), fingerprint, summary, steps, shown)
     }
 
     /// Returns the last acquisition by the owner of a request, up to that request.

@@ -38,8 +38,9 @@ use crate::history::{History, ValueId};
 use crate::linearizability::Limits;
 use crate::properties::findings::Findings;
 use crate::properties::options::Options;
+use crate::report::{Report, fingerprint};
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "lease";
@@ -54,17 +55,17 @@ const MAY_BE_REFUSAL: &str = "the verdict depends on whether responses like this
                               say which is which in a map (--draft-map)";
 
 /// Checks every lease of a history. The options have the time to live, unless the history has it.
-pub fn check(history: &History, options: &Options) -> CheckReport {
+pub(crate) fn check(history: &History, options: &Options) -> Report {
     check_within(history, options, &Limits::default())
 }
 
 /// Checks all leases within one time limit. Pairs of operations are compared even after that.
-pub(crate) fn check_within(history: &History, options: &Options, limits: &Limits) -> CheckReport {
+pub(crate) fn check_within(history: &History, options: &Options, limits: &Limits) -> Report {
     Run { history, options, budget: Budget::start(limits), goes_on: false }.report()
 }
 
 /// Checks a history that is still being recorded.
-pub(crate) fn check_so_far(history: &History, options: &Options, limits: &Limits) -> CheckReport {
+pub(crate) fn check_so_far(history: &History, options: &Options, limits: &Limits) -> Report {
     Run { history, options, budget: Budget::start(limits), goes_on: true }.report()
 }
 
@@ -77,7 +78,7 @@ struct Run<'a> {
 
 /// The result of one [`LockGuess`].
 struct Found {
-    report: CheckReport,
+    report: Report,
     /// The first operation whose lock depends on the guess.
     guess: Option<u32>,
     /// Whether the verdict is unknown because responses may be refusals.
@@ -86,8 +87,8 @@ struct Found {
 
 impl Run<'_> {
     /// A verdict must not depend on a guess about what names the lock.
-    fn report(&self) -> CheckReport {
-        let unknown = |reason: String| CheckReport::new(NAME, Verdict::Unknown, reason);
+    fn report(&self) -> Report {
+        let unknown = |reason: String| Report::new(NAME, Verdict::Unknown, reason);
         let Found { report, guess, .. } = match self.check(LockGuess::KeyOrName) {
             Ok(found) => found,
             Err(reason) => return unknown(reason),
@@ -132,12 +133,12 @@ impl Run<'_> {
         }
     }
 
-    fn undecided(&self, report: CheckReport, place: u32, reason: &str) -> CheckReport {
+    fn undecided(&self, report: Report, place: u32, reason: &str) -> Report {
         let reason = lines::at(self.history, place, reason);
-        CheckReport { figures: report.figures, ..CheckReport::new(NAME, Verdict::Unknown, reason) }
+        Report { verdict: Verdict::Unknown, detail: reason, violations: Vec::new(), ..report }
     }
 
-    fn check_lines(&self, lines: Vec<Line>) -> Result<CheckReport, String> {
+    fn check_lines(&self, lines: Vec<Line>) -> Result<Report, String> {
         let history = self.history;
         let mut locks = Locks::new(history, self.options, lines)?;
         tokens::validate_writes(history, &locks.lines)?;
@@ -278,10 +279,15 @@ impl<'a> Totals<'a> {
             Effect::Renewed => (REVIVED, "a client renewed a lease that it did not hold"),
             _ => (TWO_HOLDERS, "the lease was granted while another client held it"),
         };
-        self.findings.add(kind, || explain.contradiction(calls, request, summary));
+        let fingerprint = match request.effect {
+            _ if is_of_tokens => fingerprint!("tokens do not grow in the order of the grants"),
+            Effect::Renewed => fingerprint!("a client renewed a lease that it did not hold"),
+            _ => fingerprint!("the lease was granted while another client held it"),
+        };
+        self.findings.add(kind, || explain.contradiction(calls, request, fingerprint, summary));
     }
 
-    fn report(mut self, options: &Options) -> CheckReport {
+    fn report(mut self, options: &Options) -> Report {
         if self.lacks_ttl || self.acquired == 0 && options.ttl.is_none() {
             let reason = "the time to live is unknown: give it in nanoseconds, as in --options \
                           '{\"ttl\":2000000000}'";

@@ -21,16 +21,14 @@ use super::elements::Elements;
 use super::versions::{self, Kind};
 use crate::history::{History, Operation, Outcome, ValueId, View};
 use crate::properties::findings::{Findings, violation};
-use crate::text::counted;
-use crate::text::name;
-use crate::text::{describe_interval, describe_process};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Report, Violation, fingerprint};
+use crate::text::{counted, describe_interval, describe_process, name};
 
 /// Name of the check.
 pub const NAME: &str = "long-fork";
 
 /// Judges a history.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     let mut forks = Forks::new(history);
     for (place, operation) in history.operations().iter().enumerate() {
         forks.note_writes(place as u32, operation);
@@ -190,11 +188,13 @@ impl<'a> Forks<'a> {
         let writers = keys.iter().filter_map(|key| *self.writers.get(*key as usize)?);
         reads.extend(writers.map(|(place, _)| view(place)));
         let names: Vec<_> = keys.iter().map(|key| words(*key)).collect();
+        let fingerprint =
+            fingerprint!("the writes of keys {} were seen in a circle", names.join(", "));
         let summary = format!("the writes of keys {} were seen in a circle", names.join(", "));
-        self.findings.add("forks", || violation(last, &summary, steps, reads));
+        self.findings.add("forks", || violation(last, fingerprint, &summary, steps, reads));
     }
 
-    fn report(self) -> CheckReport {
+    fn report(self) -> Report {
         let again: Vec<_> =
             (0..self.writers.len() as u32).filter(|key| self.is_written_again(*key)).collect();
         let [early, part, late] = self.seen;
@@ -258,8 +258,10 @@ impl Fork {
             saw(b, &y, &x),
             "Each key is written once: no order of the two writes explains both.".into(),
         ];
+        let fingerprint =
+            fingerprint!("the writes of keys {x} and {y} were seen in opposite orders");
         let summary = format!("the writes of keys {x} and {y} were seen in opposite orders");
-        violation(later, &summary, steps, shown)
+        violation(later, fingerprint, &summary, steps, shown)
     }
 }
 

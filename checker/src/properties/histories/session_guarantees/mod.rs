@@ -24,9 +24,8 @@ use self::write_order::{Constraint, Link};
 use super::versions::{Access, Kind, Order, Version, Versions, unreadable_step};
 use crate::history::{History, Outcome, View};
 use crate::properties::findings::{Findings, evidence};
-use crate::text::counted;
-use crate::text::{describe_interval, describe_operation, describe_process, seconds};
-use crate::verdict::{CheckReport, Violation};
+use crate::report::{Fingerprint, Report, Violation};
+use crate::text::{counted, describe_interval, describe_operation, describe_process, seconds};
 
 /// Name of the check.
 pub const NAME: &str = "session-guarantees";
@@ -74,12 +73,12 @@ impl Guarantee {
 }
 
 /// Judges all four guarantees.
-pub fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     judge(NAME, history, &Guarantee::ALL)
 }
 
 /// Judges some of the guarantees.
-pub(super) fn judge(name: &str, history: &History, guarantees: &[Guarantee]) -> CheckReport {
+pub(super) fn judge(name: &str, history: &History, guarantees: &[Guarantee]) -> Report {
     let mut sessions = Sessions {
         versions: Versions::of(history),
         known: HashMap::default(),
@@ -264,7 +263,7 @@ impl Sessions<'_> {
         }
     }
 
-    fn report(self, name: &str, mut doubts: Vec<String>) -> CheckReport {
+    fn report(self, name: &str, mut doubts: Vec<String>) -> Report {
         let count = |guarantee: &Guarantee| self.judged[*guarantee as usize];
         let all: usize = self.guarantees.iter().map(count).sum();
         let each: Vec<_> = self
@@ -318,6 +317,11 @@ fn cyclic(versions: &Versions<'_>, last: &Constraint, cycle: &[Link]) -> Violati
     let end = now.completed_time().unwrap_or_else(|| now.invoked_time());
     let (key, name) = (versions.key_words(last.key), last.guarantee.name());
     Violation {
+        fingerprint: Fingerprint::of_object(
+            &format!("{name} broken"),
+            versions.key_name(last.key).is_some(),
+            &key,
+        ),
         summary: format!("{key}: {name} broken at {}: no order of the writes fits", seconds(end)),
         time: Some(end),
         key: versions.key_name(last.key),
@@ -346,6 +350,11 @@ fn broken<'a>(
     };
     shown.extend([before, now]);
     Violation {
+        fingerprint: Fingerprint::of_object(
+            &format!("{} broken", guarantee.name()),
+            versions.key_name(access.key).is_some(),
+            &key,
+        ),
         summary: format!(
             "{key}: {} broken at {}: {} {did}",
             guarantee.name(),

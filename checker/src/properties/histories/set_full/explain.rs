@@ -4,8 +4,8 @@ use super::{Element, NEVER, NONE, Set};
 use crate::history::View;
 use crate::properties::findings::violation;
 use crate::properties::last_reads::reader_name;
+use crate::report::{Violation, fingerprint};
 use crate::text::{describe_interval, describe_process, seconds};
-use crate::verdict::Violation;
 
 impl<'a> Set<'a> {
     pub(super) fn lost(&self, number: usize, element: &Element) -> Violation {
@@ -40,8 +40,9 @@ impl<'a> Set<'a> {
             describe_interval(lacking)
         ));
         let gap = self.describe_gap(element, lacking);
+        let fingerprint = fingerprint!("element {words} is lost{place}: known");
         let summary = format!("element {words} is lost{place}: {gap}");
-        violation(lacking, &summary, steps, shown)
+        violation(lacking, fingerprint, &summary, steps, shown)
     }
 
     pub(super) fn stale(&self, number: usize, element: &Element) -> Violation {
@@ -56,8 +57,9 @@ impl<'a> Set<'a> {
         ));
         shown.extend(self.read_view(element.last_seen));
         let gap = self.describe_gap(element, lacking);
+        let fingerprint = fingerprint!("a stale read lacks element {words}: known");
         let summary = format!("a stale read lacks element {words}: {gap}");
-        violation(lacking, &summary, steps, shown)
+        violation(lacking, fingerprint, &summary, steps, shown)
     }
 
     /// `known at 1.200 s, missing in a read that began at 3.400 s`.
@@ -108,18 +110,22 @@ impl<'a> Set<'a> {
                 describe_interval(add)
             ),
         };
+        let fingerprint =
+            fingerprint!("unexpected element {words} in the read by {}", describe_process(read));
         let summary =
             format!("unexpected element {words} in the read by {}", describe_process(read));
         let steps = vec![
             format!("{} read {words}, {}.", describe_process(read), describe_interval(read)),
             step,
         ];
-        violation(read, &summary, steps, add.into_iter().collect())
+        violation(read, fingerprint, &summary, steps, add.into_iter().collect())
     }
 
     pub(super) fn duplicated(&self, read: u32, number: usize) -> Violation {
         let words = self.numbers.words(number);
         let read = self.read_view(read).expect("it was read");
+        let fingerprint =
+            fingerprint!("element {words} appears twice in the read by {}", describe_process(read));
         let summary =
             format!("element {words} appears twice in the read by {}", describe_process(read));
         let step = format!(
@@ -127,6 +133,6 @@ impl<'a> Set<'a> {
             describe_process(read),
             describe_interval(read)
         );
-        violation(read, &summary, vec![step], vec![])
+        violation(read, fingerprint, &summary, vec![step], vec![])
     }
 }

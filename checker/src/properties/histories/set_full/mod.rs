@@ -39,7 +39,7 @@ use crate::properties::findings::at_key;
 use crate::properties::host::{Excuse, Host};
 use crate::properties::last_reads::{LastRead, MAY_LEARN, QuietTime};
 use crate::properties::options::Options;
-use crate::verdict::CheckReport;
+use crate::report::Report;
 
 /// Name of the check.
 pub const NAME: &str = "set-full";
@@ -47,12 +47,12 @@ pub const NAME: &str = "set-full";
 const NONE: u32 = u32::MAX;
 
 /// Judges every set of a history. Stale reads are violations only if reads must be `linearizable`.
-pub fn check(history: &History, linearizable: bool) -> CheckReport {
+pub(crate) fn check(history: &History, linearizable: bool) -> Report {
     check_with(history, &Options { linearizable, ..Options::default() })
 }
 
 /// Judges every set of a history as the options say.
-pub(crate) fn check_with(history: &History, options: &Options) -> CheckReport {
+pub(crate) fn check_with(history: &History, options: &Options) -> Report {
     let quiet = match options.eventual {
         true => Some(QuietTime::of(history, options.slow_host)),
         false => QuietTime::of_marked(history),
@@ -70,7 +70,7 @@ pub(crate) fn check_with(history: &History, options: &Options) -> CheckReport {
 
 /// Judges a history that is still being recorded. A missing element counts as lost only if reads
 /// must be linearizable, since a later read may have it again.
-pub(crate) fn check_so_far(history: &History, linearizable: bool) -> CheckReport {
+pub(crate) fn check_so_far(history: &History, linearizable: bool) -> Report {
     let reads = Reads { quiet: None, eventual: false, linearizable };
     judge(history, &reads, linearizable).report(&BTreeMap::new())
 }

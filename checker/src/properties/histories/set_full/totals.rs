@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use super::{Element, Fate, NAME, Set};
 use crate::properties::findings::{Findings, at_key};
 use crate::properties::quantiles::{self, Quantiles, duration};
+use crate::report::{Report, Violation, fingerprint};
 use crate::text::{counted, seconds};
-use crate::verdict::{CheckReport, Violation};
 
 /// The most elements whose staleness is listed.
 const WORST_MAX: usize = 8;
@@ -67,7 +67,7 @@ impl Totals {
     }
 
     /// Builds the report. The limits are those of stable latencies, by quantile.
-    pub(super) fn report(mut self, limits: &BTreeMap<String, u64>) -> CheckReport {
+    pub(super) fn report(mut self, limits: &BTreeMap<String, u64>) -> Report {
         let stable_latency = Quantiles::of(std::mem::take(&mut self.stable));
         self.check_latency(&stable_latency, limits);
         let of = |name: &str| self.counts.get(name).copied().unwrap_or(0);
@@ -135,6 +135,10 @@ impl Totals {
         let slowest = self.worst_stale.iter();
         let slowest = slowest.map(|(latency, name)| format!("{name} after {}", duration(*latency)));
         Violation {
+            fingerprint: fingerprint!(
+                "the {} stable latency is {N}; the limit is {N}",
+                quantile_name(name)
+            ),
             summary: format!(
                 "the {} stable latency is {}; the limit is {}",
                 quantile_name(name),

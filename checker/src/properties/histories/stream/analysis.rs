@@ -5,8 +5,8 @@ use super::options::StreamOptions;
 use super::senders::Senders;
 use crate::history::{History, NEVER, Operation, Outcome, View};
 use crate::properties::findings::{at_key, violation};
+use crate::report::{Fingerprint, Violation};
 use crate::text::{describe_interval, describe_process};
-use crate::verdict::Violation;
 
 /// A violation lists at most so many operations of one sort.
 pub(super) const LISTED_MAX: usize = 32;
@@ -134,12 +134,13 @@ impl<'a> Analysis<'a> {
         &self,
         log: u32,
         culprit: u32,
+        fingerprint: Fingerprint,
         summary: &str,
         steps: Vec<String>,
         shown: &[u32],
     ) -> Violation {
         let shown = shown.iter().map(|place| self.view(*place)).collect();
-        let found = violation(self.view(culprit), summary, steps, shown);
+        let found = violation(self.view(culprit), fingerprint, summary, steps, shown);
         let key = &self.logs.keys.names[log as usize];
         if found.key.is_some() || key.is_empty() {
             return found;

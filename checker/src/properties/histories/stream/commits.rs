@@ -8,7 +8,7 @@ use super::entries::Entry;
 use super::offset::Offset;
 use crate::history::{Operation, Outcome};
 use crate::properties::findings::Findings;
-use crate::verdict::Violation;
+use crate::report::{Violation, fingerprint};
 
 /// The kind of violation.
 pub(super) const KIND: &str = "committed offset too high";
@@ -65,12 +65,14 @@ impl Analysis<'_> {
 
     fn too_high(&self, place: u32, offset: Offset, entry: u32, commit: Option<u32>) -> Violation {
         let Entry { log, offset: skipped, .. } = self.logs.entries[entry];
+        let fingerprint =
+            fingerprint!("consumers begin at offset {N}, and nobody had committed {skipped}");
         let summary =
             format!("consumers begin at offset {offset}, and nobody had committed {skipped}");
         let mut steps = vec![self.step(place, "got it")];
         let mut shown = self.evidence(entry, &mut steps);
         steps.extend(commit.map(|commit| self.step(commit, "committed the highest offset")));
         shown.extend(commit);
-        self.violation(log, place, &summary, steps, &shown)
+        self.violation(log, place, fingerprint, &summary, steps, &shown)
     }
 }

@@ -4,7 +4,7 @@ use super::analysis::Analysis;
 use super::offset::Offset;
 use super::positions::{Batch, Position};
 use crate::properties::findings::Findings;
-use crate::verdict::Violation;
+use crate::report::{Violation, fingerprint};
 
 /// A place in a log: a known offset, or the gap before it, which may hold unknown ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -155,11 +155,12 @@ impl<'a> Analysis<'a> {
 
     fn went_back(&self, batch: &Batch, previous: Option<u32>, rank: u32) -> Violation {
         let offset = self.logs.entries.offset(rank);
+        let fingerprint = fingerprint!("nonmonotonic poll: back to offset {N}");
         let summary = format!("nonmonotonic poll: back to offset {offset}");
         let (position, shown) = self.came_from(batch, previous);
         let mut steps = vec![self.step(batch.place, &format!("polled offset {offset}"))];
         steps.extend(position);
-        self.violation(batch.log, batch.place, &summary, steps, &shown)
+        self.violation(batch.log, batch.place, fingerprint, &summary, steps, &shown)
     }
 
     fn skipped(&self, batch: &Batch, previous: Option<u32>, from: u32, to: u32) -> Violation {
@@ -175,7 +176,8 @@ impl<'a> Analysis<'a> {
         shown.extend(self.evidence(first, &mut steps));
         steps.push(self.step(batch.place, &went_on));
         steps.extend(position);
+        let fingerprint = fingerprint!("poll skip: offset {N}");
         let summary = format!("poll skip: offset {}", entries[first].offset);
-        self.violation(batch.log, batch.place, &summary, steps, &shown)
+        self.violation(batch.log, batch.place, fingerprint, &summary, steps, &shown)
     }
 }

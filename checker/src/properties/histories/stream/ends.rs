@@ -4,8 +4,8 @@ use super::analysis::Analysis;
 use super::consumers::Coverage;
 use super::positions::Batch;
 use crate::properties::findings::{Findings, at_key};
+use crate::report::{Violation, fingerprint};
 use crate::text::seconds;
-use crate::verdict::Violation;
 
 /// A replica that lags by less than this raises no doubt before the final polls, in nanoseconds.
 const ORDINARY_LAG: u64 = 5_000_000_000;
@@ -69,6 +69,7 @@ impl Analysis<'_> {
         let entries = &self.logs.entries;
         let mut missed = entries.within(rank..entries.ranks_of(batch.log).end);
         let entry = missed.rfind(|entry| self.was_visible(*entry, batch)).unwrap_or_default();
+        let fingerprint = fingerprint!("stale poll: nothing at offset {N}");
         let (witness, summary) = (
             self.visible(entry).1,
             format!("stale poll: nothing at offset {}", entries[entry].offset),
@@ -78,7 +79,7 @@ impl Analysis<'_> {
         steps.extend(self.position(batch));
         let mut shown = self.with_cause(batch);
         shown.extend([witness, self.witness(entry)]);
-        self.violation(batch.log, batch.place, &summary, steps, &shown)
+        self.violation(batch.log, batch.place, fingerprint, &summary, steps, &shown)
     }
 
     fn vanished(&self, entry: u32, batch: &Batch, lag: u64) -> String {

@@ -7,7 +7,7 @@ use super::analysis::Analysis;
 use super::steps::{Call, Hints, Role};
 use crate::history::{Outcome, ValueId};
 use crate::properties::findings::Findings;
-use crate::verdict::Violation;
+use crate::report::{Violation, fingerprint};
 
 const KIND: &str = "consumed twice";
 
@@ -53,6 +53,13 @@ impl Analysis<'_> {
             shown.extend(self.commit_evidence(place, &mut steps));
         }
         steps.push("If they are in different consumer groups, record the field `group`.".into());
-        self.violation(log, self.last(&places), &format!("{KIND}: {entry}"), steps, &shown)
+        self.violation(
+            log,
+            self.last(&places),
+            fingerprint!("{KIND}: {entry}"),
+            &format!("{KIND}: {entry}"),
+            steps,
+            &shown,
+        )
     }
 }

@@ -6,8 +6,9 @@
 
 use super::analysis::Analysis;
 use crate::properties::findings::Findings;
+use crate::report::{Violation, fingerprint};
 use crate::text::name;
-use crate::verdict::{DependencyReport, Violation};
+use crate::verdict::DependencyReport;
 
 /// The kind of a cycle.
 pub(super) const CYCLE: &str = "circular information flow";
@@ -109,7 +110,14 @@ impl Analysis<'_> {
         let entry = self.entry(read.entry);
         let step = self.step(read.reader, &format!("sent {entry} and polled it before its commit"));
         let log = self.logs.entries[read.entry].log;
-        self.violation(log, read.reader, &format!("{OWN_READ}: {entry}"), vec![step], &[])
+        self.violation(
+            log,
+            read.reader,
+            fingerprint!("{OWN_READ}: {entry}"),
+            &format!("{OWN_READ}: {entry}"),
+            vec![step],
+            &[],
+        )
     }
 
     /// Each read is of what the reader before it sent. Unless the last reader is the first writer,
@@ -137,10 +145,11 @@ impl Analysis<'_> {
         let report =
             |(from, to, label)| DependencyReport { from: index(from), to: index(to), label };
         let cycle = edges.into_iter().map(report).collect();
+        let fingerprint = fingerprint!("{CYCLE} a transaction committed before itself");
         let summary = format!("{CYCLE} (G1c): a transaction committed before itself");
         Violation {
             cycle,
-            ..self.violation(log(&last), self.last(&shown), &summary, steps, &shown)
+            ..self.violation(log(&last), self.last(&shown), fingerprint, &summary, steps, &shown)
         }
     }
 }

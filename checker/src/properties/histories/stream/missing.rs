@@ -5,7 +5,7 @@ use super::analysis::Analysis;
 use super::consumers::{Coverage, Slot};
 use super::positions::Batch;
 use crate::properties::findings::{Findings, at_key};
-use crate::verdict::Violation;
+use crate::report::{Violation, fingerprint};
 
 /// The unseen entries of one log.
 #[derive(Clone, Copy, Default)]
@@ -72,6 +72,7 @@ impl Analysis<'_> {
     }
 
     fn lost(&self, entry: u32, by: &Batch) -> Violation {
+        let fingerprint = fingerprint!("lost write: {}", self.entry(entry));
         let summary = format!("lost write: {}", self.entry(entry));
         let mut steps = Vec::new();
         let mut shown = self.evidence(entry, &mut steps);
@@ -80,7 +81,7 @@ impl Analysis<'_> {
         steps.extend(self.position(by));
         steps.push("No consumer ever got it.".into());
         shown.extend(self.with_cause(by));
-        self.violation(by.log, self.last(&shown), &summary, steps, &shown)
+        self.violation(by.log, self.last(&shown), fingerprint, &summary, steps, &shown)
     }
 }
 

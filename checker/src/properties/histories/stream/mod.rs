@@ -41,25 +41,26 @@ use self::senders::{Rules, Senders};
 use self::steps::Hints;
 use crate::history::{History, Outcome};
 use crate::properties::findings::Findings;
+use crate::report::Report;
 use crate::text::counted;
-use crate::verdict::{CheckReport, Verdict};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "stream";
 
 /// Checks every log of a history. If `linearizable`, a poll returns everything that was
 /// acknowledged before it began, and later sends have greater offsets.
-pub fn check(history: &History, linearizable: bool) -> CheckReport {
+pub(crate) fn check(history: &History, linearizable: bool) -> Report {
     check_with(history, &StreamOptions { linearizable, ..StreamOptions::default() })
 }
 
 /// Like [`check`], with all options.
-pub(crate) fn check_with(history: &History, options: &StreamOptions) -> CheckReport {
+pub(crate) fn check_with(history: &History, options: &StreamOptions) -> Report {
     report(history, *options, true, Hints::Ignored)
 }
 
 /// Checks a history that is still being recorded. What nobody has polled may still be polled.
-pub(crate) fn check_so_far(history: &History, options: StreamOptions) -> CheckReport {
+pub(crate) fn check_so_far(history: &History, options: StreamOptions) -> Report {
     report(history, options, false, Hints::Ignored)
 }
 
@@ -71,12 +72,7 @@ fn depends_on_hints(history: &History, options: StreamOptions) -> bool {
 
 /// Violations follow from what is certain. A pass needs a send for every entry, which may take
 /// guesses.
-fn report(
-    history: &History,
-    options: StreamOptions,
-    is_complete: bool,
-    hints: Hints,
-) -> CheckReport {
+fn report(history: &History, options: StreamOptions, is_complete: bool, hints: Hints) -> Report {
     let logs = Logs::of(history, has_revisions(history, is_complete), hints);
     let analyze = |guesses| {
         let rules = Rules { at_least_once: options.at_least_once, guesses };
@@ -123,7 +119,7 @@ const KINDS: [(&str, &str); 13] = [
 
 impl Analysis<'_> {
     /// Applies all rules.
-    fn report(&self, doubt: Option<String>) -> CheckReport {
+    fn report(&self, doubt: Option<String>) -> Report {
         let mut findings = Findings::default();
         let mut doubts: Vec<_> = doubt.into_iter().chain(self.logs.doubts.clone()).collect();
         self.check_offsets(&mut findings);
@@ -147,7 +143,7 @@ impl Analysis<'_> {
         self.summarize(findings, doubts, unseen.iter().map(|unseen| unseen.count).sum())
     }
 
-    fn summarize(&self, findings: Findings, mut doubts: Vec<String>, unseen: usize) -> CheckReport {
+    fn summarize(&self, findings: Findings, mut doubts: Vec<String>, unseen: usize) -> Report {
         let Logs { sends, entries, keys, .. } = self.logs;
         let outcomes = sends.iter().map(|send| self.operation(send.place).outcome);
         let acknowledged = outcomes.filter(|outcome| *outcome == Outcome::Ok).count();

@@ -4,7 +4,7 @@
 use super::analysis::{Analysis, LISTED_MAX};
 use crate::history::Outcome;
 use crate::properties::findings::Findings;
-use crate::verdict::Violation;
+use crate::report::{Violation, fingerprint};
 
 impl Analysis<'_> {
     /// Checks that each offset has one entry, or the events of one revision.
@@ -82,6 +82,7 @@ impl Analysis<'_> {
     fn inconsistent(&self, two: [u32; 2], all: &[u32], reason: &[u32]) -> Violation {
         let entry = &self.logs.entries[two[0]];
         let [one, other] = two.map(|entry| self.value(entry));
+        let fingerprint = fingerprint!("inconsistent offset: {one} and {other} at offset {N}");
         let summary = format!("inconsistent offset: {one} and {other} at offset {}", entry.offset);
         let mut steps = Vec::new();
         let events = if reason.len() == 1 { &all[..all.len().min(LISTED_MAX)] } else { &two };
@@ -95,20 +96,21 @@ impl Analysis<'_> {
             }
         }
         shown.extend(reason);
-        self.violation(entry.log, self.last(&shown), &summary, steps, &shown)
+        self.violation(entry.log, self.last(&shown), fingerprint, &summary, steps, &shown)
     }
 
     /// Two sends of the same value got the same offset.
     fn collision(&self, send: u32) -> Violation {
         let entry = self.send(send).entry.unwrap_or_default();
         let other = self.senders.sender(entry).unwrap_or(send);
+        let fingerprint = fingerprint!("inconsistent offset: two sends of {}", self.entry(entry));
         let summary = format!("inconsistent offset: two sends of {}", self.entry(entry));
         let (mut steps, mut shown) = (Vec::new(), Vec::new());
         for place in [other, send].map(|send| self.send(send).place) {
             steps.push(self.step(place, &format!("sent {}", self.entry(entry))));
             shown.extend(self.commit_evidence(place, &mut steps).into_iter().chain([place]));
         }
-        self.violation(self.send(send).log, self.last(&shown), &summary, steps, &shown)
+        self.violation(self.send(send).log, self.last(&shown), fingerprint, &summary, steps, &shown)
     }
 
     /// Adds an entry for which no send is left, unless the sends were not recorded.
@@ -170,10 +172,11 @@ impl Analysis<'_> {
                 Some((send, how)) => self.step(send, &format!("sent it, {how}")),
                 None => "No producer sent it.".into(),
             };
+            let fingerprint = fingerprint!("{kind}: {}", self.entry(entry));
             let (poll, summary) = (self.witness(entry), format!("{kind}: {}", self.entry(entry)));
             let shown: Vec<_> = send.iter().map(|(send, _)| *send).collect();
             let steps = vec![self.showed(poll, entry), source];
-            self.violation(self.logs.entries[entry].log, poll, &summary, steps, &shown)
+            self.violation(self.logs.entries[entry].log, poll, fingerprint, &summary, steps, &shown)
         });
     }
 
@@ -186,6 +189,7 @@ impl Analysis<'_> {
         two.sort_by_key(order);
         let [first, again] = two.map(|entry| self.logs.entries[entry].offset);
         let value = self.value(entry);
+        let fingerprint = fingerprint!("duplicate: {value} at offsets {N}");
         let summary = format!("duplicate: {value} at offsets {first} and {again}");
         let mut steps: Vec<_> = two.map(|it| self.showed(self.witness(it), it)).into();
         steps.push(match sent.len() {
@@ -194,15 +198,23 @@ impl Analysis<'_> {
         });
         let witnesses = same.iter().take(LISTED_MAX).chain(&two).map(|it| self.witness(*it));
         let shown: Vec<_> = witnesses.chain(sent.iter().copied().take(LISTED_MAX)).collect();
-        self.violation(self.logs.entries[entry].log, self.witness(two[1]), &summary, steps, &shown)
+        self.violation(
+            self.logs.entries[entry].log,
+            self.witness(two[1]),
+            fingerprint,
+            &summary,
+            steps,
+            &shown,
+        )
     }
 
     /// A watch got an event twice in one response.
     fn again(&self, entry: u32) -> Violation {
         let (poll, event) = (self.witness(entry), &self.logs.entries[entry]);
+        let fingerprint = fingerprint!("nonmonotonic poll: back to offset {N}");
         let summary = format!("nonmonotonic poll: back to offset {}", event.offset);
         let steps = vec![self.step(poll, &format!("polled {} again", self.entry(entry)))];
-        self.violation(event.log, poll, &summary, steps, &[])
+        self.violation(event.log, poll, fingerprint, &summary, steps, &[])
     }
 }
 

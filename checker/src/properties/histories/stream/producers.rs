@@ -4,7 +4,7 @@ use rustc_hash::FxHashMap;
 
 use super::analysis::Analysis;
 use crate::properties::findings::Findings;
-use crate::verdict::Violation;
+use crate::report::{Violation, fingerprint};
 
 impl Analysis<'_> {
     /// Checks that the offsets of each process grow, also within a transaction. In a linearizable
@@ -46,6 +46,7 @@ impl Analysis<'_> {
     fn nonmonotonic_send(&self, before: (u32, u32), after: (u32, u32)) -> Violation {
         let entries = &self.logs.entries;
         let [greater, less] = [before.1, after.1].map(|entry| entries[entry].offset);
+        let fingerprint = fingerprint!("nonmonotonic send: offset {N} after {N}");
         let summary = format!("nonmonotonic send: offset {less} after {greater}");
         let (mut steps, mut shown) = (Vec::new(), Vec::new());
         for (place, entry) in [before, after] {
@@ -61,6 +62,13 @@ impl Analysis<'_> {
             }
             shown.push(place);
         }
-        self.violation(entries[after.1].log, self.last(&shown), &summary, steps, &shown)
+        self.violation(
+            entries[after.1].log,
+            self.last(&shown),
+            fingerprint,
+            &summary,
+            steps,
+            &shown,
+        )
     }
 }

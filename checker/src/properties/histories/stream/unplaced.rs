@@ -6,7 +6,7 @@ use super::analysis::{Analysis, LISTED_MAX};
 use super::consumers::{Coverage, Slot};
 use super::positions::Batch;
 use crate::properties::findings::Findings;
-use crate::verdict::Violation;
+use crate::report::{Violation, fingerprint};
 
 /// A send without an entry, and the nearest sends of its process that have one.
 struct Bounded {
@@ -144,10 +144,14 @@ impl Analysis<'_> {
         let mut passes: Vec<_> = stale.into_iter().chain(passes).collect();
         passes.dedup_by_key(|batch| batch.place);
         shown.extend(passes.iter().take(LISTED_MAX).flat_map(|batch| self.with_cause(batch)));
+        let fingerprint = match stale {
+            Some(_) => fingerprint!("stale poll: the log ends without {value}"),
+            None => fingerprint!("lost write: {value} at an unknown offset"),
+        };
         let summary = match stale {
             Some(_) => format!("stale poll: the log ends without {value}"),
             None => format!("lost write: {value} at an unknown offset"),
         };
-        self.violation(send.log, self.last(&shown), &summary, steps, &shown)
+        self.violation(send.log, self.last(&shown), fingerprint, &summary, steps, &shown)
     }
 }

@@ -1,10 +1,9 @@
 //! Explains what a suite claims, with what may have misled it.
 
-use super::super::evidence::printable;
 use super::{Assertion, Execution, Suite, counted, distinct_errors, quoted};
 use crate::properties::findings::evidence;
-use crate::text::{escaped, seconds};
-use crate::verdict::Violation;
+use crate::report::{Fingerprint, Violation, fingerprint};
+use crate::text::{escaped, printable, seconds};
 
 /// The most lines of output, distinct errors and killed commands that a violation shows.
 const LINES_MAX: usize = 15;
@@ -20,7 +19,8 @@ impl Suite<'_> {
         let facts = [("Reported by", source), ("Location:", location), ("Details:", details)];
         let facts = facts.iter().filter(|(_, text)| !text.is_empty());
         let facts = facts.map(|(label, text)| format!("{label} {}", escaped(text))).collect();
-        self.claim(&summary, time, facts, self.execution_of(assertion))
+        let fingerprint = fingerprint!("{} {} {what}", printable(kind), quoted(message));
+        self.claim(fingerprint, &summary, time, facts, self.execution_of(assertion))
     }
 
     /// Describes the failures of a command, with the output of the first.
@@ -31,8 +31,9 @@ impl Suite<'_> {
         let when = if had_fault { "" } else { " before any fault" };
         let (command, status) = (quoted(&first.command), printable(&first.status));
         let summary = format!("{command} failed with {status}{when}");
+        let fingerprint = fingerprint!("{command} failed with {status}{when}");
         if first.f == "test" {
-            return self.claim(&summary, first.ended, Vec::new(), Some(first));
+            return self.claim(fingerprint, &summary, first.ended, Vec::new(), Some(first));
         }
         let mut facts = vec![format!("It failed {} in this run:", counted(failures.len(), "time"))];
         let errors = distinct_errors(failures.iter().copied(), ERRORS_MAX);
@@ -40,12 +41,13 @@ impl Suite<'_> {
         if had_fault {
             facts.extend(advice(failures));
         }
-        self.claim(&summary, first.ended, facts, Some(first))
+        self.claim(fingerprint, &summary, first.ended, facts, Some(first))
     }
 
     /// Builds a violation. Faultline cannot verify it, so it adds what may have misled the suite.
     fn claim(
         &self,
+        fingerprint: Fingerprint,
         summary: &str,
         time: u64,
         mut explanation: Vec<String>,
@@ -62,6 +64,7 @@ impl Suite<'_> {
         let id = execution.map(|it| it.id);
         let operation = id.and_then(|id| self.history.views().find(|it| it.value() == id));
         Violation {
+            fingerprint,
             summary: format!("{summary} at {}", seconds(time)),
             time: Some(time),
             key: None,

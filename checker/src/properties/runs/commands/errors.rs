@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::super::evidence::printable;
 use super::{Execution, counted};
+use crate::text::printable;
 
 /// Returns the most common errors, each as `3 × Connection refused`, and counts the others.
 pub(super) fn distinct_errors<'a>(

@@ -11,11 +11,10 @@
 
 mod claims;
 mod errors;
-mod lines;
 mod setup;
 #[cfg(test)]
 mod tests;
-mod warnings;
+pub(super) mod warnings;
 mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,15 +22,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::json;
 
 use self::errors::{distinct_errors, error_line};
-use self::lines::read;
-pub use self::lines::{Assertion, End, Execution, Outline, Serving, State};
-pub(super) use self::warnings::warnings;
 pub use self::work::Work;
-use super::evidence::printable;
+use super::timeline::suite::read;
+pub use super::timeline::suite::{Assertion, End, Execution, Outline, Serving, State};
 use crate::history::{History, Stage};
 use crate::properties::findings::Findings;
-use crate::text::counted;
-use crate::verdict::{CheckReport, Judgement, POSSIBLE_VIOLATION, Verdict};
+use crate::report::Report;
+use crate::text::{counted, printable};
+use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "commands";
@@ -52,16 +50,16 @@ pub const UNKNOWN_SOURCE: &str = "a process";
 const NAMED_MAX: usize = 3;
 
 /// Returns for each assertion that a run should reach whether it did, by its message.
-pub fn reached(judgement: &Judgement) -> BTreeMap<String, bool> {
-    let report = judgement.checks.iter().find(|check| check.name == NAME);
+pub fn reached(checks: &[Report]) -> BTreeMap<String, bool> {
+    let report = checks.iter().find(|check| check.name == NAME);
     let figure = report.and_then(|report| report.figures.get("reached").cloned());
     figure.and_then(|figure| serde_json::from_value(figure).ok()).unwrap_or_default()
 }
 
-pub(crate) fn check(history: &History) -> CheckReport {
+pub(crate) fn check(history: &History) -> Report {
     match Suite::read(history) {
         Ok(suite) => suite.report(),
-        Err(why) => CheckReport::new(NAME, Verdict::Unknown, why),
+        Err(why) => Report::new(NAME, Verdict::Unknown, why),
     }
 }
 
@@ -73,8 +71,20 @@ pub(crate) fn is_busy_at(history: &History, time: u64) -> bool {
     running.any(|it| it.end == End::Ok || it.was_killed())
 }
 
+/// A failure that is no violation, because the test setup can have caused it.
+struct Withheld {
+    failure: String,
+    cause: String,
+}
+
+impl Withheld {
+    fn reason(&self) -> String {
+        format!("{}, but {}", self.failure, self.cause)
+    }
+}
+
 /// What a history says about its suite. Numbers are times.
-struct Suite<'a> {
+pub(crate) struct Suite<'a> {
     history: &'a History,
     outline: Outline,
     executions: Vec<Execution>,
@@ -95,7 +105,7 @@ struct Suite<'a> {
 }
 
 impl<'a> Suite<'a> {
-    fn read(history: &'a History) -> Result<Self, String> {
+    pub(super) fn read(history: &'a History) -> Result<Self, String> {
         let first_fault = history.nemesis().iter().find(|line| line.stage.is_some());
         let heal = history.phase("heal").map(|line| line.time);
         let executions = Execution::all(history)?;
@@ -116,22 +126,22 @@ impl<'a> Suite<'a> {
         })
     }
 
-    fn report(&self) -> CheckReport {
+    fn report(&self) -> Report {
         let mut findings = Findings::default();
+        let mut withheld = Vec::new();
+        self.check_assertions(&mut findings, &mut withheld);
+        self.check_failures(&mut findings, &mut withheld);
         // Without a violation, any of these reasons makes the verdict unknown.
-        let mut reasons = Vec::new();
-        self.check_assertions(&mut findings, &mut reasons);
-        self.check_failures(&mut findings, &mut reasons);
+        let mut reasons = Vec::from_iter(withheld.iter().map(Withheld::reason));
 
         let reached = self.reached();
         let mut figures = BTreeMap::new();
         figures.insert("executions".into(), json!(self.executions.len()));
         figures.insert("reached".into(), json!(reached));
-        // The reasons so far are failures that the system may have caused after all. A final
-        // command without a result may hide one too. A search must not pass after either.
-        if !reasons.is_empty() || self.finals().any(|it| it.end == End::Disturbed) {
-            figures.insert(POSSIBLE_VIOLATION.into(), json!(true));
-        }
+        // The system may have caused a withheld failure after all. A final command without a
+        // result may hide one too. A search must not pass after either.
+        let has_possible_violation =
+            !withheld.is_empty() || self.finals().any(|it| it.end == End::Disturbed);
         reasons.extend(self.missing_evidence());
         reasons.extend(self.unmet_requirement(&reached));
         if reasons.len() > 1 {
@@ -139,6 +149,7 @@ impl<'a> Suite<'a> {
         }
 
         let mut report = findings.report(NAME, self.scope(&reached), &reasons, figures);
+        report.has_possible_violation = has_possible_violation;
         // An allowed failure can hide a real error, so a pass shows what it has allowed.
         let errors = distinct_errors(self.ended_as(End::Excused), NAMED_MAX);
         if report.verdict == Verdict::Valid && !errors.is_empty() {
@@ -147,26 +158,29 @@ impl<'a> Suite<'a> {
         report
     }
 
-    /// Adds each violated assertion to the findings, or to the reasons if the setup explains it.
-    fn check_assertions(&self, findings: &mut Findings, reasons: &mut Vec<String>) {
+    /// Adds each violated assertion to the findings, or withholds it if the setup explains it.
+    fn check_assertions(&self, findings: &mut Findings, withheld: &mut Vec<Withheld>) {
         let violated = self.assertions.iter().filter(|(_, it)| it.state == State::Violated);
         for (time, assertion) in violated {
             if let Some(cause) = self.setup_cause_of_violation(*time, assertion) {
-                reasons.push(format!("{} is violated, but {cause}", quoted(&assertion.message)));
+                let failure = format!("{} is violated", quoted(&assertion.message));
+                withheld.push(Withheld { failure, cause });
             } else {
                 findings.add("violated assertions", || self.violated(*time, assertion));
             }
         }
     }
 
-    /// Adds one finding for each failed command, and one reason for each cause in the setup.
-    fn check_failures(&self, findings: &mut Findings, reasons: &mut Vec<String>) {
+    /// Adds one finding for each failed command, and withholds one for each cause in the setup.
+    fn check_failures(&self, findings: &mut Findings, withheld: &mut Vec<Withheld>) {
         let mut by_command = BTreeMap::<_, Vec<_>>::new();
         for execution in self.ended_as(End::Failed) {
-            match self.setup_cause_of_failure(execution) {
-                Some(cause) if reasons.iter().any(|reason| reason.ends_with(&cause)) => {}
-                Some(cause) => reasons.push(format!("{}, but {cause}", describe(execution))),
-                None => by_command.entry(&execution.command).or_default().push(execution),
+            let Some(cause) = self.setup_cause_of_failure(execution) else {
+                by_command.entry(&execution.command).or_default().push(execution);
+                continue;
+            };
+            if withheld.iter().all(|known| known.cause != cause) {
+                withheld.push(Withheld { failure: describe(execution), cause });
             }
         }
         for failures in by_command.into_values() {

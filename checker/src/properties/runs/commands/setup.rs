@@ -1,8 +1,8 @@
 //! Causes of failures that lie in the test setup. Such a failure says nothing about the system, so
 //! it makes the run unknown instead of failing it.
 
-use super::super::conditions::conditions_at;
-use super::super::excuses::setup::{lost_shared_disk, open_refusals};
+use super::super::excuses::{refusals, shared_disks};
+use super::super::timeline::conditions::conditions_at;
 use super::{Assertion, End, Execution, Suite, UNKNOWN_SOURCE, quoted};
 use crate::history::{Event, History};
 use crate::nemesis::Note;
@@ -38,7 +38,7 @@ impl Suite<'_> {
             UNKNOWN_SOURCE => None,
             source => source.split(' ').next(),
         };
-        lost_shared_disk(self.history, node, 0, time)
+        shared_disks::lost_between(self.history, node, 0, time)
     }
 
     /// Names the permanent outage, if an execution began after the heal.
@@ -49,7 +49,7 @@ impl Suite<'_> {
 
     /// Names what the harness refused to the node of an execution, or to a node that died.
     fn unsupported_call(&self, failed: &Execution) -> Option<String> {
-        open_refusals(self.history, failed.ended, |refusal: &Event| {
+        refusals::open_at(self.history, failed.ended, |refusal: &Event| {
             let mut deaths = Note::NodeDied.lines(self.history);
             refusal.node == failed.node || deaths.any(|death| death.node == refusal.node)
         })
@@ -78,7 +78,7 @@ impl Suite<'_> {
     /// Names a shared disk that a node lost between two times. A process outside the nodes has
     /// none.
     fn lost_disk_of(&self, node: Option<&str>, from: u64, to: u64) -> Option<String> {
-        lost_shared_disk(self.history, node?.split(' ').next(), from, to)
+        shared_disks::lost_between(self.history, node?.split(' ').next(), from, to)
     }
 
     /// Says so if nothing shows that the suite can work at all. A command that always fails, for

@@ -2,8 +2,9 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::history::Event;
+use crate::properties::runs::warnings::warnings;
 
-fn report(outline: Value, steps: Value) -> CheckReport {
+fn report(outline: Value, steps: Value) -> Report {
     check(&history(outline, steps))
 }
 
@@ -48,7 +49,7 @@ fn passes(outline: Value, steps: Value) {
 
 #[track_caller]
 fn is_unknown(outline: Value, steps: Value, why: &str) {
-    let CheckReport { verdict, detail, .. } = report(outline, steps);
+    let Report { verdict, detail, .. } = report(outline, steps);
     assert!(verdict == Verdict::Unknown && detail.contains(why), "{verdict:?}: {detail}");
 }
 
@@ -172,7 +173,7 @@ fn lost_shared_disk_excuses_only_the_processes_that_saw_it() {
 
 #[test]
 fn only_an_unattributed_failure_is_a_possible_violation() {
-    let is_possible = |steps| report(json!({}), steps).figures.contains_key(POSSIBLE_VIOLATION);
+    let is_possible = |steps| report(json!({}), steps).has_possible_violation;
     assert!(is_possible(json!(["fault", { "end": "failed" }])));
     assert!(is_possible(json!(["heal", {}, { "f": "finally", "end": "disturbed" }])));
     assert!(!is_possible(json!(["fault", { "end": "killed" }])));
@@ -242,7 +243,8 @@ fn control_tests_ok_output_unless_it_cannot_run_or_the_run_has_no_faults() {
 #[track_caller]
 fn warnings_of_pass(outline: &Value, steps: Value) -> String {
     passes(outline.clone(), steps.clone());
-    warnings(&history(outline.clone(), steps)).into_iter().map(|it| it.name).collect()
+    let warnings = warnings(&history(outline.clone(), steps), &Default::default(), None);
+    warnings.into_iter().map(|it| it.kind.name()).collect()
 }
 
 #[test]

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use super::super::evidence::printable;
-use super::lines::{End, Execution, Outline, Serving};
+use super::super::timeline::suite::{End, Execution, Outline, Serving};
 use super::{describe, quoted};
+use crate::text::printable;
 
 /// The executions of a run, and the times that divide them.
 pub struct Work<'a> {

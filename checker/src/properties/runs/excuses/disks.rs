@@ -6,18 +6,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::super::faults_effective::by_fault;
-use super::super::symptoms::{Process, Processes, Symptom};
+use super::super::timeline::faults::by_fault;
+use super::super::timeline::symptoms::{Process, Processes, Symptom};
 use crate::history::{Event, History, Stage};
 use crate::nemesis::Effect::{DisturbsCalls, ReplacesNodes};
 use crate::nemesis::{FaultLine, NodeLine};
+
+/// What a fault does to the file operations of a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Trouble {
+    Errors,
+    Delays,
+}
 
 /// A time in which the file operations of a process failed or were slow.
 pub(super) struct Disturbance<'a> {
     pub(super) fault: &'a str,
     pub(super) began: u64,
     pub(super) healed: u64,
-    is_delay: bool,
+    trouble: Trouble,
     /// The processes of the node that met it, because it outlasts a restart.
     incarnations: Vec<u64>,
 }
@@ -39,84 +46,113 @@ pub(super) struct Disks<'a> {
 
 impl<'a> Disks<'a> {
     pub(super) fn of(history: &'a History, processes: &Processes<'a>) -> Self {
-        let (without_effect, delays) = (without_effect(history), delays(history));
-        let [plans, ends] = [Stage::Plan, Stage::End].map(|stage| by_fault(history, stage));
+        let faults = Faults::of(history);
         let mut disks = Self::default();
         for event in history.nemesis() {
-            let Some(fault) = event.fault.as_deref() else { continue };
-            // The effect begins between the plan and the line with the evidence.
-            let began = plans.get(&Some(fault)).map_or(event.time, |plan| plan.time);
-            let healed = ends.get(&Some(fault)).map_or(u64::MAX, |end| end.time);
-            for line in nodes(event) {
-                let Some(node) = line.node() else { continue };
-                let (process, is_wiped) =
-                    ((node, processes.incarnation(line)), line.aside().is_some());
-                if DisturbsCalls.starts_with(&event.f) && !without_effect.contains(&(fault, node)) {
-                    let end = ends
-                        .get(&Some(fault))
-                        .and_then(|end| nodes(end).find(|it| it.node() == Some(node)));
-                    let met =
-                        end.and_then(|it| Vec::deserialize(&it.operations()["incarnations"]).ok());
-                    let (is_delay, incarnations) =
-                        (delays.contains(fault), met.unwrap_or_else(|| vec![process.1]));
-                    let disturbance = Disturbance { fault, began, healed, is_delay, incarnations };
+            for line in FaultLine::of(event).nodes() {
+                let (Some(fault), Some(node)) = (event.fault.as_deref(), line.node()) else {
+                    continue;
+                };
+                let process = (node, processes.incarnation(line));
+                let is_disturbed = DisturbsCalls.starts_with(&event.f)
+                    && !faults.without_effect.contains(&(fault, node));
+                let is_replaced =
+                    ReplacesNodes.starts_with(&event.f) || ReplacesNodes.stops_with(&event.f);
+                let is_wiped = line.aside().is_some();
+                if is_disturbed {
+                    let disturbance = faults.disturbance(fault, event, process);
                     disks.disturbances.entry(node).or_default().push(disturbance);
-                } else if ReplacesNodes.starts_with(&event.f) || ReplacesNodes.stops_with(&event.f)
-                {
+                } else if is_replaced {
                     disks.damage.insert(process, None);
-                } else if is_filled(line.damaged()) || is_wiped {
-                    disks.damage.insert(process, Some(Damage { fault, healed, is_wiped }));
+                } else if is_wiped || has_damaged_files(line) {
+                    let damage = Damage { fault, healed: faults.healed(fault), is_wiped };
+                    disks.damage.insert(process, Some(damage));
                 }
             }
         }
         disks
     }
 
-    /// Of the delays or the errors that began before a symptom, returns the last to heal.
+    /// Of the errors or the delays that a process met before its symptom, returns the last to heal.
     pub(super) fn last_disturbance(
         &'a self,
         symptom: &Symptom<'a>,
-        is_delay: bool,
+        trouble: Trouble,
     ) -> Option<&'a Disturbance<'a>> {
         let (node, incarnation) = symptom.process();
-        let all =
-            self.disturbances.get(node)?.iter().filter(|it| it.incarnations.contains(&incarnation));
-        all.filter(|it| it.is_delay == is_delay && it.began <= symptom.time)
-            .max_by_key(|it| it.healed)
+        let met = self.disturbances.get(node)?.iter().filter(|it| {
+            it.trouble == trouble
+                && it.began <= symptom.time
+                && it.incarnations.contains(&incarnation)
+        });
+        met.max_by_key(|it| it.healed)
     }
 
     /// Returns the last damage to the files on which a process started.
     pub(super) fn damage(&'a self, (node, incarnation): Process<'a>) -> Option<&'a Damage<'a>> {
-        self.damage.range((node, 0)..(node, incarnation)).next_back()?.1.as_ref()
+        let (_, damage) = self.damage.range((node, 0)..(node, incarnation)).next_back()?;
+        damage.as_ref()
     }
 }
 
-/// The faults that only make file operations late.
-fn delays(history: &History) -> BTreeSet<&str> {
-    let is_late = |disk: &Value| !disk["delay"].is_null() || disk["stall"] == true;
-    let plans = history.nemesis().iter().filter(|event| is_late(&event.value["disk"]));
-    plans.filter_map(|plan| plan.fault.as_deref()).collect()
+/// What the first and the last lines of faults say.
+struct Faults<'a> {
+    plans: BTreeMap<Option<&'a str>, &'a Event>,
+    ends: BTreeMap<Option<&'a str>, &'a Event>,
+    /// The faults that only make file operations late.
+    delays: BTreeSet<&'a str>,
+    /// The faults that disturbed nothing, each with the node.
+    without_effect: BTreeSet<(&'a str, &'a str)>,
 }
 
-/// The faults that disturbed nothing, each with the node.
-fn without_effect(history: &History) -> BTreeSet<(&str, &str)> {
-    let ends = history.nemesis().iter().filter(|event| event.stage == Some(Stage::End));
-    let lines = ends.filter_map(|end| Some((end.fault.as_deref()?, nodes(end))));
-    let idle = |line: &NodeLine<&Value>| {
-        line.operations()["disturbed"] == 0 || line.complaints() == Some(0)
-    };
-    lines
-        .flat_map(|(fault, lines)| {
-            lines.filter(idle).filter_map(move |line| Some((fault, line.node()?)))
-        })
-        .collect()
+impl<'a> Faults<'a> {
+    fn of(history: &'a History) -> Self {
+        let (mut delays, mut without_effect) = (BTreeSet::new(), BTreeSet::new());
+        for event in history.nemesis() {
+            let Some(fault) = event.fault.as_deref() else { continue };
+            let disk = &event.value["disk"];
+            if !disk["delay"].is_null() || disk["stall"] == true {
+                delays.insert(fault);
+            }
+            if event.stage != Some(Stage::End) {
+                continue;
+            }
+            for line in FaultLine::of(event).nodes() {
+                let is_idle = line.operations()["disturbed"] == 0 || line.complaints() == Some(0);
+                if is_idle && let Some(node) = line.node() {
+                    without_effect.insert((fault, node));
+                }
+            }
+        }
+        let (plans, ends) = (by_fault(history, Stage::Plan), by_fault(history, Stage::End));
+        Self { plans, ends, delays, without_effect }
+    }
+
+    /// Describes what a fault did to the process that its `evidence` names.
+    fn disturbance(&self, fault: &'a str, evidence: &Event, first: Process<'_>) -> Disturbance<'a> {
+        let (node, incarnation) = first;
+        Disturbance {
+            fault,
+            // The effect begins between the plan and the line with the evidence.
+            began: self.plans.get(&Some(fault)).unwrap_or(&evidence).time,
+            healed: self.healed(fault),
+            trouble: if self.delays.contains(fault) { Trouble::Delays } else { Trouble::Errors },
+            incarnations: self.incarnations(fault, node).unwrap_or_else(|| vec![incarnation]),
+        }
+    }
+
+    fn healed(&self, fault: &str) -> u64 {
+        self.ends.get(&Some(fault)).map_or(u64::MAX, |end| end.time)
+    }
+
+    /// Returns the processes of a node that met a fault, if its last line lists them.
+    fn incarnations(&self, fault: &str, node: &str) -> Option<Vec<u64>> {
+        let end = FaultLine::of(self.ends.get(&Some(fault))?);
+        let line = end.nodes().find(|line| line.node() == Some(node))?;
+        Vec::deserialize(&line.operations()["incarnations"]).ok()
+    }
 }
 
-/// The evidence of a fault for each node.
-fn nodes(event: &Event) -> impl Iterator<Item = NodeLine<&Value>> {
-    FaultLine::of(event).nodes()
-}
-
-fn is_filled(list: &Value) -> bool {
-    list.as_array().is_some_and(|list| !list.is_empty())
+fn has_damaged_files(line: NodeLine<&Value>) -> bool {
+    line.damaged().as_array().is_some_and(|files| !files.is_empty())
 }

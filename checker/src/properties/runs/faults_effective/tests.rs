@@ -1,6 +1,7 @@
 use super::check_rules as check;
 use super::*;
 use crate::history::tests::of_nemesis;
+use crate::properties::runs::timeline::faults::until_healed;
 
 /// A line of the nemesis.
 pub(crate) fn nemesis(f: &str, value: &str) -> Event {
@@ -16,7 +17,7 @@ fn stage(stage: Stage, value: &str) -> Event {
     Event { fault, stage: Some(stage), ..nemesis("start-partition", value) }
 }
 
-fn check_end(end: &str) -> CheckReport {
+fn check_end(end: &str) -> Report {
     let plan = stage(Stage::Plan, r#"{"partition":{"isolate":"leader"}}"#);
     let done = stage(Stage::Done, r#"{"action":"isolate leader n2"}"#);
     let nemesis = vec![plan, done, stage(Stage::End, end)];

@@ -5,7 +5,7 @@ use crate::history::tests::{history as recorded, of_nemesis};
 use crate::properties::host::tests::noise;
 
 /// Judged on a host that was never slow.
-fn check(history: &History, within: Duration) -> CheckReport {
+fn check(history: &History, within: Duration) -> Report {
     super::check(history, within, &Host::of(history, None))
 }
 

@@ -90,8 +90,8 @@ impl Run {
         self.check().checks.iter().find(|it| it.name == check).unwrap().verdict
     }
 
-    pub(super) fn warnings(self) -> Vec<String> {
-        self.check().warnings.into_iter().map(|warning| warning.name).collect()
+    pub(super) fn warnings(self) -> Vec<&'static str> {
+        self.check().warnings.into_iter().map(|warning| warning.kind.name()).collect()
     }
 
     pub(super) fn check(mut self) -> RunVerdict {
@@ -107,7 +107,7 @@ impl Run {
         let run = tempfile::tempdir().unwrap();
         std::fs::write(run.path().join("history.jsonl"), history).unwrap();
         std::fs::write(run.path().join("run.json"), json!({ "judge": plan }).to_string()).unwrap();
-        RunVerdict::of(&analyze(run.path(), &Settings::default()).unwrap())
+        analyze(run.path(), &Settings::default()).unwrap().run_verdict().clone()
     }
 
     fn conditions(self, time: f64, down: &[&str]) -> Self {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use checker::history::Outcome;
-use checker::verdict::Judgement;
+use checker::judge::RunVerdict;
 use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
@@ -25,7 +25,7 @@ const DECADES: (f64, f64) = (-1.0, 4.0);
 const BUCKETS: u64 = 120;
 
 /// Draws all static charts, with their legend.
-pub(super) fn all(recording: &Recording, judgement: &Judgement) -> String {
+pub(super) fn all(recording: &Recording, judgement: &RunVerdict) -> String {
     "<p class=\"legend\">Shaded: active faults. Dashed: phases of the run. Time in seconds since the run began.</p>\n"
         .to_string()
         + &latency(recording, judgement)
@@ -35,7 +35,7 @@ pub(super) fn all(recording: &Recording, judgement: &Judgement) -> String {
 }
 
 /// Latency of every operation; what never got an answer is marked above.
-pub(super) fn latency(recording: &Recording, judgement: &Judgement) -> String {
+pub(super) fn latency(recording: &Recording, judgement: &RunVerdict) -> String {
     let title = "Latency in ms: blue ok, yellow fail, strokes above: outcome unknown; lines: median and (dashed) 99th percentile of ok";
     chart(title, recording, judgement, LATENCY_HEIGHT, |scale| {
         let operations = &recording.operations;
@@ -145,7 +145,7 @@ fn bucket(time: u64, width: u64) -> usize {
 }
 
 /// How many operations ended how, per second.
-pub(super) fn rate(recording: &Recording, judgement: &Judgement) -> String {
+pub(super) fn rate(recording: &Recording, judgement: &RunVerdict) -> String {
     let title = "Rate (operations per second): blue ok, yellow fail, red outcome unknown";
     let width = bucket_width(recording);
     let mut counts =
@@ -182,7 +182,7 @@ pub(super) fn rate(recording: &Recording, judgement: &Judgement) -> String {
 }
 
 /// What each node was: a lane a node, the terms of leaders written into it, gaps where it was down.
-fn roles(recording: &Recording, judgement: &Judgement) -> String {
+fn roles(recording: &Recording, judgement: &RunVerdict) -> String {
     if recording.lanes.is_empty() {
         return "<p class=\"legend\">No roles to show: there are no traces, and no leader was \
              observed.</p>\n"

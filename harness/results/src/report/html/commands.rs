@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use checker::History;
+use checker::judge::RunVerdict;
 use checker::properties::commands::{self, End, Execution};
-use checker::verdict::Judgement;
 use faultline_base::sanitize::html as escape;
 
 use super::super::seconds;
@@ -13,8 +13,8 @@ use super::tables::table;
 /// The most executions that are shown of each command with each status.
 const SHOWN_MAX: usize = 50;
 
-pub(super) fn assertions(judgement: &Judgement) -> String {
-    let mut all = Vec::from_iter(commands::reached(judgement));
+pub(super) fn assertions(judgement: &RunVerdict) -> String {
+    let mut all = Vec::from_iter(commands::reached(&judgement.checks));
     if all.is_empty() {
         return String::new();
     }

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use checker::input::InputLimits;
+use checker::judge::RunVerdict;
 use checker::properties::availability;
-use checker::verdict::{CheckReport, Judgement, Verdict};
+use checker::report::Report;
+use checker::verdict::Verdict;
 use faultline_base::sanitize::html as escape;
 use serde_json::Value;
 
@@ -18,13 +20,13 @@ use crate::old_runs::OldRun;
 /// A run with all that is compared of it.
 struct Side {
     name: String,
-    judgement: Judgement,
+    judgement: RunVerdict,
     recording: Recording,
 }
 
 /// Builds the page that compares two runs that were judged.
 pub(crate) fn page(
-    runs: [(&OldRun, Judgement); 2],
+    runs: [(&OldRun, RunVerdict); 2],
     limits: &InputLimits,
 ) -> anyhow::Result<String> {
     let [first, second] = runs.map(|(run, judgement)| -> anyhow::Result<_> {
@@ -80,7 +82,7 @@ fn checks(sides: &[Side; 2]) -> (Vec<Vec<String>>, Vec<Vec<String>>) {
     (same, different)
 }
 
-fn cell(check: Option<&CheckReport>) -> String {
+fn cell(check: Option<&Report>) -> String {
     check.map_or_else(
         || "not checked".into(),
         |check| format!("{} {}", verdict(check.verdict), escape(&check.detail)),

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt::Write;
 
+use checker::judge::RunVerdict;
 use checker::properties::durable_copies::{self, CopiesOverTime, WriteCopies};
-use checker::verdict::Judgement;
 
 use super::recording::Recording;
 use super::svg::{self, TOP};
@@ -12,7 +12,7 @@ use super::svg::{self, TOP};
 const ROW_HEIGHT: f64 = 20.0;
 
 /// Returns on how many disks a write had to be.
-pub(super) fn expected(judgement: &Judgement) -> u64 {
+pub(super) fn expected(judgement: &RunVerdict) -> u64 {
     let check = judgement.checks.iter().find(|check| check.name == durable_copies::NAME);
     check.and_then(|check| check.figures.get("copies_expected")?.as_u64()).unwrap_or(0)
 }
@@ -26,7 +26,7 @@ pub(super) fn shortage(write: &WriteCopies, expected: u64) -> u32 {
 }
 
 /// Draws a row for each number of disks, with a stroke for each write. Empty if no disk shows one.
-pub(super) fn chart(recording: &Recording, judgement: &Judgement) -> String {
+pub(super) fn chart(recording: &Recording, judgement: &RunVerdict) -> String {
     let CopiesOverTime { disks, writes } = &recording.copies;
     if writes.is_empty() {
         return String::new();

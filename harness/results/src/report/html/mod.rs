@@ -30,7 +30,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::history::ReadOptions;
 use checker::judge::RunVerdict;
-use checker::verdict::{ExitCode, Judgement, Verdict};
+use checker::verdict::{ExitCode, Verdict};
 use faultline_base::bounded_file::read_text;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::html as escape;
@@ -182,7 +182,7 @@ fn banner(name: &str, info: Option<&RunInfo>, judgement: &RunVerdict) -> String 
 }
 
 /// Says how much the verdict rests on.
-fn evidence(judgement: &Judgement) -> String {
+fn evidence(judgement: &RunVerdict) -> String {
     let (mut ok, mut all) = (0, 0);
     for counts in judgement.operations.values() {
         ok += counts.ok;

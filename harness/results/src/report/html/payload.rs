@@ -13,7 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::history::{Outcome, ValueId};
 use checker::judge::RunVerdict;
-use checker::verdict::{Judgement, Violation};
+use checker::report::Violation;
 use faultline_base::sanitize::shortened;
 use flate2::Compression;
 use flate2::write::DeflateEncoder;
@@ -76,7 +76,7 @@ fn tick(end: u64) -> u64 {
 }
 
 /// Chooses the operations to draw: all, or those around the first violation.
-fn shown(recording: &Recording, judgement: &Judgement) -> Range<usize> {
+fn shown(recording: &Recording, judgement: &RunVerdict) -> Range<usize> {
     let count = recording.operations.len();
     let mut violations = judgement.checks.iter().flat_map(|check| &check.violations);
     let culprit = violations.find_map(|violation| places(recording, violation).last().copied());
@@ -125,7 +125,7 @@ fn operations(recording: &Recording, shown: Range<usize>, columns: &mut Columns)
 /// operation.
 fn copies(
     recording: &Recording,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     shown: &Range<usize>,
     columns: &mut Columns,
 ) {
@@ -204,7 +204,7 @@ fn messages(recording: &Recording, columns: &mut Columns) -> Value {
 /// The most different numbers that messages have.
 const MESSAGE_NUMBERS_MAX: usize = 16;
 
-fn faults(judgement: &Judgement, tick: u64) -> Vec<Value> {
+fn faults(judgement: &RunVerdict, tick: u64) -> Vec<Value> {
     let began = judgement.faults.iter().filter_map(|fault| Some((fault, fault.began?)));
     began
         .map(|(fault, began)| {
@@ -230,7 +230,7 @@ fn roles(recording: &Recording, tick: u64) -> Vec<Value> {
     lanes.collect()
 }
 
-fn violations(recording: &Recording, judgement: &Judgement, tick: u64) -> Vec<Value> {
+fn violations(recording: &Recording, judgement: &RunVerdict, tick: u64) -> Vec<Value> {
     let of_checks = judgement
         .checks
         .iter()

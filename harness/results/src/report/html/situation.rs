@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use checker::history::History;
-use checker::verdict::{FaultReport, Judgement};
+use checker::judge::RunVerdict;
+use checker::verdict::FaultReport;
 
 use super::super::seconds;
 use super::recording::Recording;
@@ -16,7 +17,7 @@ const FAULTS_MAX: usize = 6;
 /// Describes the cluster at `time` and the faults since `since`, a sentence each.
 pub(super) fn describe(
     recording: &Recording,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     since: u64,
     time: u64,
 ) -> Vec<String> {

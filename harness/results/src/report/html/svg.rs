@@ -5,7 +5,7 @@
 
 use std::fmt::Write;
 
-use checker::verdict::Judgement;
+use checker::judge::RunVerdict;
 use faultline_base::sanitize::html as escape;
 
 use super::recording::Recording;
@@ -88,7 +88,7 @@ pub(super) fn paths(height: f64, paths: &str) -> String {
 pub(super) fn chart(
     title: &str,
     recording: &Recording,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     height: f64,
     draw: impl FnOnce(&TimeScale) -> String,
 ) -> String {
@@ -104,7 +104,7 @@ pub(super) fn chart(
     )
 }
 
-fn bands(judgement: &Judgement, scale: &TimeScale, end: u64, bottom: f64) -> String {
+fn bands(judgement: &RunVerdict, scale: &TimeScale, end: u64, bottom: f64) -> String {
     let mut svg = String::new();
     let mut labels: Vec<(f64, String)> = Vec::new();
     for fault in &judgement.faults {

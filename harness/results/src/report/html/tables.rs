@@ -1,8 +1,9 @@
 //! The tables of the page.
 
 use checker::history::Outcome;
+use checker::judge::RunVerdict;
 use checker::mutation::{self, Mutation, Noticed};
-use checker::verdict::{FailureReason, FaultReport, Judgement, Verdict};
+use checker::verdict::{FailureReason, FaultReport, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::html as escape;
 
@@ -32,7 +33,7 @@ pub(super) fn incidents(story: &Story<'_>) -> String {
     }
 }
 
-pub(super) fn checks(info: Option<&RunInfo>, judgement: &Judgement) -> String {
+pub(super) fn checks(info: Option<&RunInfo>, judgement: &RunVerdict) -> String {
     let row = |check: skipped::Row| {
         let (class, word) = (class(check.verdict.unwrap_or(Verdict::Unknown)), check.word());
         let name = format!("<span class=\"whole\">{}</span>", escape(&check.name));
@@ -45,8 +46,8 @@ pub(super) fn checks(info: Option<&RunInfo>, judgement: &Judgement) -> String {
 }
 
 /// Lists the kinds of mutants, and how many of each the checks detected.
-pub(super) fn notices(judgement: &Judgement) -> String {
-    let found = mutation::scores(judgement);
+pub(super) fn notices(judgement: &RunVerdict) -> String {
+    let found = mutation::scores_in(&judgement.checks);
     if found.is_empty() {
         return String::new();
     }
@@ -89,7 +90,7 @@ pub(super) fn failures(recording: &Recording) -> String {
 }
 
 /// Lists outcomes and latencies by kind of operation.
-pub(super) fn operations(recording: &Recording, judgement: &Judgement) -> String {
+pub(super) fn operations(recording: &Recording, judgement: &RunVerdict) -> String {
     let mut rows = Vec::new();
     for (name, counts) in &judgement.operations {
         let latencies = latencies(recording, name);
@@ -118,7 +119,7 @@ pub(super) fn latencies(recording: &Recording, kind: &str) -> Vec<u64> {
     latencies
 }
 
-pub(super) fn faults(judgement: &Judgement) -> String {
+pub(super) fn faults(judgement: &RunVerdict) -> String {
     if had_no_faults(judgement) {
         return format!("<h2>Faults</h2>\n<p>{NO_FAULTS}</p>\n");
     }

@@ -1,8 +1,9 @@
 //! The page of a run without a verdict: it goes on, or it failed.
 
 use checker::input::InputLimits;
+use checker::judge::RunVerdict;
 use checker::properties::faults_effective;
-use checker::verdict::{FaultReport, Judgement, Verdict};
+use checker::verdict::{FaultReport, Verdict};
 use faultline_base::sanitize::{self, html as escape};
 
 use super::recording::Recording;
@@ -17,12 +18,12 @@ const SCRIPT: &str = include_str!("script/live.js");
 pub(crate) fn page(run: &OldRun, limits: &InputLimits) -> anyhow::Result<String> {
     let recording = Recording::read(&run.path, &(*limits).into())?;
     let history = &recording.history;
-    let judgement = sanitize::texts(&Judgement {
+    let judgement = sanitize::texts(&RunVerdict {
         verdict: Verdict::Unknown,
-        checks: Vec::new(),
         faults: faults_effective::faults(history).into_iter().map(in_force).collect(),
         operations: history.counts(),
         failures: history.failures(),
+        ..RunVerdict::of_checks(Vec::new())
     });
     let policy = format!("connect-src 'self'; script-src {}", fingerprint(SCRIPT));
     let (word, state, script) = match run.is_running() {

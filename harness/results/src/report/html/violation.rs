@@ -3,7 +3,9 @@
 
 use std::fmt::Write;
 
-use checker::verdict::{Judgement, OperationReport, Violation};
+use checker::judge::RunVerdict;
+use checker::report::Violation;
+use checker::verdict::OperationReport;
 use faultline_base::console::counted;
 use faultline_base::sanitize::html as escape;
 
@@ -25,7 +27,7 @@ const LABELLED: f64 = 9.0;
 /// Formats the first violation of each kind, and then all others.
 pub(super) fn sections(
     recording: &Recording,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     story: &Story<'_>,
     quotes: &Quotes,
 ) -> String {
@@ -61,7 +63,7 @@ pub(super) fn sections(
 
 fn section(
     recording: &Recording,
-    judgement: &Judgement,
+    judgement: &RunVerdict,
     quotes: &Quotes,
     (number, violation): (usize, &Violation),
     entry: Option<&Entry<'_>>,

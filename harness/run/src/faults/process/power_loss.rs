@@ -3,8 +3,7 @@
 //! Evidence: their wait status, how many writes and syncs their disks have seen, and what was lost.
 
 use async_trait::async_trait;
-use checker::nemesis::NodeLine;
-use checker::properties::evidence::SHARED_DISK_LOST;
+use checker::nemesis::{NodeLine, Note};
 use faultline_base::console::counted;
 use faultline_base::random::stream;
 use faultline_base::recorder::Line;
@@ -44,7 +43,7 @@ impl Inject for PowerLoss {
                 let is_client =
                     runs_tests && !layout.votes(node) && !layout.serving().contains(node);
                 let value = json!({ "owner": owner, "since": since, "is_client": is_client });
-                let line = Line::nemesis(SHARED_DISK_LOST, value);
+                let line = Line::note(Note::SharedDiskLost, value);
                 recorder.record(Line { node: Some(node.clone()), ..line });
             }
         }

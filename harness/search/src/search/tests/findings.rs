@@ -2,7 +2,8 @@
 
 use std::cell::Cell;
 
-use checker::verdict::{CheckReport, ExitCode, POSSIBLE_VIOLATION, Verdict};
+use checker::report::Report;
+use checker::verdict::{ExitCode, Verdict};
 use serde_json::Value;
 
 use super::{record, workload};
@@ -210,7 +211,7 @@ fn outage_that_ended_does_not_hide_another_with_the_same_faults() {
 
 #[test]
 fn one_withheld_violation_keeps_a_search_from_passing() {
-    let mut check = CheckReport::new("commands", Verdict::Unknown, "required, but not reached: a");
+    let mut check = Report::new("commands", Verdict::Unknown, "required, but not reached: a");
     assert_eq!(withheld(&check, false), None);
     check.figures.insert(POSSIBLE_VIOLATION.into(), true.into());
     let why = withheld(&check, false);
@@ -237,8 +238,9 @@ fn possible_violation_counts_whatever_its_words_and_however_many_reasons_came_be
 
 #[test]
 fn limit_of_the_user_that_a_slow_host_excused_is_a_possible_violation() {
-    use checker::verdict::{CheckReport, Verdict};
-    let mut late = CheckReport::new("recovery", Verdict::Unknown, "late");
+    use checker::report::Report;
+    use checker::verdict::Verdict;
+    let mut late = Report::new("recovery", Verdict::Unknown, "late");
     late.figures.insert(checker::properties::host::EXCUSED.into(), 1.into());
     assert_eq!(withheld(&late, true).unwrap(), "possible violation: recovery: late");
     assert_eq!(withheld(&late, false), None);

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use checker::verdict::{CheckReport, Judgement, Verdict};
+use checker::judge::RunVerdict;
+use checker::report::Report;
 use faultline_spec::yaml::Setting;
 use serde_json::json;
 
@@ -92,9 +93,8 @@ fn limit_for_brokers_leaves_the_other_clients_alone() {
 #[test]
 fn only_a_progress_limit_of_the_search_is_a_guess() {
     let is_guess = |subject: &Subject| {
-        let checks = vec![CheckReport::invalid("progress", "stalled", Vec::new())];
-        let (faults, operations, failures) = Default::default();
-        let run = Judgement { verdict: Verdict::Invalid, checks, faults, operations, failures };
+        let checks = vec![Report::invalid("progress", "stalled", Vec::new())];
+        let run = RunVerdict::of_checks(checks);
         sightings(
             &jobs(subject, &State::default()).baseline(),
             &run,

@@ -122,7 +122,7 @@ fn run(seed: u64, bug: Option<Bug>) -> Run {
     Run {
         counters: sim.counters,
         linearizable: linearizability::check(&history, Model::CasRegister, &Limits::default()),
-        raft: raft::INVARIANTS.iter().map(|(_, check)| check(&sim.traces)).collect(),
+        raft: raft::INVARIANTS.iter().map(|(_, check)| check(&sim.traces).into()).collect(),
         history: lines.join("\n"),
     }
 }

@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use self::roles::Roles;
-pub(super) use self::roles::non_voters;
-use super::faults_effective::by_fault;
+pub(crate) use self::roles::non_voters;
+use super::faults::by_fault;
 use crate::history::{Event, History, Stage};
 use crate::nemesis::{Effect, FaultLine};
 
@@ -41,7 +41,7 @@ pub enum Premise {
 
 /// What is healthy from one moment on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-pub(super) struct Conditions {
+pub(crate) struct Conditions {
     /// The sets of voters of which a majority is needed each: two while members change. Nothing
     /// while it is unknown.
     voters: Option<Vec<BTreeSet<String>>>,
@@ -72,22 +72,22 @@ struct Outage {
 
 /// The conditions from a moment on, until the next period begins.
 #[derive(Debug)]
-pub(super) struct Period {
-    pub(super) from: u64,
-    pub(super) conditions: Conditions,
+pub(crate) struct Period {
+    pub(crate) from: u64,
+    pub(crate) conditions: Conditions,
 }
 
 /// A time in which one majority was healthy throughout.
 #[derive(Debug)]
-pub(super) struct HealthyStretch {
-    pub(super) from: u64,
-    pub(super) to: u64,
+pub(crate) struct HealthyStretch {
+    pub(crate) from: u64,
+    pub(crate) to: u64,
     /// The healthy voters. With [`Premise::OneVoter`] the first is the one that reaches the others.
-    pub(super) voters: Vec<String>,
+    pub(crate) voters: Vec<String>,
 }
 
 /// Reads the conditions of a run. There are none before the first `conditions` line.
-pub(super) fn periods(history: &History) -> Vec<Period> {
+pub(crate) fn periods(history: &History) -> Vec<Period> {
     let plans = by_fault(history, Stage::Plan);
     let (mut stated, mut outages) = (None, BTreeMap::new());
     let mut periods: Vec<Period> = Vec::new();
@@ -119,14 +119,14 @@ pub(super) fn periods(history: &History) -> Vec<Period> {
 }
 
 /// Whether the system began with a single voter.
-pub(super) fn has_one_voter(history: &History) -> bool {
+pub(crate) fn has_one_voter(history: &History) -> bool {
     let line = history.nemesis().iter().find(|event| event.f == "conditions");
     let conditions = line.and_then(|line| Conditions::deserialize(&line.value).ok());
     conditions.is_some_and(|conditions| conditions.all_voters().len() == 1)
 }
 
 /// Lists the nodes that no fault has stopped, from each moment at which that may change.
-pub(in crate::properties) fn running_nodes(history: &History) -> Vec<(u64, BTreeSet<String>)> {
+pub(crate) fn running_nodes(history: &History) -> Vec<(u64, BTreeSet<String>)> {
     let non_voters = non_voters(history);
     let running = |Period { from, conditions }: Period| {
         let all = conditions.all_voters().into_iter().chain(&non_voters);
@@ -136,13 +136,13 @@ pub(in crate::properties) fn running_nodes(history: &History) -> Vec<(u64, BTree
 }
 
 /// The conditions at a moment. Older recordings do not tell them.
-pub(super) fn conditions_at(history: &History, time: u64) -> Option<Conditions> {
+pub(crate) fn conditions_at(history: &History, time: u64) -> Option<Conditions> {
     let before = periods(history).into_iter().take_while(|period| period.from <= time);
     before.last().map(|period| period.conditions)
 }
 
 /// Finds every time in which a majority was healthy throughout. None lies within another.
-pub(super) fn healthy_stretches(
+pub(crate) fn healthy_stretches(
     periods: &[Period],
     premise: Premise,
     end: u64,
@@ -292,39 +292,39 @@ impl Conditions {
     }
 
     /// The voters that can exchange messages with a majority, however slowly.
-    pub(super) fn possible_leaders(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn possible_leaders(&self) -> impl Iterator<Item = &String> {
         self.all_voters().into_iter().filter(|node| self.can_lead(node))
     }
 
     /// Whether the voters are known, and no majority of them can be expected to serve: faults touch
     /// each of them, or a node that may lead.
-    pub(super) fn leaves_no_healthy_majority(&self) -> bool {
+    pub(crate) fn leaves_no_healthy_majority(&self) -> bool {
         self.voters.is_some() && self.healthy_voters(Premise::Majority).is_none()
     }
 
     /// The largest majority of voters that no fault touches. Nothing if there is none.
-    pub(super) fn untouched_majority(&self) -> Option<Vec<String>> {
+    pub(crate) fn untouched_majority(&self) -> Option<Vec<String>> {
         self.connected_majority()
     }
 
     /// Whether a fault touches a node or its links with a leader, so that it may never catch up.
-    pub(super) fn may_keep_behind(&self, node: &String, leader: &String) -> bool {
+    pub(crate) fn may_keep_behind(&self, node: &String, leader: &String) -> bool {
         node != leader && !self.is_healthy(leader, node)
     }
 
     /// Whether faults touch so many links of a leader that it may never commit.
-    pub(super) fn may_keep_from_committing(&self, leader: &String) -> bool {
+    pub(crate) fn may_keep_from_committing(&self, leader: &String) -> bool {
         !self.impaired.is_empty()
             && !self.is_majority(|node| node == leader || self.is_healthy(leader, node))
     }
 
     /// Whether the voters are known and none of them could lead.
-    pub(super) fn leaves_no_leader(&self) -> bool {
+    pub(crate) fn leaves_no_leader(&self) -> bool {
         self.voters.is_some() && self.possible_leaders().next().is_none()
     }
 
     /// Whether a leader is stopped or cut off, while another node could take over.
-    pub(super) fn call_for_failover(&self, leader: &String) -> bool {
+    pub(crate) fn call_for_failover(&self, leader: &String) -> bool {
         !self.can_lead(leader) && self.possible_leaders().next().is_some()
     }
 

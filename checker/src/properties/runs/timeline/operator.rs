@@ -8,7 +8,7 @@ use crate::nemesis::{FaultLine, Note};
 use crate::properties::quantiles::duration;
 
 /// Describes every intervention, so that nobody takes it for self-healing.
-pub(super) fn remarks(history: &History) -> impl Iterator<Item = String> {
+pub(crate) fn remarks(history: &History) -> impl Iterator<Item = String> {
     Note::Operator.lines(history).map(|line| {
         let action = FaultLine::of(line).action().unwrap_or("intervened");
         format!("at {} an operator {action}", duration(line.time))
@@ -16,13 +16,13 @@ pub(super) fn remarks(history: &History) -> impl Iterator<Item = String> {
 }
 
 /// Returns how long after the heal the operator had bootstrapped the cluster, if that was needed.
-pub(super) fn delay(history: &History, heal: u64) -> Option<Duration> {
+pub(crate) fn delay(history: &History, heal: u64) -> Option<Duration> {
     let last = Note::Operator.lines(history).rfind(|line| has_outcome(line, "bootstrapped"))?;
     last.time.checked_sub(heal).map(Duration::from_nanos)
 }
 
 /// Whether the cluster needed an operator, and did not get the help.
-pub(super) fn gave_up(history: &History) -> bool {
+pub(crate) fn gave_up(history: &History) -> bool {
     Note::Operator.lines(history).any(|line| has_outcome(line, "gave-up"))
 }
 

@@ -10,23 +10,23 @@ use crate::history::{History, NEVER, View};
 
 /// A time in which clients waited and nothing succeeded. Numbers are positions of operations.
 #[derive(Clone, Copy)]
-pub(super) struct Gap {
-    pub(super) from: u64,
-    pub(super) to: u64,
-    pub(super) before: Option<u32>,
-    pub(super) attempt: u32,
+pub(crate) struct Gap {
+    pub(crate) from: u64,
+    pub(crate) to: u64,
+    pub(crate) before: Option<u32>,
+    pub(crate) attempt: u32,
     /// Nothing, if the recording ends first, or no client waits any longer.
-    pub(super) after: Option<u32>,
+    pub(crate) after: Option<u32>,
 }
 
 impl Gap {
-    pub(super) fn length(&self) -> u64 {
+    pub(crate) fn length(&self) -> u64 {
         self.to - self.from
     }
 }
 
 /// Lists the gaps among some operations, in order. The last ends with the last of them.
-pub(super) fn among(
+pub(crate) fn among(
     history: &History,
     is_included: impl Fn(&View<'_>) -> bool,
     is_success: impl Fn(&View<'_>) -> bool,
@@ -48,13 +48,13 @@ pub(super) fn among(
 }
 
 /// Returns those of a list of gaps that overlap a time.
-pub(super) fn overlapping(gaps: &[Gap], from: u64, to: u64) -> impl Iterator<Item = &Gap> {
+pub(crate) fn overlapping(gaps: &[Gap], from: u64, to: u64) -> impl Iterator<Item = &Gap> {
     gaps[gaps.partition_point(|gap| gap.to <= from)..].iter().take_while(move |gap| gap.from < to)
 }
 
 /// Finds the gaps among some operations.
 #[derive(Clone, Default)]
-pub(super) struct GapTracker {
+pub(crate) struct GapTracker {
     /// When the current gap began, and an operation that a client waits for.
     since: Option<(u64, u32)>,
     /// The open operation that completes last: the event of that, and its position.
@@ -63,19 +63,19 @@ pub(super) struct GapTracker {
     hanging: Option<u32>,
     /// Whether the current gap lasts until a success: it has an attempt of its own.
     has_attempt: bool,
-    pub(super) last_success: Option<u32>,
-    pub(super) longest: Option<Gap>,
-    pub(super) limit: Option<u64>,
+    pub(crate) last_success: Option<u32>,
+    pub(crate) longest: Option<Gap>,
+    pub(crate) limit: Option<u64>,
     /// Every gap over the limit.
-    pub(super) too_long: Vec<Gap>,
+    pub(crate) too_long: Vec<Gap>,
 }
 
 impl GapTracker {
-    pub(super) fn new(limit: Option<u64>) -> Self {
+    pub(crate) fn new(limit: Option<u64>) -> Self {
         Self { limit, ..Self::default() }
     }
 
-    pub(super) fn begin(&mut self, time: u64, place: u32, end: u32) {
+    pub(crate) fn begin(&mut self, time: u64, place: u32, end: u32) {
         self.has_attempt = true;
         if end == NEVER {
             self.hanging = Some(place);
@@ -85,7 +85,7 @@ impl GapTracker {
         self.since.get_or_insert((time, place));
     }
 
-    pub(super) fn end(&mut self, time: u64, place: u32, is_success: bool) {
+    pub(crate) fn end(&mut self, time: u64, place: u32, is_success: bool) {
         self.open.take_if(|(_, last)| *last == place);
         if !is_success {
             if self.open.is_none() && !self.has_attempt {
@@ -100,7 +100,7 @@ impl GapTracker {
         self.since = waiting.map(|waiting| (time, waiting));
     }
 
-    pub(super) fn close(&mut self, to: u64, after: Option<u32>) {
+    pub(crate) fn close(&mut self, to: u64, after: Option<u32>) {
         let Some((from, attempt)) = self.since.take() else { return };
         let gap = Gap { from, to, before: self.last_success, attempt, after };
         if self.longest.is_none_or(|longest| gap.length() > longest.length()) {
@@ -111,13 +111,13 @@ impl GapTracker {
         }
     }
 
-    pub(super) fn length(&self) -> u64 {
+    pub(crate) fn length(&self) -> u64 {
         self.longest.map_or(0, |gap| gap.length())
     }
 }
 
 /// The event and the position of each invocation and completion, in order.
-pub(super) fn steps(history: &History, ends: &[u32]) -> Vec<(u32, u32)> {
+pub(crate) fn steps(history: &History, ends: &[u32]) -> Vec<(u32, u32)> {
     let mut steps = Vec::with_capacity(2 * history.operations().len());
     for (place, operation) in history.operations().iter().enumerate() {
         steps.push((operation.invoked, place as u32));

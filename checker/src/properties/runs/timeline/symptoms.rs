@@ -8,10 +8,6 @@ use crate::history::{Event, History, Stage};
 use crate::nemesis::Effect::DisturbsCalls;
 use crate::nemesis::{FaultLine, NodeLine, Note};
 
-/// SIGFPE and SIGSEGV. SIGBUS is how Linux reports a disk error in a mapped file.
-const FATAL_SIGNALS: [u32; 2] = [8, 11];
-/// A shell reports the signal that ended its child as an exit status of this much more.
-const SHELL_OFFSET: u32 = 128;
 /// Marks of errors in the use of memory or threads, in lower case.
 const MEMORY_ERRORS: [&str; 10] = [
     // Go and the JVM catch the signal, and print its name.
@@ -30,21 +26,21 @@ const MEMORY_ERRORS: [&str; 10] = [
 const TIME_OUTS: [&str; 5] = ["timeout", "time-out", "timed out", "deadline exceeded", " stall"];
 
 /// A node and an incarnation of it.
-pub(super) type Process<'a> = (&'a str, u64);
+pub(crate) type Process<'a> = (&'a str, u64);
 
 /// The exit of a process, or a line that it printed.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Symptom<'a> {
+pub(crate) struct Symptom<'a> {
     /// The node, or its sidecar, which is called `n1 (name)`.
-    pub(super) node: &'a str,
-    pub(super) time: u64,
+    pub(crate) node: &'a str,
+    pub(crate) time: u64,
     incarnation: u64,
     /// The `status` and the `log` of a process that ended, or the `line` that it printed.
-    pub(super) evidence: NodeLine<&'a Value>,
+    pub(crate) evidence: NodeLine<&'a Value>,
 }
 
 impl<'a> Symptom<'a> {
-    pub(super) fn of(event: &'a Event) -> Self {
+    pub(crate) fn of(event: &'a Event) -> Self {
         Self {
             node: event.node.as_deref().unwrap_or("a node"),
             time: event.time,
@@ -53,32 +49,25 @@ impl<'a> Symptom<'a> {
         }
     }
 
-    pub(super) fn process(&self) -> Process<'a> {
+    pub(crate) fn process(&self) -> Process<'a> {
         (self.node.split(" (").next().unwrap_or_default(), self.incarnation)
     }
 
     /// Whether no program does this on purpose: a segmentation fault, or a sanitizer's report.
-    pub(super) fn is_never_deliberate(&self) -> bool {
+    pub(crate) fn is_never_deliberate(&self) -> bool {
         self.has_fatal_signal()
             || self.lines().any(|line| MEMORY_ERRORS.iter().any(|mark| line.contains(mark)))
     }
 
-    pub(super) fn has_fatal_signal(&self) -> bool {
-        let status = self.evidence.status().unwrap_or_default();
-        let is_killed_by = |signal: &u32| {
-            status == format!("signal {signal}")
-                || status == format!("exit status: {}", SHELL_OFFSET + signal)
-        };
-        FATAL_SIGNALS.iter().any(is_killed_by)
+    pub(crate) fn has_fatal_signal(&self) -> bool {
+        self.evidence.end().is_some_and(|end| end.is_never_deliberate())
     }
 
     /// Whether the last line of the process was about a timeout, and no signal ended it.
-    pub(super) fn is_timeout(&self) -> bool {
-        let status = self.evidence.status();
+    pub(crate) fn is_timeout(&self) -> bool {
+        let is_signaled = self.evidence.end().is_some_and(|end| !end.is_exit());
         let last = self.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-        status.is_none_or(|status| status.starts_with("exit status"))
-            && !last.contains("assert")
-            && TIME_OUTS.iter().any(|mark| last.contains(mark))
+        !is_signaled && !last.contains("assert") && TIME_OUTS.iter().any(|mark| last.contains(mark))
     }
 
     /// What the process printed.
@@ -88,11 +77,11 @@ impl<'a> Symptom<'a> {
 }
 
 /// A node that did not start at the end of a fault.
-pub(super) struct FailedStart<'a> {
+pub(crate) struct FailedStart<'a> {
     /// The last line of the fault, and its entry for the node.
-    pub(super) end: &'a Event,
-    pub(super) line: NodeLine<&'a Value>,
-    pub(super) symptom: Symptom<'a>,
+    pub(crate) end: &'a Event,
+    pub(crate) line: NodeLine<&'a Value>,
+    pub(crate) symptom: Symptom<'a>,
 }
 
 /// The incarnation of each restarted process, by its node and its pid, which the kernel may reuse.
@@ -118,7 +107,7 @@ impl<'a> Processes<'a> {
     }
 
     /// Lists every exit that the harness did not cause itself.
-    pub(super) fn all_exits(&self, history: &'a History) -> impl Iterator<Item = Symptom<'a>> {
+    pub(crate) fn all_exits(&self, history: &'a History) -> impl Iterator<Item = Symptom<'a>> {
         let noted = Note::NodeDied.lines(history).chain(Note::NodeExited.lines(history));
         let starts = self.failed_starts(history).map(|start| start.symptom);
         let starts = starts.filter(|start| start.evidence.status().is_some());
@@ -127,7 +116,7 @@ impl<'a> Processes<'a> {
 
     /// Lists the processes that exited while a fault disturbed their files. The last line of the
     /// fault records them.
-    pub(super) fn gave_up(&self, history: &'a History) -> impl Iterator<Item = Symptom<'a>> {
+    pub(crate) fn gave_up(&self, history: &'a History) -> impl Iterator<Item = Symptom<'a>> {
         let lines = final_entries(history).filter(|(end, _)| DisturbsCalls.stops_with(&end.f));
         lines.filter(|(_, line)| line.status().is_some()).filter_map(|(end, line)| {
             let incarnation = self.incarnation(line);
@@ -135,7 +124,7 @@ impl<'a> Processes<'a> {
         })
     }
 
-    pub(super) fn failed_starts(
+    pub(crate) fn failed_starts(
         &self,
         history: &'a History,
     ) -> impl Iterator<Item = FailedStart<'a>> {

@@ -163,7 +163,7 @@ impl Outline {
     }
 
     /// Whether it is an execution of a driver. Without drivers, `anytime_` commands are those.
-    pub(super) fn is_driver(&self, execution: &Execution) -> bool {
+    pub(crate) fn is_driver(&self, execution: &Execution) -> bool {
         execution.f == if self.has_drivers { "driver" } else { "anytime" }
     }
 }
@@ -201,33 +201,38 @@ impl Execution {
     }
 
     /// Whether it printed nothing.
-    pub(super) fn is_silent(&self) -> bool {
+    pub(crate) fn is_silent(&self) -> bool {
         self.output.trim().is_empty()
     }
 
     /// Whether Faultline killed it.
-    pub(super) fn was_killed(&self) -> bool {
+    pub(crate) fn was_killed(&self) -> bool {
         matches!(self.end, End::Killed | End::TimedOut)
     }
 
     /// Whether its command runs under the scheduled faults.
-    pub(super) fn runs_under_faults(&self) -> bool {
+    pub(crate) fn runs_under_faults(&self) -> bool {
         matches!(self.f.as_str(), "driver" | "anytime")
     }
 
     /// Whether its command runs once, after the heal.
-    pub(super) fn is_final(&self) -> bool {
+    pub(crate) fn is_final(&self) -> bool {
         matches!(self.f.as_str(), "eventually" | "finally")
     }
 
     /// Returns the messages of the assertions that it found true.
-    pub(super) fn satisfied(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn satisfied(&self) -> impl Iterator<Item = &String> {
         self.held.iter().chain(&self.reached)
     }
 }
 
+/// Whether the run is one `test` that requests its own faults.
+pub(crate) fn is_single_test(history: &History) -> bool {
+    Outline::of(history).is_some_and(|outline| outline.is_test)
+}
+
 /// Reads the values of the lines with a name, each with its time.
-pub(super) fn read<T: DeserializeOwned>(
+pub(crate) fn read<T: DeserializeOwned>(
     history: &History,
     f: &str,
 ) -> Result<Vec<(u64, T)>, String> {

@@ -18,7 +18,7 @@ pub(super) struct Roles {
 }
 
 /// Returns the nodes whose role has no vote. Roles never change during a run.
-pub(in crate::properties) fn non_voters(history: &History) -> BTreeSet<String> {
+pub(crate) fn non_voters(history: &History) -> BTreeSet<String> {
     let line = history.nemesis().iter().find(|event| event.f == "conditions");
     let roles = line.and_then(|line| Roles::deserialize(&line.value["roles"]).ok());
     roles.unwrap_or_default().non_voters
@@ -26,22 +26,18 @@ pub(in crate::properties) fn non_voters(history: &History) -> BTreeSet<String> {
 
 impl Conditions {
     /// The nodes through which clients can reach whichever node leads.
-    pub(in crate::properties) fn entry_points(&self) -> Vec<&String> {
+    pub(crate) fn entry_points(&self) -> Vec<&String> {
         self.entry_points_to(self.possible_leaders().collect())
     }
 
     /// Whether a node without a vote runs, and no fault touches its links to these voters.
-    pub(in crate::properties) fn is_untouched_non_voter(
-        &self,
-        node: &str,
-        voters: &[String],
-    ) -> bool {
+    pub(crate) fn is_untouched_non_voter(&self, node: &str, voters: &[String]) -> bool {
         let known = self.roles.as_ref().and_then(|roles| roles.non_voters.get(node));
         known.is_some_and(|node| self.is_linked(node, &Vec::from_iter(voters)))
     }
 
     /// Whether a fault touches a node that neither votes nor serves, or its links to these voters.
-    pub(in crate::properties) fn touches_auxiliary(&self, voters: &[String]) -> bool {
+    pub(crate) fn touches_auxiliary(&self, voters: &[String]) -> bool {
         let Some(Roles { non_voters, serving }) = &self.roles else { return false };
         let voters = Vec::from_iter(voters);
         non_voters.difference(serving).any(|node| !self.is_linked(node, &voters))
@@ -138,7 +134,8 @@ mod tests {
             let history = outage(&touched);
             let host = Host::of(&history, None);
             let limit = ProgressLimit { within_ns: 5 * SECOND, premise: Premise::Majority };
-            let progress = progress::check(&history, limit, &host).map(|report| report.verdict);
+            let progress = progress::check(&history, limit, &Default::default(), &host)
+                .map(|report| report.verdict);
             assert_eq!(progress.ok(), must_serve.then_some(Verdict::Invalid), "{touched}");
             let recovery = recovery::check(&history, Duration::from_secs(5), &host).verdict;
             let wanted = if must_serve { Verdict::Invalid } else { Verdict::Unknown };

@@ -9,28 +9,28 @@ use crate::history::{Event, History};
 use crate::nemesis::{NodeLine, Note};
 
 /// A `not-ready` line.
-pub(super) struct NotReady<'a>(&'a Event);
+pub(crate) struct NotReady<'a>(&'a Event);
 
 impl<'a> NotReady<'a> {
-    pub(super) fn all(history: &'a History) -> impl Iterator<Item = Self> {
+    pub(crate) fn all(history: &'a History) -> impl Iterator<Item = Self> {
         Note::NotReady.lines(history).map(Self)
     }
 
-    pub(super) fn node(&self) -> &'a str {
+    pub(crate) fn node(&self) -> &'a str {
         self.0.node.as_deref().unwrap_or("a node")
     }
 
     /// The beginning and the end of the harness's wait.
-    pub(super) fn wait(&self) -> (u64, u64) {
+    pub(crate) fn wait(&self) -> (u64, u64) {
         let waited = NodeLine::of(self.0).waited_ns().unwrap_or_default();
         (self.0.time.saturating_sub(waited), self.0.time)
     }
 
-    pub(super) fn symptom(&self) -> Symptom<'a> {
+    pub(crate) fn symptom(&self) -> Symptom<'a> {
         Symptom::of(self.0)
     }
 
-    pub(super) fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         format!("{} {}", self.node(), NodeLine::of(self.0).what().unwrap_or("was not ready"))
     }
 }

@@ -1,4 +1,4 @@
-//! What a workload asks for beyond the plan in `run.json`, whose type is released and cannot grow.
+//! What a workload asks of the checks, beyond the released `JudgePlan`. A new setting goes here.
 
 use std::collections::BTreeSet;
 
@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::{Access, Cause, History, View};
 
-/// The value of the line `workload`. Older histories have none.
-#[derive(Debug, Default, Serialize, Deserialize)]
+/// The object `demands` of `run.json`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Demands {
     /// The requested operations per second.
@@ -36,15 +36,16 @@ pub enum ProgressOf {
 }
 
 impl Demands {
-    /// The `f` of the line.
+    /// The `f` of a line with a copy, for a history that is checked without its run.
     pub const F: &str = "workload";
 
-    pub(super) fn of(history: &History) -> Self {
+    /// Reads that copy, which is also all that older runs have. The oldest have none.
+    pub fn of(history: &History) -> Self {
         let line = history.nemesis().iter().find(|line| line.f == Self::F);
         line.and_then(|line| Self::deserialize(&line.value).ok()).unwrap_or_default()
     }
 
-    pub(super) fn is_write(&self, operation: &View<'_>) -> bool {
+    pub(crate) fn is_write(&self, operation: &View<'_>) -> bool {
         match self.reads.is_empty() {
             true => Access::of(operation.kind()).may_write(),
             false => !self.reads.contains(operation.f()),
@@ -53,7 +54,7 @@ impl Demands {
 
     /// Whether its outcome shows if writes work. A `cas` of the wrong value does not, because a
     /// read-only replica can refuse it too.
-    pub(super) fn tests_writing(&self, operation: &View<'_>) -> bool {
+    pub(crate) fn tests_writing(&self, operation: &View<'_>) -> bool {
         self.is_write(operation) && operation.cause() != Some(Cause::State)
     }
 }

@@ -23,13 +23,13 @@ impl<'a> ShardLeaders<'a> {
         Self(changes.collect())
     }
 
-    pub(super) fn at(&self, time: u64) -> BTreeSet<&'a str> {
+    pub(crate) fn at(&self, time: u64) -> BTreeSet<&'a str> {
         let earlier = &self.0[..self.0.partition_point(|(seen, _)| *seen <= time)];
         earlier.last().map(|(_, nodes)| nodes.clone()).unwrap_or_default()
     }
 
     /// Returns a node that led at one time, and not at another.
-    pub(super) fn only_at(&self, time: u64, other: u64) -> Option<String> {
+    pub(crate) fn only_at(&self, time: u64, other: u64) -> Option<String> {
         self.at(time).difference(&self.at(other)).next().map(ToString::to_string)
     }
 }

@@ -1,22 +1,17 @@
 //! Groups violations by kind: how many there were, on which nodes, and from when to when.
 //!
-//! A check proves only a few violations. One that has counted more stores its groups in the figure
-//! `groups`. For any other, the violations with the same fingerprint form a group.
+//! A check proves only a few violations. One that has counted more reports its own groups. For any
+//! other, the violations with the same fingerprint form a group.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
-use crate::fingerprint::shape;
+use super::{Report, Violation};
 use crate::history::View;
-use crate::verdict::{CheckReport, Violation};
 
-const FIGURE: &str = "groups";
 /// The kind of violation that is counted in full for registers.
 pub const STALE_READ: &str = "stale read";
-/// The checks that find only the first violation of each key, command or rule.
-const STOP_EARLY: [&str; 4] = ["linearizable", "commands", "invariants", "node-logs"];
 
 /// The violations of one check that are of one kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,27 +41,30 @@ pub struct ViolationGroup {
 }
 
 impl ViolationGroup {
-    /// Returns the groups of a check. A violation without operations is on those of the `nodes`
-    /// that its summary names.
-    pub fn all(check: &CheckReport, nodes: &[String]) -> Vec<Self> {
-        let stored = check.figures.get(FIGURE).and_then(|it| Vec::<Self>::deserialize(it).ok());
-        let has_counts = stored.is_some();
-        let mut groups = stored.unwrap_or_else(|| Self::by_fingerprint(&check.violations));
+    /// Returns the groups of a check that may stop at the first violation of each key.
+    pub(crate) fn all(check: &Report, nodes: &[String], stops_early: bool) -> Vec<Self> {
+        let has_counts = !check.groups.is_empty();
+        let mut groups =
+            if has_counts { check.groups.clone() } else { Self::by_fingerprint(&check.violations) };
         groups.retain(|group| group.proof < check.violations.len());
         for group in &mut groups {
             let is_counted = has_counts && group.kind == STALE_READ;
-            group.is_lower_bound = STOP_EARLY.contains(&check.name.as_str()) && !is_counted;
-        }
-        let shapes = Vec::from_iter(check.violations.iter().map(shape));
-        for group in groups.iter_mut().filter(|group| group.nodes.is_empty()) {
-            let alike = check.violations.iter().zip(&shapes);
-            let alike = Vec::from_iter(alike.filter(|(_, it)| **it == shapes[group.proof]));
-            let is_named = |node: &&String| alike.iter().any(|(it, _)| names(it, node));
-            if alike.len() >= group.located {
-                group.nodes.extend(nodes.iter().filter(is_named).cloned());
+            group.is_lower_bound = stops_early && !is_counted;
+            if group.nodes.is_empty() {
+                group.nodes = group.named_nodes(&check.violations, nodes);
             }
         }
         groups
+    }
+
+    /// Returns the nodes that its violations name, unless some of them have no proof.
+    fn named_nodes(&self, violations: &[Violation], nodes: &[String]) -> BTreeSet<String> {
+        let fingerprint = &violations[self.proof].fingerprint;
+        let alike = Vec::from_iter(violations.iter().filter(|it| it.fingerprint == *fingerprint));
+        if alike.len() < self.located {
+            return BTreeSet::new();
+        }
+        nodes.iter().filter(|node| alike.iter().any(|it| names(it, node))).cloned().collect()
     }
 
     pub(crate) fn new(kind: &str) -> Self {
@@ -74,18 +72,15 @@ impl ViolationGroup {
     }
 
     pub(crate) fn by_fingerprint(violations: &[Violation]) -> Vec<Self> {
-        let mut groups = std::collections::BTreeMap::new();
+        let mut groups = BTreeMap::new();
         for (index, violation) in violations.iter().enumerate() {
-            let group = groups.entry(shape(violation)).or_insert_with_key(|kind| Self::new(kind));
+            let kind = violation.fingerprint.as_str();
+            let group = groups.entry(kind).or_insert_with(|| Self::new(kind));
             if group.add_proven(violation) {
                 group.proof = index;
             }
         }
         groups.into_values().collect()
-    }
-
-    pub(crate) fn figure(groups: &[Self]) -> (String, Value) {
-        (FIGURE.into(), json!(groups))
     }
 
     /// Counts the violation of an operation. Returns whether it is the earliest so far.

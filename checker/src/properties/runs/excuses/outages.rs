@@ -1,0 +1,79 @@
+//! Outages and lag that the test setup can have caused. They are unknown, never a pass.
+
+use super::super::timeline::demands::Demands;
+use super::{refusals, shared_disks};
+use crate::history::History;
+use crate::properties::answers::is_served;
+use crate::report::Report;
+use crate::text::last_error;
+use crate::verdict::Verdict;
+
+/// What a report that is not valid may only mean.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Unavailability {
+    /// The system did not serve.
+    Outage {
+        /// Whether the user wrote the requests, which may then go to a wrong port.
+        may_be_misaddressed: bool,
+    },
+    /// A node has not caught up, or does not respond.
+    Lag,
+}
+
+/// Makes a report unknown if the test setup can have caused what it shows, and names that cause.
+pub(crate) fn excuse(
+    report: &mut Report,
+    shown: Unavailability,
+    history: &History,
+    demands: &Demands,
+) {
+    if report.has_possible_violation {
+        return; // It names another cause already.
+    }
+    // A slow host may have made the violation unknown already.
+    let saw_violation = report.verdict == Verdict::Invalid || report.is_excused();
+    let Some(cause) = cause(shown, saw_violation, history, demands) else { return };
+
+    report.detail = format!("{}, but {cause}", report.summary());
+    report.verdict = Verdict::Unknown;
+    report.violations.clear();
+    report.has_possible_violation = saw_violation;
+    // This cause is more specific than a slow host.
+    report.excused_ns = None;
+}
+
+fn cause(
+    shown: Unavailability,
+    saw_violation: bool,
+    history: &History,
+    demands: &Demands,
+) -> Option<String> {
+    let refused = match shown {
+        Unavailability::Outage { .. } => refusals::cause_of_outage(history, demands),
+        Unavailability::Lag => refusals::open_at(history, u64::MAX, |_| true),
+    };
+    if refused.is_some() {
+        return refused;
+    }
+    if let Some(shared_disk) = shared_disks::cause_of_outage(history) {
+        return Some(shared_disk);
+    }
+    match shown {
+        // Requests to a wrong port look like an outage that lasts the whole run.
+        Unavailability::Outage { may_be_misaddressed: true } if saw_violation => {
+            never_served(history)
+        }
+        _ => None,
+    }
+}
+
+/// Says so if nothing shows that the requests can succeed at all.
+fn never_served(history: &History) -> Option<String> {
+    if history.views().any(|operation| is_served(&operation)) {
+        return None;
+    }
+    Some(format!(
+        "it served nothing before either{}: check the addresses and requests of the clients",
+        last_error(&history.views().next_back()?)
+    ))
+}

@@ -1,0 +1,100 @@
+//! Warnings about the operations of clients.
+
+use super::super::evidence::ZERO_AS_MISSING;
+use super::super::timeline::conditions::{Premise, healthy_stretches};
+use super::super::timeline::demands::ProgressOf;
+use super::super::timeline::faults::faults;
+use super::super::timeline::gaps::{self, Gap};
+use super::Run;
+use crate::history::{History, Outcome, View};
+use crate::properties::answers::is_served;
+use crate::properties::quantiles::duration;
+use crate::text::seconds;
+
+/// How long a healthy majority may accept no write, in nanoseconds, unless the workload allows
+/// more. It is the reference node's default for `progress`.
+const OUTAGE_MAX: u64 = 5_000_000_000;
+
+pub(super) fn outage_without_limit(run: &Run<'_>) -> Option<String> {
+    if limits_write_outages(run) { None } else { write_outage(run) }
+}
+
+/// `progress` counts only the time in which clients tried every node that may lead.
+pub(super) fn outage_that_progress_missed(run: &Run<'_>) -> Option<String> {
+    if limits_write_outages(run) { write_outage(run) } else { None }
+}
+
+pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {
+    let last_fault = faults(run.history).iter().filter_map(|fault| fault.began).max()?;
+    let mut has_writes = false;
+    for write in driven(run.history)?.filter(|it| run.demands.is_write(it)) {
+        if write.outcome() == Outcome::Ok && write.completed_time() <= Some(last_fault) {
+            return None;
+        }
+        has_writes = true;
+    }
+    let began = seconds(last_fault);
+    has_writes.then(|| format!("no write was acknowledged before the last fault began at {began}"))
+}
+
+pub(super) fn low_rate(run: &Run<'_>) -> Option<String> {
+    let (drive, heal) = (run.history.phase("drive")?, run.history.phase("heal")?);
+    let length = heal.time.checked_sub(drive.time)? as f64 / 1e9;
+    let (begun, requested) = (driven(run.history)?.count() as f64, run.demands.rate);
+    let reached_half = 2.0 * begun >= (requested * length).floor();
+    if reached_half {
+        return None;
+    }
+    let reached = begun / length;
+    Some(format!(
+        "the clients reached {reached:.1} of the requested {requested} operations per second"
+    ))
+}
+
+pub(super) fn zero_as_missing(run: &Run<'_>) -> Option<String> {
+    run.history.error(ZERO_AS_MISSING)?;
+    Some(ZERO_AS_MISSING.into())
+}
+
+fn limits_write_outages(run: &Run<'_>) -> bool {
+    run.demands.progress == ProgressOf::Writes && run.outage_limit.is_some()
+}
+
+fn write_outage(run: &Run<'_>) -> Option<String> {
+    if run.demands.progress == ProgressOf::Off {
+        return None;
+    }
+    let (gap, healthy) = longest_outage(run)?;
+    let (length, from, healthy) = (duration(gap.length()), seconds(gap.from), duration(healthy));
+    let part = if healthy == length { String::new() } else { format!(" for {healthy} of that") };
+    Some(format!(
+        "no write was accepted for {length} from {from}, although a majority was healthy{part}"
+    ))
+}
+
+/// Returns the longest time without a write in which a majority was healthy for longer than is
+/// allowed, and for how long it was healthy.
+fn longest_outage(run: &Run<'_>) -> Option<(Gap, u64)> {
+    let allowed = run.outage_limit.unwrap_or_default().max(OUTAGE_MAX);
+    let mut gaps = gaps::among(run.history, |it| run.demands.tests_writing(it), is_served);
+    gaps.retain(|gap| gap.length() > allowed);
+    if gaps.is_empty() {
+        return None; // Most runs have none, and healthy majorities are expensive to find.
+    }
+    let mut outages = Vec::new();
+    for stretch in healthy_stretches(&run.periods, Premise::Majority, u64::MAX) {
+        for gap in gaps::overlapping(&gaps, stretch.from, stretch.to) {
+            let healthy = gap.to.min(stretch.to) - gap.from.max(stretch.from);
+            if healthy > allowed {
+                outages.push((*gap, healthy));
+            }
+        }
+    }
+    outages.into_iter().max_by_key(|(gap, healthy)| (gap.length(), *healthy))
+}
+
+/// Lists the operations of the workload's `duration`, without preparation and final reads.
+fn driven(history: &History) -> Option<impl Iterator<Item = View<'_>>> {
+    let during = history.phase("drive")?.time..history.phase("heal").map_or(u64::MAX, |it| it.time);
+    Some(history.views().filter(move |operation| during.contains(&operation.invoked_time())))
+}

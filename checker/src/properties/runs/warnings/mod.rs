@@ -1,0 +1,150 @@
+//! Finds the warnings of a run: a row of a table for each, and a function that returns its message.
+
+mod clients;
+mod faults;
+
+use super::commands::{Suite, warnings as suite};
+use super::timeline::conditions::{Period, periods};
+use super::timeline::demands::Demands;
+use super::timeline::suite::Outline;
+use crate::history::History;
+use crate::properties::answers::is_served;
+use crate::report::{Warning, WarningKind as Kind};
+
+/// A reason for a warning.
+struct Row {
+    kind: Kind,
+    find: Find,
+    advice: &'static str,
+}
+
+/// For which runs a warning is looked for, and the function that returns its messages.
+enum Find {
+    /// For every run.
+    OfFaults(fn(&Run<'_>) -> Vec<String>),
+    /// For a run of generated operations, of which some were served. Without any, the verdict
+    /// names the cause, such as a wrong password.
+    OfClients(fn(&Run<'_>) -> Option<String>),
+    /// For a run of test commands. These may run for minutes, and do not say what they write.
+    OfSuite(fn(&Suite<'_>) -> Option<String>),
+}
+
+/// All warnings, in the order of a report.
+const WARNINGS: &[Row] = &[
+    Row {
+        kind: Kind::NoFailover,
+        find: Find::OfFaults(faults::no_failover),
+        advice: Warning::FOR_FAILOVER,
+    },
+    Row {
+        kind: Kind::WeakFault,
+        find: Find::OfFaults(faults::weak_faults),
+        advice: "the fault tested less than it could (docs/faults.md)",
+    },
+    Row {
+        kind: Kind::WriteOutage,
+        find: Find::OfClients(clients::outage_without_limit),
+        advice: "set a limit, such as `expect: { progress: { within: 10s, of: writes } }`",
+    },
+    Row {
+        kind: Kind::WriteOutage,
+        find: Find::OfClients(clients::outage_that_progress_missed),
+        advice: "add clients or lower their `timeout`, because `progress` needs writes to every \
+                 node",
+    },
+    Row {
+        kind: Kind::NoWriteBeforeFaults,
+        find: Find::OfClients(clients::no_write_before_faults),
+        advice: "start a fault later, so that there is data to lose",
+    },
+    Row {
+        kind: Kind::LowRate,
+        find: Find::OfClients(clients::low_rate),
+        advice: "raise `clients.count`, or lower `clients.timeout` or `clients.rate`",
+    },
+    Row {
+        kind: Kind::ZeroAsMissing,
+        find: Find::OfClients(clients::zero_as_missing),
+        advice: "set `workload.zero` to false if 0 means no value, and to true if this is a \
+                 violation",
+    },
+    Row {
+        kind: Kind::FailureOutsideIncident,
+        find: Find::OfSuite(suite::excused_outside_incidents),
+        advice: "no fault explains them, so look for their cause with `faultline logs`",
+    },
+    Row {
+        kind: Kind::NoControl,
+        find: Find::OfSuite(suite::untested_output),
+        advice: "make sure that it matches only if the driver works",
+    },
+    Row {
+        kind: Kind::ExitCodeOnly,
+        find: Find::OfSuite(suite::only_exit_code),
+        advice: "make sure that they fail on errors, or print a result and set `ok_output`",
+    },
+    Row {
+        kind: Kind::UntestedNode,
+        find: Find::OfSuite(suite::untested_nodes),
+        advice: "set `clients.count` to at least the number of nodes",
+    },
+    Row {
+        kind: Kind::RejectingNode,
+        find: Find::OfSuite(suite::rejecting_node),
+        advice: "if that node should serve them, let the driver fail on errors",
+    },
+    Row {
+        kind: Kind::NoControl,
+        find: Find::OfSuite(suite::only_requesters),
+        advice: "add a driver that only uses the system",
+    },
+];
+
+/// What the functions of warnings read.
+struct Run<'a> {
+    history: &'a History,
+    demands: &'a Demands,
+    periods: Vec<Period>,
+    /// The longest outage that needs no warning, in nanoseconds.
+    outage_limit: Option<u64>,
+}
+
+/// Returns the warnings of a run. `outage_limit` is the longest outage that its workload allows.
+pub(crate) fn warnings(
+    history: &History,
+    demands: &Demands,
+    outage_limit: Option<u64>,
+) -> Vec<Warning> {
+    let run = Run { history, demands, periods: periods(history), outage_limit };
+    let has_commands = Outline::of(history).is_some();
+    let suite = if has_commands { Suite::read(history).ok() } else { None };
+    let has_served_clients = !has_commands && history.views().any(|it| is_served(&it));
+
+    let mut warnings = Vec::new();
+    for Row { kind, find, advice } in WARNINGS {
+        let messages = match (find, &suite) {
+            (Find::OfFaults(find), _) => find(&run),
+            (Find::OfClients(find), _) if has_served_clients => Vec::from_iter(find(&run)),
+            (Find::OfSuite(find), Some(suite)) => Vec::from_iter(find(suite)),
+            _ => continue,
+        };
+        for message in messages {
+            warnings.push(Warning { kind: *kind, message, advice: (*advice).into() });
+        }
+    }
+    warnings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_kind_of_warning_has_a_row() {
+        // Only a search gives a suspicion.
+        for kind in Kind::all().filter(|kind| *kind != Kind::Suspicion) {
+            let has_row = WARNINGS.iter().any(|row| row.kind == kind);
+            assert!(has_row, "{kind:?} needs a row in `WARNINGS` of {}", file!());
+        }
+    }
+}

@@ -87,6 +87,17 @@ fn clock_and_disk_faults_allow_renames_and_links_across_the_data_directory() {
 }
 
 #[test]
+fn violation_on_the_fuse_disk_is_not_hidden_by_a_second_run() {
+    if installed("python3") && can_lose_power() {
+        // `shutil.move` copies if it cannot rename. Only the first run loses its writes.
+        let statement = "import shutil; shutil.move(new(outside), data + unique)
+        if os.path.ismount(data): return self.do_GET()";
+        let (_, output) = run(statement, DISK, 1);
+        assert!(!output.contains("starts again"), "{output}");
+    }
+}
+
+#[test]
 fn report_names_a_rename_that_power_loss_does_not_allow() {
     if installed("python3") && can_lose_power() {
         let (_, output) = run(RENAME_IN, "power_loss: { node: n1 }", 3);

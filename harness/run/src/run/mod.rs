@@ -106,8 +106,11 @@ pub struct Finished {
     pub judgement: RunVerdict,
 }
 
-/// Runs a workload and judges the recording. Returns an error if the run itself failed (exit 4).
+/// Runs a workload and checks its history. Returns an error if the run itself failed (exit 4).
 /// `held` gets the cluster if that is still alive.
+///
+/// No rename or link can cross the mount of a FUSE disk. If a node tries that, and the run ends
+/// without a verdict, it starts again without the disks that no power loss needs.
 pub async fn run(
     workload: &Workload,
     seed: u64,
@@ -115,7 +118,33 @@ pub async fn run(
     interrupt: &CancellationToken,
     held: &mut Option<Held>,
 ) -> anyhow::Result<Finished> {
-    let (directory, mut info) = record_run(workload, seed, options, interrupt, held).await?;
+    let blocked_by_mount = CancellationToken::new();
+    let disks = OptionalDisks::Mount(blocked_by_mount.clone());
+    let first = run_on(&disks, workload, seed, options, interrupt, held).await;
+    // A second run must not hide a violation, and a pass on the FUSE disk has tested more.
+    let has_verdict = first.as_ref().is_ok_and(|run| run.judgement.verdict != Verdict::Unknown);
+    // A test may be the user's shell, which must not be started again.
+    let may_start_again = !workload.is_test() && !interrupt.is_cancelled() && held.is_none();
+    if has_verdict || !blocked_by_mount.is_cancelled() || !may_start_again {
+        return first;
+    }
+    drop(first);
+    err!(
+        "faultline: a node could not move or link files across the boundary of its data directory, \
+         so the run starts again without the FUSE disk"
+    );
+    run_on(&OptionalDisks::Omit, workload, seed, options, interrupt, held).await
+}
+
+async fn run_on(
+    disks: &OptionalDisks,
+    workload: &Workload,
+    seed: u64,
+    options: &Options,
+    interrupt: &CancellationToken,
+    held: &mut Option<Held>,
+) -> anyhow::Result<Finished> {
+    let (directory, mut info) = record_run(disks, workload, seed, options, interrupt, held).await?;
     let path = directory.path().to_path_buf();
     let question =
         JudgeOptions { limits: options.limits, measure_power: true, ..JudgeOptions::default() };
@@ -128,10 +157,8 @@ pub async fn run(
 }
 
 /// Runs a workload and records it, without a judgement.
-///
-/// No rename or link can cross the mount of a FUSE disk. If a node tries that, and no power loss
-/// needs its disk, the run starts again without such disks.
 pub(crate) async fn record_run(
+    disks: &OptionalDisks,
     workload: &Workload,
     seed: u64,
     options: &Options,
@@ -140,53 +167,27 @@ pub(crate) async fn record_run(
 ) -> anyhow::Result<(RunDirectory, RunInfo)> {
     let workload = &for_seed(workload, seed).map_err(|wrong| anyhow::anyhow!("{wrong}"))?;
     secrets::hide(workload)?;
-    let abandon = interrupt.child_token();
-    // A test may be the user's shell, which must not be ended and started again.
-    let on_block = if workload.is_test() { CancellationToken::new() } else { abandon.clone() };
-    let mut directory = RunDirectory::create(&options.out, &workload.name, seed)?;
-    let disks = OptionalDisks::Mount(on_block);
-    let mut info = attempt(workload, seed, options, (&directory, &disks), &abandon, held).await;
-    let is_blocked_by_mount = abandon.is_cancelled() && !interrupt.is_cancelled() && held.is_none();
-    if is_blocked_by_mount {
-        err!(
-            "faultline: a node moves or links files across the boundary of its data directory, so \
-             the run starts again without the FUSE disk"
-        );
-        let _ = directory.remove(None); // If it stays, it is a run that was interrupted.
-        directory = RunDirectory::create(&options.out, &workload.name, seed)?;
-        let place = (&directory, &OptionalDisks::Omit);
-        info = attempt(workload, seed, options, place, interrupt, held).await;
-    }
-    Ok((directory, info?))
-}
-
-/// Records a run in its new directory.
-async fn attempt(
-    workload: &Workload,
-    seed: u64,
-    options: &Options,
-    (directory, disks): (&RunDirectory, &OptionalDisks),
-    interrupt: &CancellationToken,
-    held: &mut Option<Held>,
-) -> anyhow::Result<RunInfo> {
+    let directory = RunDirectory::create(&options.out, &workload.name, seed)?;
     let info = describe(workload, seed, options)?;
-    keep_inputs(workload, &info, directory)?;
-    Preparation { workload, options, info: &info, directory, interrupt }.provide().await?;
+    keep_inputs(workload, &info, &directory)?;
+    Preparation { workload, options, info: &info, directory: &directory, interrupt }
+        .provide()
+        .await?;
     let deadline =
         deadline(workload) + if options.hold { hold::CHECK_LIMIT } else { Duration::ZERO };
-    let recorded = record(workload, seed, options, directory, disks, interrupt);
+    let recorded = record(workload, seed, options, &directory, disks, interrupt);
     let recorded = tokio::time::timeout(deadline, recorded).await.unwrap_or_else(|_| {
         Err(anyhow::anyhow!("the run exceeded its deadline of {} s", deadline.as_secs()))
     });
     if let Ok(Some(bed)) = recorded {
         *held = Some(Held { bed, workload: workload.clone(), directory: directory.clone() });
-        return Ok(info);
+        return Ok((directory, info));
     }
-    clean_up(workload, directory).await;
+    clean_up(workload, &directory).await;
     recorded
         .map_err(secrets::masked)
         .with_context(|| format!("run {}", directory.path().display()))?;
-    Ok(info)
+    Ok((directory, info))
 }
 
 /// Removes what must not outlive the cluster.

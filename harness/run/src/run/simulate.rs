@@ -9,6 +9,7 @@ use rustix::time::{ClockId, clock_gettime};
 use tokio_util::sync::CancellationToken;
 
 use super::{Finished, Options, judge_run, record_run};
+use crate::cluster::OptionalDisks;
 
 /// A simulated run, and what it took.
 pub struct Simulated {
@@ -27,8 +28,9 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     let start = thread_time();
     let (recorded, virtual_time) = runtime.block_on(async {
         let start = tokio::time::Instant::now();
-        let recorded =
-            record_run(workload, seed, options, &CancellationToken::new(), &mut None).await;
+        let (disks, never) =
+            (OptionalDisks::Mount(CancellationToken::new()), CancellationToken::new());
+        let recorded = record_run(&disks, workload, seed, options, &never, &mut None).await;
         (recorded, start.elapsed())
     });
     drop(runtime); // Tasks that are left hold files open.

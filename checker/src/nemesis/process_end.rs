@@ -10,7 +10,6 @@ const SIGHUP: i32 = 1;
 const SIGINT: i32 = 2;
 const SIGQUIT: i32 = 3;
 const SIGILL: i32 = 4;
-const SIGTRAP: i32 = 5;
 const SIGABRT: i32 = 6;
 const SIGBUS: i32 = 7;
 const SIGFPE: i32 = 8;
@@ -79,19 +78,20 @@ impl ProcessEnd {
     }
 
     /// Whether it crashed as no program does on purpose, so that no fault excuses it. SIGBUS is how
-    /// Linux reports a disk error in a mapped file. For SIGILL, see [`Self::may_be_deliberate`].
+    /// Linux reports a disk error in a mapped file, and some runtimes abort with SIGILL.
     pub fn is_never_deliberate(&self) -> bool {
         matches!(self.signal(), Some(SIGFPE | SIGSEGV))
     }
 
-    /// Whether the program may have chosen this end: an exit or an abort. Some runtimes, such as
-    /// Swift's, abort with a trap instruction, which raises SIGILL or SIGTRAP.
-    pub fn may_be_deliberate(&self) -> bool {
-        match self {
-            Self::Exited(_) => !self.is_never_deliberate(),
-            Self::Signaled(signal) => matches!(*signal, SIGABRT | SIGILL | SIGTRAP),
-            Self::Other(_) => false,
-        }
+    /// Whether it ran into an illegal instruction. That may be an abort, but it is also how UBSan
+    /// traps, and how a corrupt jump ends.
+    pub fn is_illegal_instruction(&self) -> bool {
+        self.signal() == Some(SIGILL)
+    }
+
+    /// Whether it ended itself in one of the usual ways: with an exit, or with `abort()`.
+    pub fn is_exit_or_abort(&self) -> bool {
+        self.is_exit() || *self == Self::Signaled(SIGABRT)
     }
 
     /// Whether it shut down as it was asked to. Some programs end by the signal itself, or exit
@@ -169,12 +169,10 @@ mod tests {
     }
 
     #[test]
-    fn exits_and_aborts_may_be_deliberate() {
-        for end in [Exited(0), Exited(1), Exited(134), Signaled(4), Signaled(5), Signaled(6)] {
-            assert!(end.may_be_deliberate(), "{end}");
-        }
-        for end in [Exited(139), Signaled(7), Signaled(9), Signaled(11), Other("alive".into())] {
-            assert!(!end.may_be_deliberate(), "{end}");
+    fn only_sigabrt_is_an_abort() {
+        assert!([Exited(0), Exited(1), Signaled(6)].iter().all(ProcessEnd::is_exit_or_abort));
+        for end in [Signaled(4), Signaled(9), Signaled(11), Other("alive".into())] {
+            assert!(!end.is_exit_or_abort(), "{end}");
         }
     }
 }

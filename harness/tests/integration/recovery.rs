@@ -91,7 +91,6 @@ fn operator_bootstraps_the_most_advanced_node_and_the_report_says_so() {
     let cases = [
         (FROM_FILE, "hang"),
         (FROM_FILE, "SIGABRT"),
-        (FROM_FILE, "SIGILL"),
         (FROM_FILE, "exit-late"),
         (BY_REQUEST, "hang"),
     ];

@@ -120,8 +120,10 @@ impl Rules {
         if status.is_external_kill() && !is_listed {
             return (End::Disturbed, ", a kill that did not come from Faultline");
         }
-        // A program may exit or abort when its disk fails, as a node may.
-        if given.had_disk_error && !status.is_never_deliberate() {
+        // A program may exit or abort when its disk fails. A failed test is a claim of a bug, so
+        // unlike a node, it does not get the benefit of the doubt for SIGILL.
+        let is_bug = status.is_never_deliberate() || status.is_illegal_instruction();
+        if given.had_disk_error && !is_bug {
             return (End::Excused, " after an injected disk error");
         }
         if given.may_be_limited && says("too many open files") {
@@ -211,7 +213,7 @@ mod tests {
             (exit(1), "a\nrefused\r\nb", driver, End::Excused),
             (exit(1), "", on_bad_disk, End::Excused),
             (signal(6), "", on_bad_disk, End::Excused),
-            (signal(4), "", on_bad_disk, End::Excused),
+            (signal(4), "", on_bad_disk, End::Failed),
             (signal(4), "refused", driver, End::Failed),
             (exit(136), "", on_bad_disk, End::Failed),
             (signal(11), "refused", on_bad_disk, End::Failed),

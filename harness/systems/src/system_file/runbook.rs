@@ -115,7 +115,7 @@ impl Runbook {
     pub fn expects_exit(&self, node: &str, status: &ProcessEnd, last_lines: &[String]) -> bool {
         let explains = |pattern: &Pattern| last_lines.iter().any(|line| pattern.matches(line));
         self.nodes.iter().any(|name| name == node)
-            && status.may_be_deliberate()
+            && status.is_exit_or_abort()
             && self.rules.exits.as_ref().is_some_and(explains)
     }
 

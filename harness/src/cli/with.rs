@@ -82,11 +82,15 @@ pub(super) fn with(arguments: &WithArguments) -> Exit {
 impl WithArguments {
     /// Returns the words of the command as they are stored, with references in place of secrets.
     fn command_without_secrets(&self, system: &SystemSection) -> Vec<Value> {
-        let with_references = |word: &String| match SystemFile::of(system) {
-            Some(file) => file.with_references(system, word),
-            None => word.clone(),
+        let with_references = |(index, word): (usize, &String)| {
+            // The password `test` is in `./run-test.sh` only by chance.
+            let is_file = index == 0 || Path::new(word).exists();
+            match SystemFile::of(system) {
+                Some(file) if !is_file => file.with_references(system, word),
+                _ => word.clone(),
+            }
         };
-        let mut words = Value::from_iter(self.command.iter().map(with_references));
+        let mut words = Value::from_iter(self.command.iter().enumerate().map(with_references));
         // A script often only seems to contain a password, and would be hidden as a whole.
         let has_script = self.command.iter().any(|word| word.contains(char::is_whitespace));
         conceal("test", &mut words, if has_script { Secrets::Declared } else { Secrets::Likely });
@@ -125,7 +129,7 @@ impl WithArguments {
     fn again(&self, command: &[Value], seed: u64) -> String {
         let word = |word: &str| quoted(Path::new(word));
         let stored = |value: &Value| match value["secret_env"].as_str() {
-            Some(variable) => format!("\"${variable}\""),
+            Some(variable) => format!("\"${{{variable}:?}}\""),
             None => word(value.as_str().unwrap_or_default()),
         };
         let own = [

@@ -139,6 +139,18 @@ fn test_with_a_secret_in_its_command_is_repeated_with_another_value() {
 }
 
 #[test]
+fn short_secret_is_replaced_also_if_it_is_nested_but_not_in_the_name_of_a_file() {
+    let place = place();
+    place.file("Canary7.sh", r#"[ "$1" = "$PW" ] && exit 7"#);
+    let nested = "db: { password: { secret_env: PW } }";
+    place.file("system.yaml", &SYSTEM.replace("password: { secret_env: PW }", nested));
+    let with = "with system.yaml --nodes=1 --prepare-for=none -- sh @.sh @";
+    let output = scheduler::run(&mut faultline(&place, with, "Canary7"), CLUSTER);
+    let shown = expect(&place, &output, 1, &["{{ with.db.password }}", "exit code 7"]);
+    assert!(!shown.contains("}}.sh"), "{shown}");
+}
+
+#[test]
 fn secret_that_is_a_word_of_faultline_changes_no_verdict_and_no_format() {
     for secret in ["invalid", "2026", "violations", "run-complete"] {
         let place = place();

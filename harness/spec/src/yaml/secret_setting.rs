@@ -19,6 +19,8 @@ pub enum Secrets {
     Declared,
     /// Also those that look like a password.
     Likely,
+    /// All, because they are parts of a value under a name such as `credentials`.
+    All,
 }
 
 impl Setting {
@@ -52,6 +54,12 @@ pub fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
         Value::String(text) => text.clone(),
         Value::Number(number) if number.to_string().len() >= DIGITS_MIN => number.to_string(),
         Value::Mapping(_) | Value::Sequence(_) if is_reference(value) => return false,
+        _ if which == Secrets::Likely
+            && looks_secret(path, "value")
+            && is_bare_collection(path, value) =>
+        {
+            return conceal_within(path, value, Secrets::All);
+        }
         Value::Mapping(_) | Value::Sequence(_) => return conceal_within(path, value, which),
         _ => return false,
     };
@@ -59,7 +67,11 @@ pub fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
     // Outside of `with`, `{{ with.password }}` only says where the password is.
     let is_template = name == path && text.starts_with("{{") && text.ends_with("}}");
     let is_likely = || looks_secret(name, &text) && !is_template || !literals(&text).is_empty();
-    let is_secret = has_declared(&text) || which == Secrets::Likely && is_likely();
+    let is_secret = match which {
+        Secrets::Declared => has_declared(&text),
+        Secrets::Likely => has_declared(&text) || is_likely(),
+        Secrets::All => true,
+    };
     if is_secret {
         *value = reference(name, &text, value.is_number());
     }
@@ -72,7 +84,9 @@ fn conceal_within(path: &str, value: &mut Value, which: Secrets) -> bool {
         let path = format!("{path}.{}", key.as_str().unwrap_or_default());
         let path = path.trim_start_matches('.');
         // As in `{ password: {sesame} }`. How it was typed is no longer known.
-        if which == Secrets::Likely && looks_secret(path, "value") && is_bare_collection(path, item)
+        if which != Secrets::Declared
+            && looks_secret(path, "value")
+            && is_word_in_braces(path, item)
         {
             *item = in_line(&serde_json::to_value(&*item).unwrap_or_default()).into();
         }
@@ -100,8 +114,18 @@ fn is_misread(path: &str, typed: &str, value: &Value) -> bool {
         Value::Number(number) => number.to_string() != typed.trim(),
         // Such as `a #b`, of which YAML keeps too little to recognise.
         Value::String(text) => has_declared(typed) && !has_declared(text),
-        _ => is_bare_collection(path, value),
+        _ if !is_bare_collection(path, value) => false,
+        // A structure is written as `{ user: app }` or `[a, b]`, and not as `a: b` or `{a}`.
+        _ => {
+            !typed.starts_with(['{', '[']) || has_declared(typed) || is_word_in_braces(path, value)
+        }
     }
+}
+
+/// Whether a value is like `{sesame}`, which YAML reads as a key without a value.
+fn is_word_in_braces(path: &str, value: &Value) -> bool {
+    let has_bare_key = value.as_mapping().is_some_and(|fields| fields.values().any(Value::is_null));
+    has_bare_key && !locates_secret(path, value)
 }
 
 /// Whether a value is a mapping or a list that does not say where in it the secret is, such as
@@ -182,12 +206,13 @@ mod tests {
             ("system.with.password=@sesame", "PASSWORD", "@sesame"),
             ("system.with.password=!sesame", "PASSWORD_", "!sesame"),
             ("a.map.token={sesame}", "A_MAP_TOKEN", "{sesame}"),
-            ("a.list.token=[sesame]", "A_LIST_TOKEN", "[sesame]"),
+            ("a.list.token=[sesame]", "A_LIST_TOKEN_0", "sesame"),
             ("a.pair.token=open: sesame", "A_PAIR_TOKEN", "open: sesame"),
             ("a.item.token=- sesame", "A_ITEM_TOKEN", "- sesame"),
             ("a.hex.token=0x5e5a3e", "A_HEX_TOKEN", "0x5e5a3e"),
             ("a.float.token=-31.4159", "A_FLOAT_TOKEN", "-31.4159"),
-            ("a.inner={ token: [sesame] }", "A_INNER_TOKEN", "[sesame]"),
+            ("a.inner={ token: [sesame] }", "A_INNER_TOKEN_0", "sesame"),
+            ("b.credentials={ user: app, id: sesame }", "B_CREDENTIALS_ID", "sesame"),
             ("a.credentials={ user: app, pass: sesame }", "A_CREDENTIALS_PASS", "sesame"),
             ("a.words=[login, -xDingo-57721566]", "A_WORDS_1", "-xDingo-57721566"),
             ("a=[--password, sesame]", "A_1__PASSWORD", "sesame"),

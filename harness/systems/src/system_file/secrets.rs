@@ -170,10 +170,11 @@ impl SystemFile {
         // A test has the values of the first node that serves.
         let serving = system.layout().serving();
         let version = serving.first().and_then(|node| system.version_of(node));
-        let values = self.written_values(&system.with, version).into_iter();
-        let mut found = Vec::from_iter(values.filter_map(|(name, value)| {
-            Some((name, Secret::parse(&value)?.read(&self.folder).ok()??))
-        }));
+        let values = Value::from_iter(self.written_values(&system.with, version));
+        let mut found =
+            Vec::from_iter(leaves("with", &values).into_iter().filter_map(|(name, it)| {
+                Some((name, Secret::parse(it)?.read(&self.folder).ok()??))
+            }));
         let configuration = without_literals(&self.text);
         found
             .retain(|(_, value)| Pattern::whole(value).is_some() && !configuration.contains(value));
@@ -222,14 +223,26 @@ impl SystemFile {
 /// Undoes [`SystemFile::with_references`]. The rest of the word is no template.
 pub(super) fn fill_in_references(word: &str, with: &Value) -> String {
     let mut word = word.to_string();
-    for (name, value) in with.as_object().into_iter().flatten() {
+    for (name, value) in leaves("with", with) {
         let text = value.as_str().map_or_else(|| value.to_string(), String::from);
-        word = word.replace(&reference_to(name), &text);
+        word = word.replace(&reference_to(&name), &text);
     }
     word
 }
 
-/// Replaces the values of secrets, each of which has its name in `with`.
+/// Lists the secrets and the plain values within a value, with names such as `with.db.password`.
+fn leaves<'a>(name: &str, value: &'a Value) -> Vec<(String, &'a Value)> {
+    let inner: Vec<(String, &Value)> = match value {
+        Value::Object(fields) if !is_reference(value) => {
+            fields.iter().map(|(key, item)| (format!("{name}.{key}"), item)).collect()
+        }
+        Value::Array(items) => (0..).map(|index| format!("{name}[{index}]")).zip(items).collect(),
+        _ => return vec![(name.into(), value)],
+    };
+    inner.into_iter().flat_map(|(name, item)| leaves(&name, item)).collect()
+}
+
+/// Replaces the values of secrets, each of which has its name.
 fn replace_by_references(text: &str, secrets: &[(String, String)]) -> String {
     let Some(((name, value), others)) = secrets.split_first() else { return text.into() };
     let parts = text.split(value.as_str()).map(|part| replace_by_references(part, others));
@@ -237,7 +250,7 @@ fn replace_by_references(text: &str, secrets: &[(String, String)]) -> String {
 }
 
 fn reference_to(name: &str) -> String {
-    format!("{{{{ with.{name} }}}}")
+    format!("{{{{ {name} }}}}")
 }
 
 fn secrets_in(values: impl Iterator<Item = Value>) -> BTreeSet<Secret> {
@@ -246,7 +259,7 @@ fn secrets_in(values: impl Iterator<Item = Value>) -> BTreeSet<Secret> {
 
 /// Returns the mappings within a value that stand for a secret.
 fn references(value: &mut Value) -> Vec<&mut Value> {
-    if ["secret_env", "secret_file"].iter().any(|key| value.get(key).is_some()) {
+    if is_reference(value) {
         return vec![value];
     }
     match value {
@@ -254,6 +267,10 @@ fn references(value: &mut Value) -> Vec<&mut Value> {
         Value::Object(fields) => fields.values_mut().flat_map(references).collect(),
         _ => Vec::new(),
     }
+}
+
+fn is_reference(value: &Value) -> bool {
+    ["secret_env", "secret_file"].iter().any(|key| value.get(key).is_some())
 }
 
 fn read_file(file: &Path) -> anyhow::Result<Option<String>> {
@@ -313,11 +330,12 @@ mod tests {
 
     #[test]
     fn secrets_in_a_command_become_references_and_are_filled_in_again() {
-        let secrets = [("url", "db://a:with@h"), ("pw", "with")].map(|(a, b)| (a.into(), b.into()));
+        let with = json!({ "url": "db://a:with@h", "db": { "pw": "with" } });
+        let secrets = [("with.url", "db://a:with@h"), ("with.db.pw", "with")];
         let word = "db://a:with@h {with} {{ a }}";
-        let stored = replace_by_references(word, &secrets);
-        assert_eq!(stored, "{{ with.url }} {{{ with.pw }}} {{ a }}");
-        assert_eq!(fill_in_references(&stored, &Value::from_iter(secrets)), word);
+        let stored = replace_by_references(word, &secrets.map(|(a, b)| (a.into(), b.into())));
+        assert_eq!(stored, "{{ with.url }} {{{ with.db.pw }}} {{ a }}");
+        assert_eq!(fill_in_references(&stored, &with), word);
     }
 
     #[test]

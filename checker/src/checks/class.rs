@@ -15,8 +15,8 @@ pub enum Class {
     Outage,
     /// A replica did not catch up.
     Lag,
-    /// Enough happened for a pass to mean something. It is unknown if too little did, and never
-    /// because the system misbehaved.
+    /// Enough happened for a pass to mean something. It is unknown if too little did, which is
+    /// bad luck. Only `operations` can also mean that the system refused all requests of a kind.
     Evidence,
     /// The run went through to its end. If it did not, the system may be why.
     Completeness,

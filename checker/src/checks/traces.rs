@@ -30,7 +30,7 @@ impl Check for Rule {
 }
 
 /// A rule of Raft that is left out if it found nothing to check. If it could not decide what it
-/// found it has figures, and stays.
+/// found, it stays.
 pub(super) struct OptionalRule;
 
 impl Check for OptionalRule {
@@ -39,7 +39,7 @@ impl Check for OptionalRule {
             return Ok(Output::default()); // It is checked when its traces are complete.
         }
         let applies =
-            |report: &Report| report.verdict != Verdict::Unknown || !report.figures.is_empty();
+            |report: &Report| report.verdict != Verdict::Unknown || report.has_undecided_case;
         Ok(raft::check(input.name, input.traces).filter(applies).into())
     }
 }

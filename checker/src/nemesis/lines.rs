@@ -130,6 +130,7 @@ lines! {
         took_ns: nanoseconds,
         what: text,
         lasting: flag,
+        stalled: flag,
         acknowledged: number,
         files: texts,
     }

@@ -33,8 +33,10 @@ impl Fingerprint {
     /// Masks what differs between seeds in the values of a phrase: words with a digit, such as
     /// `n1`, text in parentheses, and everything from a time on.
     pub fn new(phrase: &str) -> Self {
+        // Released builds did this to every phrase, also to the message of a user's assertion.
+        let phrase = before_time(phrase).replace(" served an ", " served a ");
         let mut words: Vec<String> = Vec::new();
-        for word in without_parentheses(before_time(phrase)).split_whitespace() {
+        for word in without_parentheses(&phrase).split_whitespace() {
             let ends_with_number = words.last().is_some_and(|last| last == MASK);
             if ends_with_number && UNITS.contains(&word.trim_end_matches([',', ';', ':'])) {
                 continue;

@@ -40,6 +40,8 @@ pub struct Report {
     pub has_possible_violation: bool,
     /// The nanoseconds that a slow host took from a deadline, if they excuse that it was missed.
     pub excused_ns: Option<u64>,
+    /// Whether it is unknown although its situation arose. Only a new report says that.
+    pub has_undecided_case: bool,
     /// Of the check `host`: the checks that a slow host made unknown. Older runs do not say.
     pub affected: Option<Vec<String>>,
     /// Of `skipped-checks`: the reports of the checks that the workload leaves out.
@@ -58,6 +60,7 @@ impl Report {
             figures: BTreeMap::new(),
             has_possible_violation: false,
             excused_ns: None,
+            has_undecided_case: false,
             affected: None,
             skipped: Vec::new(),
         }
@@ -115,7 +118,8 @@ pub fn check_of(fingerprint: &str) -> &str {
 pub struct Violation {
     /// What it has in common with the same bug in other runs. It never changes.
     pub fingerprint: Fingerprint,
-    /// What is wrong, in one sentence. Its wording is free to change.
+    /// What is wrong, in one sentence. It may be reworded: `verdict.json` then has the fingerprint
+    /// beside it, and the golden files show both.
     pub summary: String,
     /// When it became certain, in nanoseconds since the run began, if there is such a moment.
     pub time: Option<u64>,

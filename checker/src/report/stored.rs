@@ -31,6 +31,7 @@ impl From<Report> for CheckReport {
             mut figures,
             has_possible_violation,
             excused_ns,
+            has_undecided_case: _,
             affected,
             skipped,
         } = report;
@@ -68,6 +69,7 @@ impl From<CheckReport> for Report {
             groups: take(&mut figures, GROUPS).unwrap_or_default(),
             has_possible_violation: figures.remove(POSSIBLE_VIOLATION).is_some(),
             excused_ns: take(&mut figures, EXCUSED),
+            has_undecided_case: false,
             affected: take(&mut figures, AFFECTED),
             skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
             figures,
@@ -94,8 +96,7 @@ impl From<verdict::Violation> for Violation {
 /// Returns the fingerprint of a stored violation that states none: its summary, without the key.
 /// Released builds wrote no fingerprints, so this rule must not change.
 fn implied_fingerprint(violation: &verdict::Violation) -> Fingerprint {
-    // The first releases wrote "served a add", and users' lists of known failures have that.
-    let mut text = violation.summary.replace(" served an ", " served a ");
+    let mut text = violation.summary.clone();
     if let Some(key) = &violation.key {
         text = text.replace(&format!("key {}", name(key)), "key");
     }

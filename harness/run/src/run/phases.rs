@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::Context;
+use checker::nemesis::{FaultLine, Note};
 use checker::properties::demands::Demands;
 use faultline_base::recorder::{Line, STALLED};
 use faultline_net::LinkName;
@@ -197,7 +198,8 @@ impl TestBed {
     /// Ends a stalled run. A cluster that has not had its time to recover violates no limit.
     fn give_up(&self, workload: &Workload, stop: &CancellationToken) {
         if !stop.is_cancelled() {
-            self.recorder.record_problem(STALLED);
+            let stall = FaultLine::default().what(STALLED).stalled(true);
+            self.recorder.record(Line::note(Note::Problem, stall));
         }
         if recovery_wait(workload) < recovery_limit(workload) {
             stop.cancel();

@@ -8,9 +8,9 @@ use std::path::Path;
 
 use checker::history::{self, Access, Event, History, Recorder, View};
 use checker::judge::{RunVerdict, Unknown};
-use checker::nemesis::{FaultLine, Note};
+use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::properties::{
-    commands, convergence, durable_copies, evidence, nodes_alive, progress, recovery,
+    commands, convergence, durable_copies, evidence, node_logs, nodes_alive, progress, recovery,
 };
 use checker::report::Report;
 use checker::verdict::Verdict;
@@ -122,9 +122,7 @@ impl Observed<'_> {
             self.judgement.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();
         record.suspicions = log_lines::crash_messages(self.directory, &self.with_broken_disks());
-        record
-            .suspicions
-            .retain(|it| !record.violations.iter().any(|found| found.summary.ends_with(&it.group)));
+        record.suspicions.retain(|it| !self.is_reported_crash(&it.group));
         self.fill_for_purpose(record);
         if self.is_swarm() && !record.violations.is_empty() {
             let text = read_text(&self.directory.join("schedule.jsonl"), RECORDED_MIB_MAX);
@@ -190,6 +188,15 @@ impl Observed<'_> {
             convergence::NAME | nodes_alive::NAME => false,
             _ => true,
         }
+    }
+
+    /// Whether `node-logs` has a violation for the crash message with this signature.
+    fn is_reported_crash(&self, signature: &str) -> bool {
+        let Some(check) = self.check(node_logs::NAME) else { return false };
+        self.lines(Note::CrashMessage).map(NodeLine::of).any(|crash| {
+            let is_reported = check.violations.iter().any(|it| it.time == crash.matched_ns());
+            is_reported && crash.what() == Some(signature)
+        })
     }
 
     fn is_swarm(&self) -> bool {

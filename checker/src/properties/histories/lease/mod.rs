@@ -274,15 +274,22 @@ impl<'a> Totals<'a> {
         let Some(Call { request, .. }) = grants.max_by_key(|it| it.request.completed) else {
             return;
         };
-        let (kind, summary) = match request.effect {
-            _ if is_of_tokens => (TOKEN_NOT_GROWN, "tokens do not grow in the order of the grants"),
-            Effect::Renewed => (REVIVED, "a client renewed a lease that it did not hold"),
-            _ => (TWO_HOLDERS, "the lease was granted while another client held it"),
-        };
-        let fingerprint = match request.effect {
-            _ if is_of_tokens => fingerprint!("tokens do not grow in the order of the grants"),
-            Effect::Renewed => fingerprint!("a client renewed a lease that it did not hold"),
-            _ => fingerprint!("the lease was granted while another client held it"),
+        let (kind, summary, fingerprint) = match request.effect {
+            _ if is_of_tokens => (
+                TOKEN_NOT_GROWN,
+                "tokens do not grow in the order of the grants",
+                fingerprint!("tokens do not grow in the order of the grants"),
+            ),
+            Effect::Renewed => (
+                REVIVED,
+                "a client renewed a lease that it did not hold",
+                fingerprint!("a client renewed a lease that it did not hold"),
+            ),
+            _ => (
+                TWO_HOLDERS,
+                "the lease was granted while another client held it",
+                fingerprint!("the lease was granted while another client held it"),
+            ),
         };
         self.findings.add(kind, || explain.contradiction(calls, request, fingerprint, summary));
     }

@@ -40,6 +40,7 @@ impl<'a> Set<'a> {
             describe_interval(lacking)
         ));
         let gap = self.describe_gap(element, lacking);
+        // Released fingerprints end in `: known`, here and below.
         let fingerprint = fingerprint!("element {words} is lost{place}: known");
         let summary = format!("element {words} is lost{place}: {gap}");
         violation(lacking, fingerprint, &summary, steps, shown)

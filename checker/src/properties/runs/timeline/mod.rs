@@ -1,5 +1,4 @@
-//! What the history of a run says about its faults, nodes and clients. Nothing here decides a
-//! verdict.
+//! What the history of a run says about its faults, nodes and clients.
 
 pub(crate) mod conditions;
 pub mod demands;

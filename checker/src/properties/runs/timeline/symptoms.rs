@@ -65,9 +65,11 @@ impl<'a> Symptom<'a> {
 
     /// Whether the last line of the process was about a timeout, and no signal ended it.
     pub(crate) fn is_timeout(&self) -> bool {
-        let is_signaled = self.evidence.end().is_some_and(|end| !end.is_exit());
+        let has_not_exited = self.evidence.end().is_some_and(|end| !end.is_exit());
         let last = self.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
-        !is_signaled && !last.contains("assert") && TIME_OUTS.iter().any(|mark| last.contains(mark))
+        !has_not_exited
+            && !last.contains("assert")
+            && TIME_OUTS.iter().any(|mark| last.contains(mark))
     }
 
     /// What the process printed.

@@ -21,81 +21,81 @@ struct Row {
 /// For which runs a warning is looked for, and the function that returns its messages.
 enum Find {
     /// For every run.
-    OfFaults(fn(&Run<'_>) -> Vec<String>),
+    Always(fn(&Run<'_>) -> Vec<String>),
     /// For a run of generated operations, of which some were served. Without any, the verdict
     /// names the cause, such as a wrong password.
-    OfClients(fn(&Run<'_>) -> Option<String>),
+    WithClients(fn(&Run<'_>) -> Option<String>),
     /// For a run of test commands. These may run for minutes, and do not say what they write.
-    OfSuite(fn(&Suite<'_>) -> Option<String>),
+    WithSuite(fn(&Suite<'_>) -> Option<String>),
 }
 
 /// All warnings, in the order of a report.
 const WARNINGS: &[Row] = &[
     Row {
         kind: Kind::NoFailover,
-        find: Find::OfFaults(faults::no_failover),
+        find: Find::Always(faults::no_failover),
         advice: Warning::FOR_FAILOVER,
     },
     Row {
         kind: Kind::WeakFault,
-        find: Find::OfFaults(faults::weak_faults),
+        find: Find::Always(faults::weak_faults),
         advice: "the fault tested less than it could (docs/faults.md)",
     },
     Row {
         kind: Kind::WriteOutage,
-        find: Find::OfClients(clients::outage_without_limit),
+        find: Find::WithClients(clients::outage_without_limit),
         advice: "set a limit, such as `expect: { progress: { within: 10s, of: writes } }`",
     },
     Row {
         kind: Kind::WriteOutage,
-        find: Find::OfClients(clients::outage_that_progress_missed),
+        find: Find::WithClients(clients::outage_that_progress_missed),
         advice: "add clients or lower their `timeout`, because `progress` needs writes to every \
                  node",
     },
     Row {
         kind: Kind::NoWriteBeforeFaults,
-        find: Find::OfClients(clients::no_write_before_faults),
+        find: Find::WithClients(clients::no_write_before_faults),
         advice: "start a fault later, so that there is data to lose",
     },
     Row {
         kind: Kind::LowRate,
-        find: Find::OfClients(clients::low_rate),
+        find: Find::WithClients(clients::low_rate),
         advice: "raise `clients.count`, or lower `clients.timeout` or `clients.rate`",
     },
     Row {
         kind: Kind::ZeroAsMissing,
-        find: Find::OfClients(clients::zero_as_missing),
+        find: Find::WithClients(clients::zero_as_missing),
         advice: "set `workload.zero` to false if 0 means no value, and to true if this is a \
                  violation",
     },
     Row {
         kind: Kind::FailureOutsideIncident,
-        find: Find::OfSuite(suite::excused_outside_incidents),
+        find: Find::WithSuite(suite::excused_outside_incidents),
         advice: "no fault explains them, so look for their cause with `faultline logs`",
     },
     Row {
         kind: Kind::NoControl,
-        find: Find::OfSuite(suite::untested_output),
+        find: Find::WithSuite(suite::untested_output),
         advice: "make sure that it matches only if the driver works",
     },
     Row {
         kind: Kind::ExitCodeOnly,
-        find: Find::OfSuite(suite::only_exit_code),
+        find: Find::WithSuite(suite::only_exit_code),
         advice: "make sure that they fail on errors, or print a result and set `ok_output`",
     },
     Row {
         kind: Kind::UntestedNode,
-        find: Find::OfSuite(suite::untested_nodes),
+        find: Find::WithSuite(suite::untested_nodes),
         advice: "set `clients.count` to at least the number of nodes",
     },
     Row {
         kind: Kind::RejectingNode,
-        find: Find::OfSuite(suite::rejecting_node),
+        find: Find::WithSuite(suite::rejecting_node),
         advice: "if that node should serve them, let the driver fail on errors",
     },
     Row {
         kind: Kind::NoControl,
-        find: Find::OfSuite(suite::only_requesters),
+        find: Find::WithSuite(suite::only_requesters),
         advice: "add a driver that only uses the system",
     },
 ];
@@ -123,9 +123,9 @@ pub(crate) fn warnings(
     let mut warnings = Vec::new();
     for Row { kind, find, advice } in WARNINGS {
         let messages = match (find, &suite) {
-            (Find::OfFaults(find), _) => find(&run),
-            (Find::OfClients(find), _) if has_served_clients => Vec::from_iter(find(&run)),
-            (Find::OfSuite(find), Some(suite)) => Vec::from_iter(find(suite)),
+            (Find::Always(find), _) => find(&run),
+            (Find::WithClients(find), _) if has_served_clients => Vec::from_iter(find(&run)),
+            (Find::WithSuite(find), Some(suite)) => Vec::from_iter(find(suite)),
             _ => continue,
         };
         for message in messages {

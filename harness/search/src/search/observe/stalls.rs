@@ -6,7 +6,6 @@ use checker::history::{Event, Stage};
 use checker::nemesis::{FaultLine, Note};
 use checker::properties::{nodes_alive, progress, recovery};
 use checker::verdict::Verdict;
-use faultline_base::recorder::STALLED;
 
 use super::Observed;
 use crate::search::needs::Needs;
@@ -17,7 +16,7 @@ use crate::shrink::list;
 impl Observed<'_> {
     /// Whether the run ended because the cluster had stopped serving.
     pub(super) fn gave_up(&self) -> bool {
-        self.lines(Note::Problem).any(|event| FaultLine::of(event).what() == Some(STALLED))
+        self.lines(Note::Problem).any(|event| FaultLine::of(event).stalled() == Some(true))
             && self.check(recovery::NAME).is_some_and(|it| it.verdict != Verdict::Valid)
     }
 

@@ -213,7 +213,7 @@ fn outage_that_ended_does_not_hide_another_with_the_same_faults() {
 fn one_withheld_violation_keeps_a_search_from_passing() {
     let mut check = Report::new("commands", Verdict::Unknown, "required, but not reached: a");
     assert_eq!(withheld(&check, false), None);
-    check.figures.insert(POSSIBLE_VIOLATION.into(), true.into());
+    check.has_possible_violation = true;
     let why = withheld(&check, false);
     let mut state = search(&vec![workload(&[]); 9], |_| vec![]);
     let mut run = record(EXPLORE, &Value::Null, &[]);
@@ -241,7 +241,7 @@ fn limit_of_the_user_that_a_slow_host_excused_is_a_possible_violation() {
     use checker::report::Report;
     use checker::verdict::Verdict;
     let mut late = Report::new("recovery", Verdict::Unknown, "late");
-    late.figures.insert(checker::properties::host::EXCUSED.into(), 1.into());
+    late.excused_ns = Some(1);
     assert_eq!(withheld(&late, true).unwrap(), "possible violation: recovery: late");
     assert_eq!(withheld(&late, false), None);
 }

@@ -179,6 +179,9 @@ impl SimulateArguments {
     fn command(&self, file: &Path, seed: u64) -> String {
         let mut command = format!("faultline simulate {} --seed {seed}", quoted(file));
         command += &workload_flags(&self.settings, self.plant);
+        if self.warnings.deny_warnings {
+            command += " --deny-warnings";
+        }
         command + &out_flag(&self.out)
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use faultline_spec::workload::{Fault, SystemSection, duration_words};
-use faultline_spec::yaml::{Secrets, Setting, conceal};
+use faultline_spec::yaml::{Setting, conceal_command};
 use faultline_systems::load::{self, Draft};
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
@@ -90,11 +90,8 @@ impl WithArguments {
                 _ => word.clone(),
             }
         };
-        let mut words = Value::from_iter(self.command.iter().enumerate().map(with_references));
-        // A script often only seems to contain a password, and would be hidden as a whole.
-        let has_script = self.command.iter().any(|word| word.contains(char::is_whitespace));
-        conceal("test", &mut words, if has_script { Secrets::Declared } else { Secrets::Likely });
-        words.as_sequence().cloned().unwrap_or_default()
+        let words = Vec::from_iter(self.command.iter().enumerate().map(with_references));
+        conceal_command("test", &words)
     }
 
     /// Returns the text of the workload. Loading it reports a `file` that cannot be read.

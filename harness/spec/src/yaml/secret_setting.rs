@@ -14,7 +14,7 @@ const DIGITS_MIN: usize = 4;
 
 /// Which values are secrets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Secrets {
+pub(super) enum Secrets {
     /// Those that contain a declared secret.
     Declared,
     /// Also those that look like a password.
@@ -48,8 +48,30 @@ impl Setting {
     }
 }
 
+/// Replaces the secrets among the words of a command at `path` by references.
+pub fn conceal_command(path: &str, words: &[String]) -> Vec<Value> {
+    let mut flag = "";
+    let mut concealed = Vec::new();
+    for (index, word) in words.iter().enumerate() {
+        // A script often only seems to contain a password, and would be hidden as a whole.
+        let is_script = flag.is_empty() && word.contains(char::is_whitespace);
+        let which = if is_script { Secrets::Declared } else { Secrets::Likely };
+        let mut value = Value::from(word.as_str());
+        conceal(&format!("{path}.{index}{flag}"), &mut value, which);
+        concealed.push(value);
+        flag = secret_flag(word);
+    }
+    concealed
+}
+
+/// Returns a word if it names the next one as a secret, as `--password` does. Otherwise nothing.
+fn secret_flag(word: &str) -> &str {
+    let is_flag = word.starts_with('-') && !word.contains('=');
+    if is_flag && looks_secret(word, "value") { word } else { "" }
+}
+
 /// Replaces the secrets in a value at `path` by references. Returns whether there were any.
-pub fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
+pub(super) fn conceal(path: &str, value: &mut Value, which: Secrets) -> bool {
     let text = match &*value {
         Value::String(text) => text.clone(),
         Value::Number(number) if number.to_string().len() >= DIGITS_MIN => number.to_string(),
@@ -92,13 +114,10 @@ fn conceal_within(path: &str, value: &mut Value, which: Secrets) -> bool {
         }
         has_secret |= conceal(path, item, which);
     }
-    // In `[--password, sesame]`, the flag names the item after it.
     let mut flag = String::new();
     for (index, item) in value.as_sequence_mut().into_iter().flatten().enumerate() {
-        let next = item.as_str().filter(|it| it.starts_with('-') && !it.contains('='));
-        let next = next.unwrap_or_default().to_string();
-        let name = if looks_secret(&flag, "value") { flag.as_str() } else { "" };
-        has_secret |= conceal(&format!("{path}.{index}{name}"), item, which);
+        let next = secret_flag(item.as_str().unwrap_or_default()).to_string();
+        has_secret |= conceal(&format!("{path}.{index}{flag}"), item, which);
         flag = next;
     }
     has_secret
@@ -194,6 +213,15 @@ pub(super) fn reveal(value: &mut Value) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn script_stays_readable_and_the_password_beside_it_does_not() {
+        let words =
+            ["psql", "postgres://app:Okapi-4@n1", "-c", "select token=1", "--password", "a b"];
+        let stored = conceal_command("command", &words.map(String::from));
+        let is_text = Vec::from_iter(stored.iter().map(Value::is_string));
+        assert_eq!(is_text, [true, false, true, true, true, false]);
+    }
 
     #[test]
     fn password_moves_from_the_setting_to_a_variable() {

@@ -14,6 +14,7 @@ use crate::properties::consensus::raft::tests::traces;
 use crate::properties::consensus::raft::{self};
 use crate::properties::host::Host;
 use crate::properties::runs::evidence;
+use crate::properties::runs::timeline::demands::Demands;
 use crate::report::Report;
 use crate::settings::Settings;
 use crate::trace::{Event, Trace};
@@ -65,7 +66,7 @@ fn report(case: &Case, is_broken: bool) -> Option<Report> {
     let run = Run {
         host: Host::of(&history, plan.options.slow_host),
         plan,
-        demands: Default::default(),
+        demands: Demands::of(&history),
         skipped: Default::default(),
         traces: with_digests(traces(&choose(&case.traces, is_broken).replace(';', "\n")), model),
         wire: traces(&choose(&case.wire, is_broken).replace(';', "\n")),

@@ -12,7 +12,7 @@ use checker::properties::skipped_checks::Skipped;
 use faultline_base::run_directory::RunInfo;
 use faultline_os::processes::{Programs, fingerprint};
 use faultline_spec::workload::{
-    Check, FaultRule, Progress, Routing, StableLatency, SystemSection, Workload,
+    self, Check, FaultRule, Progress, Routing, StableLatency, SystemSection, Workload,
 };
 use faultline_systems::maelstrom::program_path;
 use faultline_systems::system_file::file::SystemFile;
@@ -160,7 +160,28 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
 
 /// Returns what the checker needs of a workload beyond its plan.
 pub(super) fn demands(workload: &Workload) -> Demands {
-    let progress = match workload.expect.progress {
+    // Every key is listed, so that a new one does not compile until some check gets it.
+    let workload::Expectations {
+        progress,
+        // These are in the released plan.
+        ok: _,
+        faults: _,
+        recovers_within: _,
+        redelivers_within: _,
+        gap_max: _,
+        availability: _,
+        messages_per_operation: _,
+        staleness: _,
+        stable_latency: _,
+        split_votes: _,
+        follower_reads: _,
+        copies: _,
+        notices: _,
+        // These only say how long the harness waits.
+        stall_limit: _,
+        drains_within: _,
+    } = &workload.expect;
+    let progress = match progress {
         Progress::Off => ProgressOf::Off,
         Progress::On { of_writes: true, .. } => ProgressOf::Writes,
         Progress::On { .. } => ProgressOf::Operations,

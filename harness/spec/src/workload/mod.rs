@@ -40,7 +40,7 @@ pub use self::message_kind::MessageKind;
 pub use self::protocol::Protocol;
 pub use self::rule::{FaultRule, TIMES_MAX, When};
 pub use self::selection::Selection;
-pub use self::shape::{Budget, Floors, Source, Workload};
+pub use self::shape::{Budget, Expectations, Floors, Source, Workload};
 pub(crate) use self::step::Weighted;
 pub use self::step::{Choice, Lasts, RuleStep};
 pub use self::system::{LinkKind, ReadPath, SystemFacts, SystemKind, SystemSection};

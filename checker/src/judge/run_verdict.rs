@@ -72,3 +72,10 @@ impl From<RunVerdict> for Judgement {
         Self { verdict, checks, faults, operations, failures }
     }
 }
+
+impl From<Judgement> for RunVerdict {
+    fn from(Judgement { verdict, checks, faults, operations, failures }: Judgement) -> Self {
+        let checks = checks.into_iter().map(Into::into).collect();
+        Self { verdict, faults, operations, failures, ..Self::of_checks(checks) }
+    }
+}

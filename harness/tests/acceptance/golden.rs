@@ -104,8 +104,7 @@ fn conclusions(judgement: &Judgement) -> String {
         let label = if is_first { "first fingerprint" } else { "fingerprint" };
         writeln!(lines, "{label}: {fingerprint}").unwrap();
     }
-    let verdict: RunVerdict = serde_json::from_value(serde_json::json!(judgement)).unwrap();
-    if let Some(unknown) = Unknown::of(&verdict) {
+    if let Some(unknown) = Unknown::of(&RunVerdict::from(judgement.clone())) {
         writeln!(lines, "only lacks evidence: {}", unknown.only_lacks_evidence()).unwrap();
     }
     lines

@@ -333,7 +333,8 @@ mod tests {
         }))
         .unwrap();
         let earlier = serde_json::json!({ "summary": "lost", "time": 1, "explanation": [] });
-        let (earlier, info) = (serde_json::from_value(earlier).unwrap(), RunInfo::sample("one"));
+        let earlier: checker::verdict::Violation = serde_json::from_value(earlier).unwrap();
+        let (earlier, info) = (earlier.into(), RunInfo::sample("one"));
         let text = happened(&About::default(), &info, &judgement, None, Some(&earlier));
         assert_eq!(text.matches("kill n1").count(), 30);
         assert!(undecided(&judgement).contains("* `host`: slow"));
@@ -353,7 +354,8 @@ mod tests {
         ];
         for (summary, expected) in cases {
             let violation = serde_json::json!({ "summary": summary, "explanation": [] });
-            assert_eq!(title(None, Some(&serde_json::from_value(violation).unwrap())), expected);
+            let stored: checker::verdict::Violation = serde_json::from_value(violation).unwrap();
+            assert_eq!(title(None, Some(&stored.into())), expected);
         }
     }
 }

@@ -106,10 +106,7 @@ fn conceal_within(path: &str, value: &mut Value, which: Secrets) -> bool {
         let path = format!("{path}.{}", key.as_str().unwrap_or_default());
         let path = path.trim_start_matches('.');
         // As in `{ password: {sesame} }`. How it was typed is no longer known.
-        if which != Secrets::Declared
-            && looks_secret(path, "value")
-            && is_word_in_braces(path, item)
-        {
+        if which != Secrets::Declared && looks_secret(path, "value") && is_word_in_braces(item) {
             *item = in_line(&serde_json::to_value(&*item).unwrap_or_default()).into();
         }
         has_secret |= conceal(path, item, which);
@@ -135,16 +132,14 @@ fn is_misread(path: &str, typed: &str, value: &Value) -> bool {
         Value::String(text) => has_declared(typed) && !has_declared(text),
         _ if !is_bare_collection(path, value) => false,
         // A structure is written as `{ user: app }` or `[a, b]`, and not as `a: b` or `{a}`.
-        _ => {
-            !typed.starts_with(['{', '[']) || has_declared(typed) || is_word_in_braces(path, value)
-        }
+        _ => !typed.starts_with(['{', '[']) || has_declared(typed) || is_word_in_braces(value),
     }
 }
 
 /// Whether a value is like `{sesame}`, which YAML reads as a key without a value.
-fn is_word_in_braces(path: &str, value: &Value) -> bool {
-    let has_bare_key = value.as_mapping().is_some_and(|fields| fields.values().any(Value::is_null));
-    has_bare_key && !locates_secret(path, value)
+fn is_word_in_braces(value: &Value) -> bool {
+    let Some(fields) = value.as_mapping() else { return false };
+    !fields.is_empty() && fields.values().all(Value::is_null)
 }
 
 /// Whether a value is a mapping or a list that does not say where in it the secret is, such as
@@ -240,7 +235,7 @@ mod tests {
             ("a.hex.token=0x5e5a3e", "A_HEX_TOKEN", "0x5e5a3e"),
             ("a.float.token=-31.4159", "A_FLOAT_TOKEN", "-31.4159"),
             ("a.inner={ token: [sesame] }", "A_INNER_TOKEN_0", "sesame"),
-            ("b.credentials={ user: app, id: sesame }", "B_CREDENTIALS_ID", "sesame"),
+            ("b.credentials={ user: null, id: sesame }", "B_CREDENTIALS_ID", "sesame"),
             ("a.credentials={ user: app, pass: sesame }", "A_CREDENTIALS_PASS", "sesame"),
             ("a.words=[login, -xDingo-57721566]", "A_WORDS_1", "-xDingo-57721566"),
             ("a=[--password, sesame]", "A_1__PASSWORD", "sesame"),

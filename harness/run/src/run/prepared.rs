@@ -121,7 +121,8 @@ impl Preparation<'_> {
             companions.map(|name| fingerprint(&file.folder.join(name)).ok()).collect();
         // What remains names the nodes and their programs.
         let mut info = serde_json::to_value(self.info)?;
-        for key in ["workload", "seed", "command", "started", "judge", "blind_checks", "skipped"] {
+        let of_run = ["workload", "seed", "command", "started"];
+        for key in of_run.into_iter().chain(["judge", "demands", "blind_checks", "skipped"]) {
             info[key].take();
         }
         let inputs = json!([file.text, file.folder, companions, with, version, versions, info]);

@@ -35,7 +35,7 @@ const CASES: [(i32, &str); 20] = [
     (2, "simulate raft.yaml --set system.token=@"),
     (2, "maelstrom test -w echo --bin w.yaml --node-count @"),
     (2, "with system.yaml --prepare-for @ -- true"),
-    (3, "with system.yaml --nodes=1 --prepare-for=none -- @"),
+    (4, "with system.yaml --nodes=1 --prepare-for=none -- @"),
     (4, "run w.yaml --set system.with.greeting=@ --set system.with.a.secret_file=missing"),
     (1, "run w.yaml --set system.with.greeting=-p@ --set system.with.token={CANARY}"),
     (0, "report runs/latest --junit j.xml"),

@@ -1,9 +1,10 @@
 //! The released functions for fingerprints, such as `linearizable: stale read`. The same bug has
-//! the same fingerprint in runs of different seeds.
+//! the same fingerprint in runs of different seeds. Programs compare them, so the exit of a node
+//! has the one that it always had, without the signature of its crash.
 
 use std::collections::BTreeSet;
 
-use crate::report::Report;
+use crate::report::{Report, as_released};
 use crate::verdict::Judgement;
 
 /// Returns the fingerprints of all violations of a judgement.
@@ -18,7 +19,8 @@ pub fn first_fingerprint(judgement: &Judgement) -> Option<String> {
 }
 
 fn in_order(judgement: &Judgement) -> impl Iterator<Item = String> {
-    judgement.checks.iter().flat_map(|check| Report::from(check.clone()).fingerprints())
+    let all = judgement.checks.iter().flat_map(|check| Report::from(check.clone()).fingerprints());
+    all.map(|fingerprint| as_released(&fingerprint).into())
 }
 
 #[cfg(test)]

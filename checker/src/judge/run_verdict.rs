@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::properties::runs::incidents::Incident;
-use crate::report::{Report, Warning};
+use crate::report::{LoggedCrash, Report, Warning};
 use crate::verdict::{FailureReason, FaultReport, Judgement, OutcomeCounts, Verdict};
 
 /// The content of `verdict.json`. Its released form is [`Judgement`].
@@ -58,6 +58,11 @@ impl RunVerdict {
     /// Returns the fingerprints of all violations.
     pub fn fingerprints(&self) -> BTreeSet<String> {
         self.checks.iter().flat_map(Report::fingerprints).collect()
+    }
+
+    /// Returns the crashes that have two of these fingerprints.
+    pub fn logged_crashes(&self) -> impl Iterator<Item = &LoggedCrash> {
+        self.checks.iter().flat_map(|check| &check.logged_crashes)
     }
 
     /// Returns the fingerprint of the first violation, by which reports group failures.

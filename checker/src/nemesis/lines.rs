@@ -145,6 +145,7 @@ lines! {
         incarnation: number,
         status: text,
         log: texts,
+        crash: node,
         error: text,
         did_not_start: node,
         refused_damaged_data: node,

@@ -17,6 +17,13 @@ const SIGKILL: i32 = 9;
 const SIGSEGV: i32 = 11;
 const SIGTERM: i32 = 15;
 
+/// The names of the standard signals, from 1.
+const NAMES: [&str; 31] = [
+    "HUP", "INT", "QUIT", "ILL", "TRAP", "ABRT", "BUS", "FPE", "KILL", "USR1", "SEGV", "USR2",
+    "PIPE", "ALRM", "TERM", "STKFLT", "CHLD", "CONT", "STOP", "TSTP", "TTIN", "TTOU", "URG",
+    "XCPU", "XFSZ", "VTALRM", "PROF", "WINCH", "IO", "PWR", "SYS",
+];
+
 /// A shell reports the signal that ended its child as an exit code of this much more.
 const SHELL_OFFSET: i32 = 128;
 /// The signals that we recognize in such an exit code. Programs use higher codes for themselves.
@@ -71,6 +78,17 @@ impl ProcessEnd {
         }
     }
 
+    /// Returns its part of the signature of a crash: `SIGSEGV`, or `exit code 1`.
+    pub(crate) fn name(&self) -> String {
+        match (self.signal(), self) {
+            (Some(signal), _) if STANDARD_SIGNALS.contains(&signal) => {
+                format!("SIG{}", NAMES[signal as usize - 1])
+            }
+            (_, Self::Exited(code)) => format!("exit code {code}"),
+            _ => self.to_string(),
+        }
+    }
+
     /// Whether it crashed, on purpose or not. Other exit codes prove nothing: Consul, for one,
     /// exits with 1 when it is terminated.
     pub fn is_crash(&self) -> bool {
@@ -87,6 +105,11 @@ impl ProcessEnd {
     /// traps, and how a corrupt jump ends.
     pub fn is_illegal_instruction(&self) -> bool {
         self.signal() == Some(SIGILL)
+    }
+
+    /// Whether it called `abort()`, also as a shell reports it.
+    pub fn is_abort(&self) -> bool {
+        self.signal() == Some(SIGABRT)
     }
 
     /// Whether it ended itself in one of the usual ways: with an exit, or with `abort()`.
@@ -166,6 +189,13 @@ mod tests {
         assert_eq!(signals(ProcessEnd::is_orderly_shutdown), [1, 2, 3, 15]);
         assert_eq!(signals(ProcessEnd::is_external_kill), [1, 2, 9, 15]);
         assert_eq!([11, 128, 160, 255].map(|code| Exited(code).signal()), [None; 4]);
+    }
+
+    #[test]
+    fn signal_has_the_same_name_directly_and_through_a_shell() {
+        let names = [Signaled(11), Exited(139), Signaled(31), Exited(1), Signaled(34)];
+        let expected = ["SIGSEGV", "SIGSEGV", "SIGSYS", "exit code 1", "signal 34"];
+        assert_eq!(names.map(|end| end.name()), expected);
     }
 
     #[test]

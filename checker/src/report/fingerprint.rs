@@ -8,12 +8,19 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::check_of;
+
 /// What stands for a number or a name.
 const MASK: &str = "…";
 /// Longer fingerprints are cut.
 const LENGTH_MAX: usize = 160;
 /// Units after a number. Which one is used depends on the number.
 const UNITS: [&str; 5] = ["ns", "µs", "ms", "s", "min"];
+
+/// Separates the exit of a node from the signature of its crash.
+const BEFORE_EXIT_SIGNATURE: &str = " with ";
+/// The same for the pattern that a line of a log matches.
+pub(crate) const BEFORE_LOG_SIGNATURE: &str = " and reports ";
 
 /// States a [`Fingerprint`] with the arguments of `format!`. `{N}` stands for any number.
 macro_rules! fingerprint {
@@ -56,6 +63,11 @@ impl Fingerprint {
         if has_key { Self::new(kind) } else { Self::new(&format!("{object}: {kind}")) }
     }
 
+    /// Adds the signature of a crash. Its exit code stays, and the rest is masked already.
+    pub(crate) fn with_signature(self, signature: &str) -> Self {
+        Self(format!("{self}{BEFORE_EXIT_SIGNATURE}{signature}"))
+    }
+
     /// Returns its text.
     pub fn as_str(&self) -> &str {
         &self.0
@@ -66,6 +78,27 @@ impl fmt::Display for Fingerprint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
     }
+}
+
+/// Returns a fingerprint without the signature of its crash. That covers every exit, or every match
+/// of a pattern. Other fingerprints are returned unchanged.
+pub fn without_signature(fingerprint: &str) -> &str {
+    match check_of(fingerprint) {
+        "node-logs" => before(fingerprint, BEFORE_LOG_SIGNATURE),
+        _ => as_released(fingerprint),
+    }
+}
+
+/// Returns a fingerprint as builds up to d54aa7dd wrote it: an exit had no signature.
+pub fn as_released(fingerprint: &str) -> &str {
+    match check_of(fingerprint) {
+        "nodes-alive" => before(fingerprint, BEFORE_EXIT_SIGNATURE),
+        _ => fingerprint,
+    }
+}
+
+fn before<'a>(text: &'a str, separator: &str) -> &'a str {
+    text.split_once(separator).map_or(text, |(first, _)| first)
 }
 
 /// Returns the part before ` at 2.891 s`. What follows says who saw it.

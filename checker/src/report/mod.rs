@@ -8,13 +8,13 @@ mod groups;
 mod stored;
 mod warning;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use self::fingerprint::Fingerprint;
-pub(crate) use self::fingerprint::fingerprint;
+pub(crate) use self::fingerprint::{BEFORE_LOG_SIGNATURE, fingerprint};
+pub use self::fingerprint::{Fingerprint, as_released, without_signature};
 pub use self::groups::{STALE_READ, ViolationGroup};
 pub use self::stored::EXCUSED;
 pub use self::warning::{Warning, WarningKind};
@@ -46,6 +46,25 @@ pub struct Report {
     pub affected: Option<Vec<String>>,
     /// Of `skipped-checks`: the reports of the checks that the workload leaves out.
     pub skipped: Vec<Self>,
+    /// Of `nodes-alive`: the crashes that `node-logs` reports too.
+    pub logged_crashes: BTreeSet<LoggedCrash>,
+}
+
+/// One crash with two fingerprints, because its message also matches a pattern of `logs`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct LoggedCrash {
+    /// The fingerprint of the exit.
+    pub exit: String,
+    /// The fingerprint of the line.
+    pub line: String,
+}
+
+impl LoggedCrash {
+    /// Returns the other fingerprint, if this is one of the two.
+    pub fn alias_of(&self, fingerprint: &str) -> Option<&str> {
+        let Self { exit, line } = self;
+        [(exit, line), (line, exit)].into_iter().find(|it| it.0 == fingerprint).map(|it| &**it.1)
+    }
 }
 
 impl Report {
@@ -63,6 +82,7 @@ impl Report {
             has_undecided_case: false,
             affected: None,
             skipped: Vec::new(),
+            logged_crashes: BTreeSet::new(),
         }
     }
 

@@ -17,6 +17,7 @@ pub const EXCUSED: &str = "slow_host_ns";
 const GROUPS: &str = "groups";
 const AFFECTED: &str = "affected";
 const SKIPPED: &str = "reports";
+const LOGGED_CRASHES: &str = "logged_crashes";
 /// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
 const FINGERPRINTS: &str = "fingerprints";
 
@@ -34,6 +35,7 @@ impl From<Report> for CheckReport {
             has_undecided_case: _,
             affected,
             skipped,
+            logged_crashes,
         } = report;
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
         let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
@@ -45,6 +47,7 @@ impl From<Report> for CheckReport {
             (EXCUSED, excused_ns.is_some(), json!(excused_ns)),
             (AFFECTED, affected.is_some(), json!(affected)),
             (SKIPPED, !skipped.is_empty(), json!(skipped)),
+            (LOGGED_CRASHES, !logged_crashes.is_empty(), json!(logged_crashes)),
         ] {
             if is_present {
                 figures.insert(figure.into(), value);
@@ -72,6 +75,7 @@ impl From<CheckReport> for Report {
             has_undecided_case: false,
             affected: take(&mut figures, AFFECTED),
             skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
+            logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
             figures,
         }
     }

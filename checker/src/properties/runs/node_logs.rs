@@ -7,15 +7,12 @@ use super::timeline::demands::Demands;
 use super::timeline::symptoms::Symptom;
 use crate::history::{Event, History};
 use crate::nemesis::{NodeLine, Note};
-use crate::report::{Report, Violation, fingerprint};
+use crate::report::{BEFORE_LOG_SIGNATURE, Report, Violation, fingerprint};
 use crate::text::counted;
 use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "node-logs";
-
-/// Separates the pattern from the signature of a crash, in summaries and fingerprints.
-const BEFORE_SIGNATURE: &str = " and reports ";
 
 /// Checks a history. Returns nothing if no line matched, because then there may be no patterns.
 pub(crate) fn check(history: &History) -> Option<Report> {
@@ -43,11 +40,16 @@ pub(crate) fn check_on(history: &History, demands: &Demands) -> Option<Report> {
     Some(Report::new(NAME, Verdict::Valid, detail))
 }
 
-/// Returns a fingerprint without the signature of its crash, which covers all matches of a pattern.
-/// Those of other checks are returned unchanged.
-pub fn without_signature(fingerprint: &str) -> &str {
-    let parts = fingerprint.split_once(BEFORE_SIGNATURE).filter(|_| fingerprint.starts_with(NAME));
-    parts.map_or(fingerprint, |(general, _)| general)
+/// Returns the fingerprint that this check has for the crash message of an exit, if that message
+/// matched a pattern.
+pub(super) fn fingerprint_of_crash(exit: &Symptom<'_>, history: &History) -> Option<String> {
+    let of_node =
+        |note: Note| note.lines(history).filter(|it| it.node.as_deref() == Some(exit.node));
+    let message = Vec::from_iter(exit.crash_lines().map(str::trim)).join(" ");
+    let mut crashes = of_node(Note::CrashMessage).map(NodeLine::of);
+    let crash = crashes.rfind(|crash| crash.line().is_some_and(|line| message.contains(line)))?;
+    let matched = of_node(Note::LogMatch).find(|it| Some(it.time) == crash.matched_ns())?;
+    Some(format!("{NAME}: {}", violation(matched, history).fingerprint))
 }
 
 fn violation(event: &Event, history: &History) -> Violation {
@@ -59,7 +61,7 @@ fn violation(event: &Event, history: &History) -> Violation {
     let mut explanation = vec![first.to_string()];
     let crashes = Note::CrashMessage.lines(history).filter(|crash| crash.node == event.node);
     if let Some(crash) = crashes.map(NodeLine::of).find(|it| it.matched_ns() == Some(event.time)) {
-        signature.extend([BEFORE_SIGNATURE, crash.what().unwrap_or_default()]);
+        signature.extend([BEFORE_LOG_SIGNATURE, crash.what().unwrap_or_default()]);
         explanation.extend(crash.line().filter(|text| !first.contains(text)).map(String::from));
     }
     Violation {

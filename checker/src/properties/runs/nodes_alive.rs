@@ -3,19 +3,24 @@
 //! because a fault broke their disk. A node that runs and does not serve leaves the check unknown.
 
 use super::excuses::crashes::{Blame, Blamed, Contract, Excuses};
+use super::node_logs;
 use super::timeline::demands::Demands;
 use super::timeline::not_ready::NotReady;
 use super::timeline::symptoms::{FailedStart, Symptom};
 use crate::history::History;
-use crate::nemesis::{FaultKind, Note};
+use crate::nemesis::{FaultKind, Note, ProcessEnd};
 use crate::properties::host::Host;
 use crate::properties::quantiles::duration;
-use crate::report::{Fingerprint, Report, Violation, fingerprint};
+use crate::report::{LoggedCrash, Report, Violation, fingerprint};
 use crate::text::counted;
 use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "nodes-alive";
+
+/// What a node did. Both are parts of fingerprints, so they never change.
+const TERMINATED: &str = "terminated unexpectedly";
+const DID_NOT_START: &str = "did not start again on its own data";
 
 /// Checks a history of nodes that may end as they like when a fault damages their files. A slow
 /// host excuses nothing.
@@ -34,7 +39,10 @@ pub(crate) fn check_on(
     let exits = exits(history, &excuses);
     let (failed_starts, late_starts) = starts(history, &excuses);
     if let Some(report) = failure(&exits, &failed_starts) {
-        return report;
+        let logged = excuses.processes.all_exits(history).flat_map(|it| logged(&it, history));
+        let fingerprints = report.fingerprints();
+        let logged_crashes = logged.filter(|it| fingerprints.contains(&it.exit)).collect();
+        return Report { logged_crashes, ..report };
     }
     if let Some(start) = late_starts.first() {
         return late_start(start, host);
@@ -55,8 +63,7 @@ fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Blamed {
     let crashed = expected.filter(Symptom::has_fatal_signal);
     let mut exits = Blamed::default();
     for exit in died.chain(excuses.processes.gave_up(history)).chain(crashed) {
-        let fingerprint = fingerprint!("{} terminated unexpectedly", exit.node);
-        exits.add(violation(&exit, fingerprint, "terminated unexpectedly"), excuses.blame(&exit));
+        exits.add(violation(&exit, TERMINATED), excuses.blame(&exit));
     }
     exits
 }
@@ -75,8 +82,7 @@ fn starts<'a>(history: &'a History, excuses: &Excuses<'a>) -> (Blamed, Vec<Sympt
             late.push(symptom);
             continue;
         }
-        let fingerprint = fingerprint!("{} did not start again on its own data", symptom.node);
-        failed.add(violation(&symptom, fingerprint, "did not start again on its own data"), blame);
+        failed.add(violation(&symptom, DID_NOT_START), blame);
     }
     (failed, late)
 }
@@ -135,22 +141,43 @@ fn late_start(start: &Symptom<'_>, host: &Host) -> Report {
     }
 }
 
-fn violation(symptom: &Symptom<'_>, fingerprint: Fingerprint, what: &str) -> Violation {
+/// The signature of a crash is its signal or exit code, and what its crash message says.
+fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     let Symptom { node, time, evidence, .. } = symptom;
+    let status = evidence.status().unwrap_or("for an unknown reason");
+    let (end, message) = (evidence.end(), evidence.crash().and_then(|crash| crash.what()));
+    let mut signature = Vec::from_iter(end.iter().map(ProcessEnd::name));
+    signature.extend(message.map(String::from));
+    // The status has the exit code already, but only the number of a signal.
+    let repeats_status = end.is_some_and(|end| end.signal().is_none());
+    let summary = match signature[usize::from(repeats_status)..].join(", ") {
+        headline if headline.is_empty() => format!("{node} {what} ({status})"),
+        headline => format!("{node} {what} ({status}): {headline}"),
+    };
+    let fingerprint = match signature.join(", ") {
+        signature if signature.is_empty() => fingerprint!("{node} {what}"),
+        signature => fingerprint!("{node} {what}").with_signature(&signature),
+    };
+    let (title, log) = match evidence.crash() {
+        Some(crash) => ("Its log reports the crash:", crash.log()),
+        None => ("Its log ends with:", evidence.log()),
+    };
     Violation {
         fingerprint,
-        summary: format!(
-            "{node} {what} ({})",
-            evidence.status().unwrap_or("for an unknown reason")
-        ),
+        summary,
         time: Some(*time),
         key: None,
-        explanation: std::iter::once("Its log ends with:".to_string())
-            .chain(evidence.log().map(str::to_string))
-            .collect(),
+        explanation: std::iter::once(title).chain(log).map(String::from).collect(),
         operations: vec![],
         cycle: vec![],
     }
+}
+
+/// Pairs the fingerprints that an exit can have with that of its message in `node-logs`, if any.
+fn logged(exit: &Symptom<'_>, history: &History) -> Vec<LoggedCrash> {
+    let Some(line) = node_logs::fingerprint_of_crash(exit, history) else { return Vec::new() };
+    let exits = [TERMINATED, DID_NOT_START].map(|what| violation(exit, what).fingerprint);
+    exits.map(|exit| LoggedCrash { exit: format!("{NAME}: {exit}"), line: line.clone() }).into()
 }
 
 #[cfg(test)]
@@ -178,6 +205,54 @@ mod tests {
         assert_eq!(report.verdict, Verdict::Invalid);
         assert_eq!(report.violations[0].summary, "n3 terminated unexpectedly (exit status: 101)");
         assert!(report.violations[0].explanation.contains(&"thread panicked".to_string()));
+    }
+
+    #[test]
+    fn crash_is_named_by_its_signature_and_quoted_from_its_message() {
+        let report = |evidence: &str| {
+            check(vec![Event { node: Some("n3".into()), ..nemesis("node-died", evidence) }])
+        };
+        let general = "nodes-alive: … terminated unexpectedly";
+        let crash = r#""log":["frame 15"],"crash":{"what":"assertion a in f","log":["failed"]}"#;
+        for (evidence, signature, headline) in [
+            (r#""status":"exit status: 7""#.into(), "exit code 7", "(exit status: 7)"),
+            (r#""status":"exit status: 139""#.into(), "SIGSEGV", "(exit status: 139): SIGSEGV"),
+            (
+                format!(r#""status":"signal 6",{crash}"#),
+                "SIGABRT, assertion a in f",
+                "(signal 6): SIGABRT, assertion a in f",
+            ),
+        ] {
+            let report = report(&format!("{{{evidence}}}"));
+            assert_eq!(report.fingerprints(), [format!("{general} with {signature}")]);
+            assert_eq!(crate::report::without_signature(&report.fingerprints()[0]), general);
+            assert_eq!(report.summary(), format!("n3 terminated unexpectedly {headline}"));
+        }
+        let report = report(&format!(r#"{{"status":"signal 6",{crash}}}"#));
+        assert_eq!(report.violations[0].explanation[1..], ["failed"]);
+    }
+
+    #[test]
+    fn exit_is_linked_only_to_the_log_match_of_its_own_crash_message() {
+        let linked = |matched: &str| {
+            let line = |f, value: &str| Event { node: Some("n1".into()), ..nemesis(f, value) };
+            let crash = r#"{"what":"KeyError in f","log":["Traceback","KeyError: 7"]}"#;
+            let report = check(vec![
+                Event {
+                    time: 0,
+                    ..line("log-match", r#"{"pattern":"^Trace","line":"Traceback"}"#)
+                },
+                line(
+                    "crash-message",
+                    &format!(r#"{{"matched_ns":0,"what":"E","line":"{matched}"}}"#),
+                ),
+                line("node-died", &format!(r#"{{"status":"exit status: 1","crash":{crash}}}"#)),
+            ]);
+            Vec::from_iter(report.logged_crashes.into_iter().map(|it| it.line))
+        };
+        let line = "node-logs: … printed a line that matches `^Trace` and reports E";
+        assert_eq!(linked("KeyError: 7"), [line]);
+        assert!(linked("OSError: reset").is_empty());
     }
 
     #[test]

@@ -4,12 +4,16 @@ use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use anyhow::Context;
-use faultline_base::run_directory::logs::LogWriter;
+use checker::nemesis::{NodeLine, ProcessEnd};
+use faultline_base::recorder::monotonic;
+use faultline_base::run_directory::logs::{self, LineTimes, LogWriter};
 use faultline_base::sanitize;
 use faultline_systems::{NodeStart, System};
 
+use super::crash_report::CrashReport;
 use super::starter::Starter;
 
 /// The size limit of a log. The rest of the output is discarded.
@@ -23,15 +27,32 @@ const LAST_LINES_BYTES_MAX: u64 = 64 * 1024;
 const LAST_LINE_CHARS_MAX: usize = 400;
 
 /// The last output of a node.
-#[derive(Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct LastOutput {
     pub(super) log: PathBuf,
-    pub(super) lines: Vec<String>,
+    pub(crate) lines: Vec<String>,
+    pub(super) crash: Option<CrashReport>,
 }
 
 impl LastOutput {
     pub(super) fn read(log: &Path) -> Self {
-        Self { log: log.into(), lines: last_lines(log) }
+        Self { log: log.into(), lines: tail(log, LAST_LINES), crash: None }
+    }
+
+    /// Reads the output of a process that has just ended, in a run that began at `epoch`.
+    pub(super) fn after_end(log: &Path, epoch: u64, end: &ProcessEnd) -> Self {
+        let (now, times) = (monotonic().saturating_sub(epoch), LineTimes::read(log));
+        let printed = |line| times.as_ref().map_or(now, |times| times.of(line));
+        let age = |line| Duration::from_nanos(now.saturating_sub(printed(line)));
+        let crash = logs::read(log).ok().and_then(|text| CrashReport::find(&text, end, &age));
+        Self { crash, ..Self::read(log) }
+    }
+
+    /// Adds it to the evidence about a process.
+    pub(crate) fn add_to(&self, line: NodeLine) -> NodeLine {
+        let line = line.log(&self.lines);
+        let Some(CrashReport { what, lines }) = &self.crash else { return line };
+        line.crash(NodeLine::default().what(what).log(lines))
     }
 }
 
@@ -42,7 +63,8 @@ impl std::fmt::Display for LastOutput {
             return writeln!(f, "The process printed nothing (log: {log}).");
         }
         writeln!(f, "The process printed (log: {log}):")?;
-        self.lines.iter().try_for_each(|line| writeln!(f, "  {line}"))
+        let lines = self.crash.as_ref().map_or(&self.lines, |crash| &crash.lines);
+        lines.iter().try_for_each(|line| writeln!(f, "  {line}"))
     }
 }
 
@@ -99,11 +121,6 @@ fn copy_lines(
 }
 
 /// Returns the last lines of a log, safe to show and each of bounded length.
-pub(super) fn last_lines(log: &Path) -> Vec<String> {
-    tail(log, LAST_LINES)
-}
-
-/// The same for any number of lines.
 pub(super) fn tail(log: &Path, count: usize) -> Vec<String> {
     let read = || -> std::io::Result<Vec<u8>> {
         let mut file = std::fs::File::open(log)?;

@@ -16,7 +16,7 @@ use rustix::process::Signal;
 use tokio::sync::{mpsc, watch};
 
 use super::control::Control;
-use super::node_log::{LastOutput, last_lines};
+use super::node_log::LastOutput;
 use super::starter::{Fate, Starter};
 use crate::simulation::SimulatedProcess;
 
@@ -35,7 +35,14 @@ pub struct Exit {
     pub incarnation: u64,
     pub pid: u32,
     pub status: ProcessEnd,
-    pub(crate) last_lines: Vec<String>,
+    pub(crate) output: LastOutput,
+}
+
+impl Exit {
+    /// Adds the status and the log to the evidence about its process.
+    pub(crate) fn add_to(&self, line: NodeLine) -> NodeLine {
+        self.output.add_to(line.end(&self.status))
+    }
 }
 
 /// Why a node did not get ready.
@@ -72,7 +79,7 @@ impl StartError {
     /// Describes for the history how the node itself failed. None if something else may have
     /// prevented the start.
     pub fn evidence(&self) -> Option<NodeLine> {
-        let line = NodeLine::default().log(&self.output.lines);
+        let line = self.output.add_to(NodeLine::default());
         match &self.why {
             _ if self.may_have_other_cause() => None,
             Unready::Ended { status } => Some(line.end(status)),
@@ -116,6 +123,8 @@ pub(crate) struct Process {
     program: Program,
     stop: Stop,
     log: PathBuf,
+    /// The start of the run on the monotonic clock, from which the log counts its times.
+    epoch: u64,
     configuration: Vec<PathBuf>,
     fate: Arc<Fate>,
     control: Control,
@@ -143,6 +152,7 @@ impl Process {
             program: Program { calls: None, input: None, ..main },
             stop,
             log: log.into(),
+            epoch: starter.epoch,
             configuration,
             fate: fate.clone(),
             control: Control::Kernel(pid, spawner.ledger().clone(), fate.family.clone()),
@@ -175,9 +185,8 @@ impl Process {
             async move {
                 let Some(status) = await_end(ended).await else { return };
                 if !fate.expected.load(Ordering::SeqCst) {
-                    let (sidecar_of, last_lines) = (None, last_lines(&log));
-                    let _ =
-                        exits.send(Exit { node, sidecar_of, incarnation, pid, status, last_lines });
+                    let (sidecar_of, output) = (None, LastOutput::read(&log));
+                    let _ = exits.send(Exit { node, sidecar_of, incarnation, pid, status, output });
                 }
             }
         });
@@ -188,6 +197,7 @@ impl Process {
             program: Program::default(),
             stop: Stop::default(),
             log: log.into(),
+            epoch: 0,
             configuration: Vec::new(),
             fate,
             status: process.status.clone(),
@@ -261,12 +271,11 @@ impl Process {
                 Some(sidecar) => Unready::Refused(sidecar),
             },
         };
-        Err(StartError {
-            pid: self.pid,
-            why,
-            output: LastOutput::read(&self.log),
-            hint: system.ready_hint(),
-        })
+        let output = match &why {
+            Unready::Ended { status } => LastOutput::after_end(&self.log, self.epoch, status),
+            Unready::Refused(_) | Unready::TimedOut { .. } => LastOutput::read(&self.log),
+        };
+        Err(StartError { pid: self.pid, why, output, hint: system.ready_hint() })
     }
 
     /// Stops waiting for readiness: from now on, an exit is a crash.
@@ -405,7 +414,7 @@ mod tests {
             hint: String::new(),
         };
         assert!(ended(output).is_address_in_use());
-        let silent = LastOutput { log: log.path().into(), lines: vec!["no disk".into()] };
+        let silent = LastOutput { lines: vec!["no disk".into()], ..LastOutput::default() };
         assert!(!ended(silent).is_address_in_use());
     }
 }

@@ -97,7 +97,7 @@ impl Cluster {
             incarnation: self.incarnation(name),
             pid: error.pid,
             status: error.own_end()?.clone(),
-            last_lines: error.output.lines.clone(),
+            output: error.output.clone(),
         })
     }
 }

@@ -17,7 +17,7 @@ use rustix::process::Signal;
 use tokio::sync::{mpsc, watch};
 
 use super::log_watch::LogWatches;
-use super::node_log::{follow_output, last_lines};
+use super::node_log::{LastOutput, follow_output};
 use super::process::Exit;
 
 /// How long to wait for the rest of the output after a node ended.
@@ -74,6 +74,7 @@ impl Starter<'_> {
             incarnation,
             pid,
             log: log.into(),
+            epoch: self.epoch,
             fate: fate.clone(),
             exits: self.exits.clone(),
             status: None,
@@ -95,6 +96,7 @@ struct Waiter {
     incarnation: u64,
     pid: u32,
     log: PathBuf,
+    epoch: u64,
     fate: Arc<Fate>,
     exits: mpsc::UnboundedSender<Exit>,
     /// The status of the program, or of the first of its processes that crashed.
@@ -177,7 +179,8 @@ impl Waiter {
             Some(name) => (format!("{} ({name})", self.node), Some(self.node.clone())),
             None => (self.node.clone(), None),
         };
-        let (incarnation, pid, last_lines) = (self.incarnation, self.pid, last_lines(&self.log));
-        let _ = self.exits.send(Exit { node, sidecar_of, incarnation, pid, status, last_lines });
+        let (incarnation, pid) = (self.incarnation, self.pid);
+        let output = LastOutput::after_end(&self.log, self.epoch, &status);
+        let _ = self.exits.send(Exit { node, sidecar_of, incarnation, pid, status, output });
     }
 }

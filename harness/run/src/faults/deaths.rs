@@ -33,12 +33,12 @@ impl FaultInjector {
         let of_node = of_node.filter(|it| is_explained || self.system.cluster.had_errors(it.pid));
         let exit = of_node.as_ref().unwrap_or(exit);
         let node = exit.sidecar_of.as_ref().unwrap_or(&exit.node);
-        self.system.cluster.note_interrupted_call(node, &exit.last_lines);
+        self.system.cluster.note_interrupted_call(node, &exit.output.lines);
         let was_up = self.system.cluster.died(exit);
         let follows_contract = self.system.system.follows_node_contract();
         if !is_explained {
             let value = NodeLine::default().pid(exit.pid).incarnation(exit.incarnation);
-            let value = value.end(&exit.status).log(&exit.last_lines);
+            let value = exit.add_to(value);
             let note = if self.leave_to_operator(exit) { Note::NodeExited } else { Note::NodeDied };
             let line = Line::note(note, value);
             self.system.recorder.record(Line { node: Some(exit.node.clone()), ..line });

@@ -266,7 +266,7 @@ impl<'a> Intervention<'a> {
             };
             if exit.node == node && exit.incarnation == incarnation {
                 self.injector.system.cluster.died(&exit);
-                let evidence = NodeLine::default().end(&exit.status).log(&exit.last_lines);
+                let evidence = exit.add_to(NodeLine::default());
                 self.nodes.push(NodeLine::new(node).did_not_start(evidence));
                 bail!("{node} exited before it was ready ({})", exit.status);
             }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::properties::node_logs::without_signature;
+use checker::report::without_signature;
 use faultline_base::bounded_file::read_text;
 use faultline_spec::yaml::suggest;
 

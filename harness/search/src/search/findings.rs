@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use checker::properties::node_logs::without_signature;
+use checker::report::without_signature;
 use serde_json::Value;
 
 use super::data_loss::{DATA_LOSS, of_checker};

@@ -250,6 +250,6 @@ impl<'a> Shrinker<'a> {
 
 /// Whether a violation is the wanted one. The name of a check stands for all of its violations.
 fn is_same(wanted: &str, found: &str) -> bool {
-    checker::properties::node_logs::without_signature(found) == wanted
+    checker::report::without_signature(found) == wanted
         || found.strip_prefix(wanted).is_some_and(|rest| rest.is_empty() || rest.starts_with(": "))
 }

@@ -271,6 +271,10 @@ mod tests {
         assert_eq!(verdicts(exit, "assertion: no timeout"), [Valid, Invalid, Invalid]);
         assert_eq!(verdicts(exit, "WARNING: DATA RACE"), [Invalid; 3]);
         assert_eq!(verdicts(abort, "==7==ERROR: AddressSanitizer: heap"), [Invalid; 3]);
+        assert_eq!(verdicts(exit, "[signal SIGSEGV: segmentation violation]"), [Invalid; 3]);
+        for banner in ["plugins: html-sanitizer", "handles SIGSEGV", "data race detector: off"] {
+            assert_eq!(verdicts(exit, banner), [Valid, Invalid, Invalid], "{banner}");
+        }
     }
 
     #[test]

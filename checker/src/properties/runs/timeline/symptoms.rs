@@ -8,19 +8,25 @@ use crate::history::{Event, History, Stage};
 use crate::nemesis::Effect::DisturbsCalls;
 use crate::nemesis::{FaultLine, NodeLine, Note};
 
-/// Marks of errors in the use of memory or threads, in lower case.
-const MEMORY_ERRORS: [&str; 10] = [
+/// The headers with which sanitizers, runtimes and glibc report a memory error or a data race. They
+/// are matched exactly as printed, because a healthy server may log the same words.
+const MEMORY_ERRORS: [&str; 15] = [
+    ": AddressSanitizer:",
+    ": LeakSanitizer:",
+    ": ThreadSanitizer:",
+    ": MemorySanitizer:",
+    ": UndefinedBehaviorSanitizer:",
     // Go and the JVM catch the signal, and print its name.
-    "sigsegv",
-    "data race",
-    "concurrent map",
-    "sanitizer",
-    "double free",
-    "stack smashing",
-    "buffer overflow",
-    "use-after-free",
-    "corrupted size vs. prev_size",
+    "SIGSEGV: segmentation violation",
+    "#  SIGSEGV (0xb)",
+    "WARNING: DATA RACE",
+    "fatal error: concurrent map ",
+    "double free or corruption (",
+    "free(): double free detected",
     "malloc(): ",
+    "corrupted size vs. prev_size",
+    "*** stack smashing detected ***",
+    "*** buffer overflow detected ***",
 ];
 /// Marks of a time-out, in lower case.
 const TIME_OUTS: [&str; 5] = ["timeout", "time-out", "timed out", "deadline exceeded", " stall"];
@@ -55,8 +61,9 @@ impl<'a> Symptom<'a> {
 
     /// Whether no program does this on purpose: a segmentation fault, or a sanitizer's report.
     pub(crate) fn is_never_deliberate(&self) -> bool {
+        let mut lines = self.lines().chain(self.crash_lines());
         self.has_fatal_signal()
-            || self.lines().any(|line| MEMORY_ERRORS.iter().any(|mark| line.contains(mark)))
+            || lines.any(|line| MEMORY_ERRORS.iter().any(|header| line.contains(header)))
     }
 
     pub(crate) fn has_fatal_signal(&self) -> bool {
@@ -67,14 +74,20 @@ impl<'a> Symptom<'a> {
     pub(crate) fn is_timeout(&self) -> bool {
         let has_not_exited = self.evidence.end().is_some_and(|end| !end.is_exit());
         let last = self.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
+        let last = last.to_lowercase();
         !has_not_exited
             && !last.contains("assert")
             && TIME_OUTS.iter().any(|mark| last.contains(mark))
     }
 
-    /// What the process printed.
-    fn lines(&self) -> impl DoubleEndedIterator<Item = String> {
-        self.evidence.log().chain(self.evidence.line()).map(str::to_lowercase)
+    /// Returns the log from its crash message on, if the harness has recognized one.
+    pub(crate) fn crash_lines(&self) -> impl Iterator<Item = &'a str> {
+        self.evidence.crash().into_iter().flat_map(|crash| crash.log())
+    }
+
+    /// What the process printed last.
+    fn lines(&self) -> impl DoubleEndedIterator<Item = &'a str> {
+        self.evidence.log().chain(self.evidence.line())
     }
 }
 

@@ -196,8 +196,14 @@ mod tests {
         let mut disturbed = DisturbedNodes { id: "f1".into(), fault, nodes: vec![node] };
         let mut explains = |pid| {
             let (node, status) = ("n1".to_string(), ProcessEnd::Signaled(6));
-            let exit =
-                Exit { node, sidecar_of: None, incarnation: 1, pid, status, last_lines: vec![] };
+            let exit = Exit {
+                node,
+                sidecar_of: None,
+                incarnation: 1,
+                pid,
+                status,
+                output: Default::default(),
+            };
             disturbed.explains(&exit, false)
         };
         assert!(!explains(7), "nothing was disturbed");

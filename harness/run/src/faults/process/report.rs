@@ -78,7 +78,7 @@ impl Report {
         done: &str,
         line: NodeLine,
     ) {
-        let line = line.end(&exit.status).log(&exit.last_lines);
+        let line = exit.add_to(line);
         let done = format!("{done}, gave up ({})", exit.status);
         self.bring_back(cluster, &exit.node, done, line).await;
     }

@@ -1,0 +1,78 @@
+//! `harness/tests/crashes/record.sh` has recorded the samples from real runtimes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use super::*;
+
+const EXIT: ProcessEnd = ProcessEnd::Exited(1);
+
+fn samples() -> BTreeMap<String, String> {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/cluster/crash_report/samples");
+    let paths = folder.read_dir().unwrap().map(|entry| entry.unwrap().path());
+    let name = |path: &Path| path.file_stem().unwrap().to_str().unwrap().to_string();
+    paths.map(|path| (name(&path), std::fs::read_to_string(&path).unwrap())).collect()
+}
+
+/// Returns the signature of a log that was printed so many seconds before the end.
+fn signature(log: &str, end: &ProcessEnd, seconds: u64) -> Option<String> {
+    CrashReport::find(log, end, &|_| Duration::from_secs(seconds)).map(|report| report.what)
+}
+
+#[test]
+fn each_sample_has_a_signature_of_its_own() {
+    let (mut table, mut distinct) = (String::new(), BTreeSet::new());
+    for (name, log) in samples() {
+        let what = signature(&log, &EXIT, 0).unwrap_or_default();
+        table += &format!("{name}: {what}\n");
+        distinct.insert(what);
+    }
+    insta::assert_snapshot!(table);
+    assert_eq!(distinct.len(), samples().len());
+    assert!(distinct.iter().all(|it| !it.contains(|c: char| c.is_ascii_digit() || c == '#')));
+}
+
+#[test]
+fn numbers_earlier_lines_and_lines_of_other_threads_change_no_signature() {
+    let handled = "Traceback (most recent call last):\n  File \"a.py\", line 1, in send\n\
+                   BrokenPipeError: 32\nassertions: on\nplugins: html-sanitizer\n";
+    for (name, log) in samples() {
+        let mut lines = Vec::from_iter(log.lines());
+        lines.insert(lines.len().min(12), "INFO served 7 requests");
+        let noisy = format!("{handled}{}\nINFO bye\n", lines.join("\n").replace('5', "87"));
+        let age =
+            |line| Duration::from_secs(if line < 6 && name.starts_with("node") { 5 } else { 0 });
+        let found = CrashReport::find(&noisy, &EXIT, &age).map(|report| report.what);
+        assert_eq!(found, signature(&log, &EXIT, 0), "{name}");
+    }
+}
+
+#[test]
+fn report_that_a_process_can_survive_names_only_an_exit_soon_after_it() {
+    let samples = samples();
+    let is_named = |name: &str, end, seconds| signature(&samples[name], end, seconds).is_some();
+    let (abort, segv) = (&ProcessEnd::Signaled(6), &ProcessEnd::Signaled(11));
+    for name in ["python-key", "node-throw", "rust-thread", "java-uncaught", "erlang-server"] {
+        assert!(is_named(name, abort, 1), "{name}");
+        assert!(!is_named(name, segv, 1) && !is_named(name, &EXIT, 60), "{name}");
+    }
+    assert!(is_named("rust-thread", &EXIT, 5) && !is_named("python-key", &EXIT, 5));
+    assert!(is_named("c-handler", segv, 60) && is_named("go-index", &EXIT, 60));
+}
+
+#[test]
+fn words_of_a_crash_in_ordinary_lines_are_no_report() {
+    let log = "plugins: html-sanitizer\nhandling SIGSEGV\nfatal error: cannot open the log\n\
+               panic: giving up\nError: no licence\njava.io.IOException: reset\nassertions: on\n";
+    assert_eq!(signature(log, &EXIT, 0), None);
+}
+
+#[test]
+fn excerpt_begins_at_the_crash_message_and_keeps_the_end_of_the_log() {
+    let frames = String::from_iter((1..99).map(|number| format!("#{number} caller\n")));
+    let log = format!("ready\n12:00 Segmentation fault\n#0 culprit\n{frames}");
+    let report = CrashReport::find(&log, &EXIT, &|_| Duration::ZERO).unwrap();
+    assert_eq!(report.what, "in culprit < caller");
+    assert_eq!(report.lines[..2], ["12:00 Segmentation fault", "#0 culprit"]);
+    assert_eq!((report.lines.len(), report.lines[50].as_str()), (51, "#98 caller"));
+}

@@ -4,6 +4,7 @@
 pub mod audit;
 pub mod campaign;
 pub mod detection;
+pub mod nights;
 pub mod runner;
 pub mod search;
 pub mod shrink;

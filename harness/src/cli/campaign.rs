@@ -1,7 +1,7 @@
 //! `faultline campaign FILE…`
 
 use std::ops::RangeInclusive;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use checker::verdict::ExitCode;
@@ -11,9 +11,10 @@ use faultline_base::sanitize;
 use faultline_os::processes::executable;
 use faultline_results::report::{GitHub, campaign_summary, record_line, write_campaign};
 use faultline_search::campaign::{
-    Archive, Campaign, CampaignFile, CampaignPlan, Case, Known, Record, Results, RunOutcome, Shard,
-    Summary, seeds,
+    Archive, Campaign, CampaignFile, CampaignPlan, Case, Inventory, Known, Origin, Record, Results,
+    RunOutcome, Shard, Summary, seeds,
 };
+use faultline_search::nights::Compared;
 use faultline_search::runner::{Runner, Variant, default_jobs};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::Setting;
@@ -48,7 +49,7 @@ pub(super) struct CampaignArguments {
     /// Output directory
     #[arg(long, value_name = "DIR", default_value = "campaign")]
     out: PathBuf,
-    /// Resume the campaign in this directory, skipping runs that already have a result
+    /// Resume the campaign in this directory, skipping runs that have a result of this build
     #[arg(long, value_name = "DIR", conflicts_with = "out")]
     resume: Option<PathBuf>,
     /// Stop at the first violation that is not known
@@ -59,6 +60,8 @@ pub(super) struct CampaignArguments {
     stop_after: Option<u64>,
     #[command(flatten)]
     known: KnownArguments,
+    #[command(flatten)]
+    label: LabelArguments,
     /// Run one of N equal shards, such as 2/8; `auto` reads it from Kubernetes, Slurm, GitLab or
     /// Buildkite
     #[arg(long, value_name = "I/N", value_parser = |text: &str| text.parse::<Shard>())]
@@ -99,19 +102,18 @@ impl KnownArguments {
     }
 }
 
-/// Writes the reports of a campaign directory.
-pub(super) fn report(
-    folder: &Path,
-    results: &Results,
-    known: &Known,
-    shard: Option<Shard>,
-    warnings: WarningArguments,
-) -> anyhow::Result<Summary> {
-    let mut summary = Summary::of(results, known, shard);
-    let code = summary.exit_code();
-    summary.denies_warnings = warnings.exit_code(summary.conclusion()) != code;
-    write_campaign(folder, results, known, &summary)?;
-    Ok(summary)
+/// The argument that names a build.
+#[derive(Debug, Args)]
+pub(super) struct LabelArguments {
+    /// Name of the build, such as its commit; results with another label do not count for it
+    #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub(super) label: Option<String>,
+}
+
+/// Applies `--deny-warnings` to the exit code.
+pub(super) fn apply_warnings(summary: &mut Summary, warnings: WarningArguments) {
+    let code = warnings.exit_code(summary.conclusion());
+    (summary.denies_warnings, summary.exit_code) = (code != summary.exit_code, code);
 }
 
 /// Warns of known violations that no run has.
@@ -125,7 +127,7 @@ pub(super) fn campaign(arguments: &CampaignArguments) -> Exit {
     let (plan, jobs) = arguments.plan()?;
     let campaign = Campaign {
         plan,
-        shard: arguments.shard,
+        shard: arguments.shard(),
         known: arguments.known.read().map_err(usage)?,
         time: arguments.time,
         failures_max: if arguments.until_failure { Some(1) } else { arguments.stop_after },
@@ -143,13 +145,22 @@ impl CampaignArguments {
         jobs: Option<usize>,
     ) -> anyhow::Result<ExitCode> {
         let (folder, known) = (self.folder(), &campaign.known);
-        archive.add_plan(campaign.required())?;
+        archive.add_plan(campaign.required(), |case| self.is_current(case, &campaign.plan))?;
+        let report = |results: &Results, error: Option<anyhow::Error>| {
+            let mut summary = Summary::of(results, known, Some(campaign.shard));
+            if let Some(error) = error.map(|error| format!("{error:#}")) {
+                summary.add_error(run_failed(&error), &error);
+            }
+            apply_warnings(&mut summary, self.warnings);
+            write_campaign(folder, results, known, &Compared { summary: &summary, earlier: None })?;
+            anyhow::Ok(summary)
+        };
         // A campaign that is killed leaves no older report in place.
-        report(folder, archive.results(), known, self.shard, self.warnings)?;
+        report(archive.results(), None)?;
         let interrupt = interrupt_in_background()?;
         let runner = Runner::new(jobs, interrupt.clone());
-        let is_incomplete = campaign.run(&mut archive, runner, &|record| self.show(record))?;
-        let summary = report(folder, archive.results(), known, self.shard, self.warnings)?;
+        let ran = campaign.run(&mut archive, runner, &|record| self.show(record));
+        let summary = report(archive.results(), ran.err())?;
         warn_of_unmatched(known, archive.results());
         GitHub::warn(summary.warnings.iter().map(|group| group.cause.clone()));
         if !self.output.json(&summary) {
@@ -160,10 +171,21 @@ impl CampaignArguments {
             let folder = folder.display();
             err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
         }
-        if interrupt.is_cancelled() || is_incomplete {
-            return Ok(summary.exit_code().merge(ExitCode::Undecided));
-        }
-        Ok(summary.exit_code())
+        Ok(summary.exit_code)
+    }
+
+    /// Whether this command would plan a case of an earlier one, if it named that workload too.
+    fn is_current(&self, earlier: &Case, plan: &CampaignPlan) -> bool {
+        let variant = earlier.as_named().variant;
+        let now = || {
+            let settings = variant.settings.iter().map(|it| Setting::from_argument(it).ok());
+            let workload =
+                load_with(&earlier.workload, &settings.collect::<Option<Vec<_>>>()?, None);
+            let mut inventory = Inventory::new(self.label.label.clone());
+            Case::of_build(&earlier.workload, &workload.ok()?, variant.clone(), &mut inventory).ok()
+        };
+        plan.cases.iter().any(|case| case.as_named().variant == variant)
+            && now().as_ref() == Some(earlier)
     }
 
     fn show(&self, record: &Record) {
@@ -178,6 +200,7 @@ impl CampaignArguments {
         let file = CampaignFile::read(&self.files).map_err(diagnosed)?;
         let programs = self.programs(&file).map_err(usage)?;
         let sets = if file.set.is_empty() { &vec![vec![]] } else { &file.set };
+        let mut inventory = Inventory::new(self.label.label.clone());
         let (mut cases, mut jobs) = (Vec::new(), self.jobs.map(usize::from));
         for set in sets {
             let set: Result<Vec<_>, _> = set.iter().map(|it| Setting::from_argument(it)).collect();
@@ -189,8 +212,9 @@ impl CampaignArguments {
             }
             jobs = jobs.or_else(|| workloads.iter().find_map(|(_, one)| default_jobs(one)));
             for program in &programs {
-                for ((workload, _), settings) in workloads.iter().zip(&settings) {
-                    let case = Case::new(workload, self.variant(settings, program.clone()));
+                for ((file, workload), settings) in workloads.iter().zip(&settings) {
+                    let variant = self.variant(settings, program.clone());
+                    let case = Case::of_build(file, workload, variant, &mut inventory);
                     cases.push(case.map_err(usage)?);
                 }
             }
@@ -199,7 +223,8 @@ impl CampaignArguments {
             Some(seeds) => (*seeds.start(), Some(*seeds.end())),
             None => (1, self.time.is_none().then_some(SEEDS)),
         };
-        Ok((CampaignPlan { cases, first_seed, last_seed }, jobs))
+        let origin = Origin::new(&inventory, self.shard(), (first_seed, last_seed), super::COMMIT);
+        Ok((CampaignPlan { cases, first_seed, last_seed, origin: Some(origin) }, jobs))
     }
 
     /// Returns the node binaries. None is the reference node.
@@ -240,7 +265,12 @@ impl CampaignArguments {
             program,
             settings: settings.iter().map(|setting| setting.flag().1.to_string()).collect(),
             revision: None,
+            build: None,
         }
+    }
+
+    fn shard(&self) -> Shard {
+        self.shard.unwrap_or(Shard::WHOLE)
     }
 
     /// Returns the directory of the campaign.

@@ -2,15 +2,19 @@
 
 use std::path::{Path, PathBuf};
 
+use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
-use faultline_results::report::campaign_summary;
-use faultline_search::campaign::{Archive, Known, Summary};
-use faultline_search::search::is_search;
+use faultline_base::sanitize;
+use faultline_results::report::{campaign_summary, nights_summary, write_campaign};
+use faultline_search::campaign::{self, Known, Results};
+use faultline_search::nights::{Compared, Night, Nights};
+use faultline_search::search::{self, is_search};
 
-use super::campaign::{KnownArguments, report, warn_of_unmatched};
+use super::campaign::{KnownArguments, apply_warnings, warn_of_unmatched};
 use super::output::{OutputArguments, WarningArguments};
-use super::{Exit, usage};
+use super::search::{show, summarize};
+use super::{Exit, run_failed, usage};
 
 /// Arguments of a merge.
 #[derive(Debug, Args)]
@@ -22,6 +26,10 @@ pub(super) struct MergeArguments {
     /// Output directory [default: campaign, or search]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
+    /// Say which failures are new, known or gone since these results, or since those in this
+    /// directory
+    #[arg(long, value_name = "DIR", num_args = 1..)]
+    earlier: Vec<PathBuf>,
     #[command(flatten)]
     known: KnownArguments,
     #[command(flatten)]
@@ -30,46 +38,74 @@ pub(super) struct MergeArguments {
     warnings: WarningArguments,
 }
 
+/// A shard that cannot be read is an error. The reports are still written, so that they show what
+/// the others found, and so that those of an earlier merge do not stay in place.
 pub(super) fn merge(arguments: &MergeArguments) -> Exit {
-    let MergeArguments { parts, out, known, output, warnings } = arguments;
-    let known = known.read().map_err(usage)?;
-    if parts.iter().any(|part| is_search(part)) {
-        let out = out.as_deref().unwrap_or_else(|| Path::new("search"));
-        return super::search::merge(parts, out, &known, *output, *warnings);
+    let known = arguments.known.read().map_err(usage)?;
+    match arguments.parts.iter().any(|part| is_search(part)) {
+        true => arguments.searches(&known),
+        false => arguments.campaigns(&known).map_err(usage),
     }
-    let out = out.as_deref().unwrap_or_else(|| Path::new("campaign"));
-    let summary = merged(parts, out, &known, *warnings).map_err(usage)?;
-    if !output.json(&summary) {
-        out!("{}", campaign_summary(&summary, &Screen::of(&std::io::stdout())));
-    }
-    Ok(summary.exit_code())
 }
 
-fn merged(
-    parts: &[PathBuf],
-    out: &Path,
-    known: &Known,
-    warnings: WarningArguments,
-) -> anyhow::Result<Summary> {
-    let mut archive = Archive::open(out, true)?;
-    // A shard that its machine refused has no log. The results of the others are still reported.
-    let (started, refused): (Vec<_>, Vec<_>) =
-        parts.iter().partition(|part| part.join("trials.jsonl").exists());
-    started.iter().try_for_each(|part| archive.merge(part))?;
-    let summary = report(out, archive.results(), known, None, warnings)?;
-    warn_of_unmatched(known, archive.results());
-    if summary.trials.missing > 0 && archive.results().has_different_cases() {
-        err!(
-            "faultline: the shards ran different workloads, binaries or settings, so they do not \
-             complete each other. If only some machines allow namespaces, give all shards the same \
-             --set system.links (docs/campaigns.md#several-machines)"
-        );
+impl MergeArguments {
+    fn campaigns(&self, known: &Known) -> anyhow::Result<ExitCode> {
+        let (out, mut errors) = (self.out("campaign"), Vec::new());
+        let mut archive = campaign::Archive::open(out, true)?;
+        let parts = self.parts.iter().map(|part| noting(Results::read(part), &mut errors));
+        archive.merge(&Vec::from_iter(parts.flatten()))?;
+        let results = archive.results();
+        let mut summary = campaign::Summary::of(results, known, None);
+        // The result stands without its runs.
+        if let Err(error) = archive.copy_examples(&summary, &self.parts) {
+            err!("faultline: not all runs are copied: {}", sanitize::line(&format!("{error:#}")));
+        }
+        let nights = self.compare(|| Ok(Night::of_campaign(out, results, known)), known);
+        let nights = noting(nights, &mut errors).flatten();
+        errors.iter().for_each(|error| summary.add_error(usage(error), error));
+        apply_warnings(&mut summary, self.warnings);
+        let compared = Compared { summary: &summary, earlier: nights.as_ref() };
+        write_campaign(out, results, known, &compared)?;
+        warn_of_unmatched(known, results);
+        if !summary.is_complete() && results.has_different_cases() {
+            err!(
+                "faultline: the shards ran different workloads, binaries or settings, so they do \
+                 not complete each other. If only some machines allow namespaces, give all shards \
+                 the same --set system.links (docs/campaigns.md#several-machines)"
+            );
+        }
+        if errors.is_empty() && !self.output.json(&compared) {
+            nights.iter().for_each(|nights| out!("{}", nights_summary(nights, out)));
+            out!("{}", campaign_summary(&summary, &Screen::of(&std::io::stdout())));
+        }
+        Ok(summary.exit_code)
     }
-    if let Some(part) = refused.first() {
-        let (part, out) = (part.display(), out.display());
-        anyhow::bail!(
-            "{part}/trials.jsonl does not exist, so the reports in {out} lack that shard"
-        );
+
+    fn searches(&self, known: &Known) -> Exit {
+        let (out, mut errors) = (self.out("search"), Vec::new());
+        let mut archive = search::Archive::open(out, true).map_err(usage)?;
+        self.parts.iter().for_each(|part| _ = noting(archive.merge(part), &mut errors));
+        let mut summary = summarize(&archive, known).map_err(run_failed)?;
+        let nights = self.compare(|| Night::of_search(out, &summary), known);
+        let nights = noting(nights, &mut errors).flatten();
+        errors.iter().for_each(|error| summary.add_error(usage(error), error));
+        show(summary, nights.as_ref(), (out, known), self.output, self.warnings).map_err(run_failed)
     }
-    Ok(summary)
+
+    fn compare(
+        &self,
+        tonight: impl FnOnce() -> anyhow::Result<Night>,
+        known: &Known,
+    ) -> anyhow::Result<Option<Nights>> {
+        let read = || Nights::read(tonight()?, (&self.earlier, &self.parts), known);
+        (!self.earlier.is_empty()).then(read).transpose()
+    }
+
+    fn out(&self, default: &'static str) -> &Path {
+        self.out.as_deref().unwrap_or_else(|| Path::new(default))
+    }
+}
+
+fn noting<T>(result: anyhow::Result<T>, errors: &mut Vec<String>) -> Option<T> {
+    result.map_err(|error| errors.push(format!("{error:#}"))).ok()
 }

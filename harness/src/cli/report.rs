@@ -10,6 +10,7 @@ use faultline_base::run_directory::RunInfo;
 use faultline_base::{output_file, sanitize};
 use faultline_results::report;
 use faultline_search::campaign::{Results, Summary, is_campaign};
+use faultline_search::nights::Compared;
 use faultline_spec::objects;
 
 use super::campaign::{KnownArguments, warn_of_unmatched};
@@ -65,7 +66,8 @@ fn campaign(arguments: &ReportArguments) -> Exit {
     let results = Results::read(folder).map_err(usage)?;
     warn_of_unmatched(&known, &results);
     let summary = Summary::of(&results, &known, None);
-    report::write_campaign(folder, &results, &known, &summary).map_err(run_failed)?;
+    let compared = Compared { summary: &summary, earlier: None };
+    report::write_campaign(folder, &results, &known, &compared).map_err(run_failed)?;
     out!("report       {}", sanitize::line(&folder.join("report.html").display()));
     Ok(ExitCode::Valid)
 }

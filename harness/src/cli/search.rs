@@ -14,15 +14,18 @@ use faultline_base::output_file;
 use faultline_base::run_directory::{RunInfo, read_judgement};
 use faultline_base::sanitize;
 use faultline_os::processes::executable;
-use faultline_results::report::{self, GitHub, search_line, search_summary, write_search};
+use faultline_results::report::{
+    self, GitHub, nights_summary, search_line, search_summary, write_search,
+};
 use faultline_search::campaign::{Known, Shard};
+use faultline_search::nights::{Compared, Nights};
 use faultline_search::runner::{Conclusion, MESSAGES, RunPlan, Runner, Variant, default_jobs};
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
 use faultline_systems::system_file::file::SystemFile;
 
-use super::campaign::KnownArguments;
+use super::campaign::{KnownArguments, LabelArguments};
 use super::doctor::{AssumedMissing, refuse, unavailable_faults};
 use super::links::adapt_links;
 use super::output::{OutputArguments, WarningArguments};
@@ -61,6 +64,8 @@ pub(super) struct SearchArguments {
     shard: Option<Shard>,
     #[command(flatten)]
     known: KnownArguments,
+    #[command(flatten)]
+    label: LabelArguments,
     /// Override a value in every workload, such as system.with.sync=always; repeatable
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = Setting::from_argument)]
     settings: Vec<Setting>,
@@ -91,22 +96,9 @@ pub(super) fn search(arguments: &SearchArguments) -> Exit {
     refuse([(arguments.system.as_path(), &plain)], folder, &arguments.assumed)
         .map_err(|refused| refused.by("search").report_in(folder, None))?;
     let mut archive = Archive::open(folder, arguments.resume.is_some()).map_err(usage)?;
-    search.begin(&mut archive).map_err(usage)?;
+    search.begin(&mut archive, super::COMMIT).map_err(usage)?;
     let jobs = arguments.jobs.map(usize::from).or_else(|| default_jobs(&plain));
     arguments.run(&search, archive, jobs).map_err(run_failed)
-}
-
-/// Merges the directories of searches.
-pub(super) fn merge(
-    parts: &[PathBuf],
-    out: &Path,
-    known: &Known,
-    output: OutputArguments,
-    warnings: WarningArguments,
-) -> Exit {
-    let mut archive = Archive::open(out, true).map_err(usage)?;
-    parts.iter().try_for_each(|part| archive.merge(part)).map_err(usage)?;
-    finish(&archive, known, output, warnings).map_err(run_failed)
 }
 
 impl SearchArguments {
@@ -125,6 +117,7 @@ impl SearchArguments {
             time: self.time,
             seed: self.seed.unwrap_or_else(fresh_seed),
             shard: self.shard.unwrap_or(Shard::WHOLE),
+            label: self.label.label.clone(),
             shows_progress: self.output.is_verbose(),
         })
     }
@@ -136,15 +129,20 @@ impl SearchArguments {
         jobs: Option<usize>,
     ) -> anyhow::Result<ExitCode> {
         // A search that is killed leaves no older report in place.
-        write_search(archive.folder(), &Summary::of(&archive, &search.known))?;
+        let summary = &Summary::of(&archive, &search.known);
+        write_search(archive.folder(), &Compared { summary, earlier: None })?;
         let interrupt = interrupt_in_background()?;
         let runner = match jobs {
             Some(jobs) => Runner::new(Some(jobs), interrupt.clone()),
             None => Runner::fitting_host(interrupt.clone()),
         };
         // What was found before an error is still reported.
-        let ran = search.run(&mut archive, runner).map_or_else(run_failed, |()| ExitCode::Valid);
-        let code = finish(&archive, &search.known, self.output, self.warnings)?.merge(ran);
+        let error = search.run(&mut archive, runner).err().map(|error| format!("{error:#}"));
+        let error = error.map(|error| (run_failed(&error), error));
+        let mut summary = summarize(&archive, &search.known)?;
+        error.iter().for_each(|(code, error)| summary.add_error(*code, error));
+        let place = (archive.folder(), &search.known);
+        let code = show(summary, None, place, self.output, self.warnings)?;
         if interrupt.is_cancelled() {
             let folder = archive.folder().display();
             err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
@@ -153,14 +151,9 @@ impl SearchArguments {
     }
 }
 
-/// Writes the files of the findings and the reports, and prints the page.
-fn finish(
-    archive: &Archive,
-    known: &Known,
-    output: OutputArguments,
-    warnings: WarningArguments,
-) -> anyhow::Result<ExitCode> {
-    let (folder, mut summary) = (archive.folder(), Summary::of(archive, known));
+/// Sums up a search, and writes the files of its findings.
+pub(super) fn summarize(archive: &Archive, known: &Known) -> anyhow::Result<Summary> {
+    let mut summary = Summary::of(archive, known);
     for (finding, number) in summary.findings.iter_mut().zip(1..) {
         write_finding(archive, finding, number)?;
     }
@@ -170,9 +163,21 @@ fn finish(
             err!("faultline: no report of a suspicion: {}", sanitize::line(&format!("{error:#}")));
         }
     }
+    Ok(summary)
+}
+
+/// Writes the reports into the directory of a search, and prints the page.
+pub(super) fn show(
+    mut summary: Summary,
+    earlier: Option<&Nights>,
+    (folder, known): (&Path, &Known),
+    output: OutputArguments,
+    warnings: WarningArguments,
+) -> anyhow::Result<ExitCode> {
     let conclusion = Conclusion::new(summary.exit_code, !summary.warnings.is_empty());
     summary.exit_code = warnings.exit_code(conclusion);
-    write_search(folder, &summary)?;
+    let compared = Compared { summary: &summary, earlier };
+    write_search(folder, &compared)?;
     GitHub::warn(summary.warnings.iter().map(ToString::to_string));
     for warning in known.not_among(&summary.known_lines().iter().map(String::as_str).collect()) {
         err!("faultline: {}", sanitize::line(&warning));
@@ -180,9 +185,10 @@ fn finish(
     explain_failed_start(folder, &summary);
     let screen = Screen::of(&std::io::stdout());
     if output.is_verbose() {
+        earlier.iter().for_each(|nights| out!("{}", nights_summary(nights, folder)));
         out!("{}", search_summary(&summary, folder, &screen));
         out!("report  {}", folder.join("report.html").display());
-    } else if !output.json(&summary) {
+    } else if !output.json(&compared) {
         out!("{}", search_line(&summary, &screen));
         super::output::warn(&summary.warnings);
     }

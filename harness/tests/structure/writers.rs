@@ -37,7 +37,7 @@ const ALLOWED: [(&str, &[&str]); 6] = [
         &[
             "results/src/old_runs.rs",
             "run/src/run/hold.rs",
-            "search/src/search/archive.rs",
+            "search/src/runner/archive.rs",
             "src/cli/check.rs",
             "src/cli/convert.rs",
         ],

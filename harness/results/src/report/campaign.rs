@@ -10,13 +10,16 @@ use anyhow::Context;
 use faultline_base::console::Screen;
 use faultline_base::output_file;
 use faultline_base::sanitize::{line, markdown, markdown_code};
-use faultline_search::campaign::{Assertions, Gap, Known, Record, Results, RunOutcome, Summary};
+use faultline_search::campaign::{
+    Assertions, Gap, Group, Known, Origin, Record, Results, RunOutcome, Summary,
+};
+use faultline_search::nights::Compared;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::junit::{self, rerun};
 use super::run_record::conclusion_word;
 use super::terminal::{painted_rows, table};
-use super::{code_word, html};
+use super::{code_word, html, nights};
 
 /// Returns a trial in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
 pub fn record_line(record: &Record, screen: &Screen) -> String {
@@ -38,7 +41,7 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
     for (title, groups) in summary.sections() {
         let mut rows = table(&["runs", title], screen);
         for group in groups {
-            rows.add_row([group.trials.to_string(), line(&group.cause)]);
+            rows.add_row([group.trials.to_string(), causes(group, |it| line(&it)).join("\n")]);
         }
         // Not in the table, which would break them: the first half of a command is another one.
         let commands = groups.iter().map(|group| format!("  {}\n", line(&group.command)));
@@ -49,14 +52,16 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
         text += &format!("{}\n{}\n", Gap::MEANING, gaps.collect::<String>());
     }
     text += &summary.assertions.text();
-    let result = format!("{}  {}", code_word(summary.exit_code()), summary.trials);
+    text.extend(tested(summary).map(|sentence| format!("{}\n", line(&sentence))));
+    let result = format!("{}  {}", code_word(summary.exit_code), summary.trials);
     text + &painted_rows(&result, screen) + "\n" + &summary.meaning()
 }
 
 /// Builds the page of a campaign, in which every violation counts.
 pub(crate) fn campaign_page(folder: &Path) -> anyhow::Result<String> {
     let results = Results::read(folder)?;
-    Ok(html::campaign(folder, &results, &Summary::of(&results, &Known::default(), None)))
+    let summary = &Summary::of(&results, &Known::default(), None);
+    Ok(html::campaign(folder, &results, &Compared { summary, earlier: None }))
 }
 
 /// Writes all reports into the directory of a campaign.
@@ -64,13 +69,13 @@ pub fn write_campaign(
     folder: &Path,
     results: &Results,
     known: &Known,
-    summary: &Summary,
+    compared: &Compared<'_, Summary>,
 ) -> anyhow::Result<()> {
     let files = [
-        ("campaign.json", serde_json::to_string_pretty(summary)? + "\n"),
-        ("junit.xml", junit(results, known, summary)?),
-        ("summary.md", overview(summary)),
-        ("report.html", html::campaign(folder, results, summary)),
+        ("campaign.json", serde_json::to_string_pretty(compared)? + "\n"),
+        ("junit.xml", junit(results, known, compared.summary)?),
+        ("summary.md", overview(compared)),
+        ("report.html", html::campaign(folder, results, compared)),
     ];
     for (name, text) in files {
         let path = folder.join(name);
@@ -80,14 +85,28 @@ pub fn write_campaign(
     Ok(())
 }
 
+/// Returns the cause of a group, and what else its runs have violated.
+fn causes(group: &Group, escape: fn(&str) -> String) -> Vec<String> {
+    let also = group.also.iter().map(|also| format!("also: {}", escape(also)));
+    [escape(&group.cause)].into_iter().chain(also).collect()
+}
+
+fn tested(summary: &Summary) -> impl Iterator<Item = String> {
+    Origin::describe(&summary.origins).into_iter().chain(summary.notes.iter().cloned())
+}
+
 /// Returns the summary in Markdown.
-fn overview(summary: &Summary) -> String {
-    let word = code_word(summary.exit_code());
+fn overview(compared: &Compared<'_, Summary>) -> String {
+    let summary = compared.summary;
+    let word = code_word(summary.exit_code);
     let mut text = format!("## {word}: {}\n\n{}\n", summary.trials, markdown(&summary.meaning()));
+    text.extend(tested(summary).map(|sentence| format!("\n{}\n", markdown(&sentence))));
+    text.extend(compared.earlier.map(nights::in_markdown));
     for (title, groups) in summary.sections() {
         let _ = write!(text, "\n| {title} | runs | again |\n|---|---|---|\n");
         for group in groups {
-            let (cause, command) = (markdown(&group.cause), markdown_code(&group.command));
+            let cause = causes(group, markdown).join("<br>");
+            let command = markdown_code(&group.command);
             let _ = writeln!(text, "| {cause} | {} | {command} |", group.trials);
         }
     }
@@ -113,9 +132,9 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
         case.set_time(Duration::from_millis(record.took_ms));
         suites.entry(name.clone()).or_insert_with(|| TestSuite::new(name)).add_test_case(case);
     }
-    if summary.trials.missing > 0 {
+    if let Some(why) = why_incomplete(summary) {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
-        status.set_message(format!("{} runs have no result", summary.trials.missing));
+        status.set_message(line(&why));
         let mut suite = TestSuite::new("faultline");
         // CI servers track a test by its name, so it stays as released.
         suite.add_test_case(TestCase::new("every trial ended", status));
@@ -124,6 +143,19 @@ fn junit(results: &Results, known: &Known, summary: &Summary) -> anyhow::Result<
     let mut report = Report::new("faultline campaign");
     report.add_test_suites(suites.into_values());
     junit::text(&report)
+}
+
+/// Returns what no test of a run shows, so that JUnit passes only if the campaign does.
+fn why_incomplete(summary: &Summary) -> Option<String> {
+    let missing = summary.trials.missing;
+    let mut reasons =
+        Vec::from_iter((missing > 0).then(|| format!("{missing} runs have no result.")));
+    reasons.extend_from_slice(&summary.incomplete);
+    let has_run = summary.trials.valid > 0 || summary.sections().next().is_some();
+    if reasons.is_empty() && !has_run {
+        reasons.push("There are no runs.".into());
+    }
+    Some(reasons.join(" ")).filter(|reasons| !reasons.is_empty())
 }
 
 fn test_case(record: &Record, known: &Known, denies_warnings: bool) -> TestCase {
@@ -168,7 +200,8 @@ mod tests {
         let place = tempfile::tempdir().unwrap();
         let (results, known) = (examples::mixed(), Known::default());
         let summary = Summary::of(&results, &known, None);
-        write_campaign(place.path(), &results, &known, &summary).unwrap();
+        let compared = Compared { summary: &summary, earlier: None };
+        write_campaign(place.path(), &results, &known, &compared).unwrap();
         let read = |name: &str| std::fs::read_to_string(place.path().join(name)).unwrap();
         let report = Report::deserialize_from_str(&read("junit.xml")).unwrap();
         assert_eq!((report.tests, report.failures, report.errors), (6, 3, 2));

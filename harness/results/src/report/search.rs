@@ -8,10 +8,12 @@ use anyhow::Context;
 use faultline_base::console::{Screen, counted};
 use faultline_base::output_file;
 use faultline_base::sanitize::{line, markdown, markdown_code, message};
+use faultline_search::campaign::Origin;
+use faultline_search::nights::Compared;
 use faultline_search::search::{Coverage, Finding, Note, Summary};
 
 use super::terminal::painted_rows;
-use super::{code_word, html};
+use super::{code_word, html, nights};
 
 /// A part of the page, in a form that every format can show.
 pub(super) struct Section<'a> {
@@ -42,7 +44,12 @@ pub fn search_summary(summary: &Summary, folder: &Path, screen: &Screen) -> Stri
         text.extend(message(listing.unwrap_or_default()).lines().map(|it| format!("    {it}\n")));
         text += "\n";
     }
+    text.extend(tested(summary).map(|sentence| format!("{}\n", line(&sentence))));
     text + &search_line(summary, screen)
+}
+
+fn tested(summary: &Summary) -> impl Iterator<Item = String> {
+    Origin::describe(&summary.origins).into_iter().chain(summary.notes.iter().cloned())
 }
 
 /// Returns the verdict in one line.
@@ -51,11 +58,11 @@ pub fn search_line(summary: &Summary, screen: &Screen) -> String {
 }
 
 /// Writes all reports into the directory of a search.
-pub fn write_search(folder: &Path, summary: &Summary) -> anyhow::Result<()> {
+pub fn write_search(folder: &Path, compared: &Compared<'_, Summary>) -> anyhow::Result<()> {
     let files = [
-        ("search.json", serde_json::to_string_pretty(summary)? + "\n"),
-        ("summary.md", in_markdown(summary)),
-        ("report.html", html::search(folder, summary)),
+        ("search.json", serde_json::to_string_pretty(compared)? + "\n"),
+        ("summary.md", in_markdown(compared)),
+        ("report.html", html::search(folder, compared)),
     ];
     for (name, text) in files {
         let path = folder.join(name);
@@ -74,9 +81,12 @@ pub(super) fn headline(summary: &Summary) -> String {
     format!("{}: {warnings}{}{suspicions}", summary.system, summary.conclusion)
 }
 
-fn in_markdown(summary: &Summary) -> String {
+fn in_markdown(compared: &Compared<'_, Summary>) -> String {
+    let summary = compared.summary;
     let mut text =
         format!("## {}: {}\n", code_word(summary.exit_code), markdown(&headline(summary)));
+    text.extend(tested(summary).map(|sentence| format!("\n{}\n", markdown(&sentence))));
+    text.extend(compared.earlier.map(nights::in_markdown));
     for Section { title, items, listing } in sections(summary) {
         text += &format!("\n### {}\n\n", markdown(&title));
         for item in items {

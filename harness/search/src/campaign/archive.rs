@@ -5,13 +5,15 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 
-use super::known::Known;
-use super::plan::CampaignPlan;
+use super::origin::Origin;
+use super::plan::{CampaignPlan, Case};
 use super::record::{Record, RunOutcome};
 use super::results::{Line, Results};
-use crate::runner::{self, Contents, Log, Owner, Run};
+use super::summary::Summary;
+use crate::runner::{self, Contents, Log, Owner, Run, copy_runs};
 
 /// How many run directories are kept of the same failure, and in all. They bound the disk space.
+/// The first run of a failure is kept until there are twice as many.
 const SAME_KEPT_MAX: usize = 5;
 const KEPT_MAX: usize = 200;
 
@@ -40,16 +42,23 @@ impl Archive {
         &self.state
     }
 
-    /// Records what the campaign is going to run.
-    pub fn add_plan(&mut self, plan: CampaignPlan) -> anyhow::Result<()> {
-        self.append(&Line::Plan(plan))
+    /// Records what the campaign is going to run. Earlier results count only if the plan has their
+    /// case, or if they are of another workload that `is_current` accepts.
+    pub fn add_plan(
+        &mut self,
+        plan: CampaignPlan,
+        mut is_current: impl FnMut(&Case) -> bool,
+    ) -> anyhow::Result<()> {
+        let named = BTreeSet::from_iter(plan.cases.iter().map(|case| &case.workload));
+        self.replace(&plan.cases, |case| named.contains(&case.workload) || !is_current(case))?;
+        self.append(&Line::Plan(plan.into()))
     }
 
     /// Records a run. Its directory is kept if an attempt did not pass and there is room.
-    pub(super) fn add_run(&mut self, run: &Run, known: &Known) -> anyhow::Result<Record> {
+    pub(super) fn add_run(&mut self, run: &Run) -> anyhow::Result<Record> {
         let mut record = Record::new(run);
         let keeps = (record.outcome != RunOutcome::Valid || record.is_flaky())
-            && self.state.has_room_for(&record, known);
+            && self.state.has_room_for(&record);
         record.recording.take_if(|_| !keeps);
         self.append(&Line::Trial(Box::new(record.clone())))?;
         run.note_logs(self.folder());
@@ -59,9 +68,65 @@ impl Archive {
         Ok(record)
     }
 
-    /// Adds the results of another campaign directory.
-    pub fn merge(&mut self, other: &Path) -> anyhow::Result<()> {
-        self.append_all(other)
+    /// Records that the campaign was neither killed nor interrupted.
+    pub(super) fn add_end(&mut self, origin: &Origin) -> anyhow::Result<()> {
+        self.append(&Line::Ended(origin.clone().into()))
+    }
+
+    /// Adds the results of shards. What an earlier merge has left here of another build no longer
+    /// counts.
+    pub fn merge(&mut self, parts: &[Results]) -> anyhow::Result<()> {
+        let plans = parts.iter().flat_map(|part| part.plans());
+        let cases = Vec::from_iter(plans.flat_map(|plan| plan.cases.iter().cloned()));
+        let builds = cases.iter().filter(|case| case.variant.build.is_some());
+        let named = BTreeSet::from_iter(builds.clone().map(Case::as_named));
+        let labels = BTreeSet::from_iter(builds.map(Case::label));
+        let has_other_label = |case: &Case| !labels.is_empty() && !labels.contains(&case.label());
+        self.replace(&cases, |case| named.contains(&case.as_named()) || has_other_label(case))?;
+        parts.iter().flat_map(Results::lines).try_for_each(|line| self.append(&line))
+    }
+
+    /// Copies the runs that the reports link to from the directories of shards: the examples of a
+    /// summary, and one run of each violation.
+    pub fn copy_examples(&self, summary: &Summary, parts: &[PathBuf]) -> anyhow::Result<()> {
+        let source = |record: &Record| {
+            let mut folders = [self.folder()].into_iter().chain(parts.iter().map(PathBuf::as_path));
+            folders.find_map(|folder| Some((folder, record.run_within(folder)?)))
+        };
+        let mut seen = BTreeSet::new();
+        let mut wanted = self.state.trials();
+        wanted.retain(|record| {
+            let before = seen.len();
+            seen.extend(record.violations.iter().filter(|_| source(record).is_some()));
+            seen.len() > before
+        });
+        wanted.extend(summary.sections().flat_map(|(_, groups)| groups).map(|it| &it.example));
+        for (part, run) in wanted.into_iter().filter_map(source) {
+            // Its folder also has the earlier attempts.
+            let trial = run.parent().unwrap_or(&run);
+            if part != self.folder() {
+                copy_runs(&part.join(trial), &self.folder().join(trial))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Stops counting the earlier plans that have a case of another build. The `current` cases
+    /// count, even if they had been replaced.
+    fn replace(
+        &mut self,
+        current: &[Case],
+        mut is_other_build: impl FnMut(&Case) -> bool,
+    ) -> anyhow::Result<()> {
+        let (current, before) = (BTreeSet::from_iter(current), &self.state.replaced);
+        let mut replaced = BTreeSet::new();
+        for plan in &self.state.plans {
+            let others = plan.cases.iter().filter(|case| !current.contains(case));
+            if others.clone().any(|case| before.contains(case) || is_other_build(case)) {
+                replaced.extend(others.cloned());
+            }
+        }
+        self.append(&Line::Replaced(replaced))
     }
 }
 
@@ -78,39 +143,47 @@ impl Results {
         Ok(results)
     }
 
-    /// Runs with a known violation do not use up the room of one that also has a new violation.
-    fn has_room_for(&self, record: &Record, known: &Known) -> bool {
-        let failure = |it: &Record| (it.outcome, known.new_first(it).cause().to_string());
+    /// Whether any failure of a run has too few examples. Its first violation alone would not tell:
+    /// a merge may know that one, and need the run for another.
+    fn has_room_for(&self, record: &Record) -> bool {
         let kept = self.kept.iter().filter_map(|id| self.trials.get(id));
-        self.kept.len() < KEPT_MAX
-            && kept.filter(|it| failure(it) == failure(record)).count() < SAME_KEPT_MAX
+        let kept = Vec::from_iter(kept.filter(|it| !self.replaced.contains(&Case::of(&it.plan))));
+        let has_room = |cause: &str| {
+            let alike = kept.iter().filter(|it| it.outcome == record.outcome);
+            match alike.filter(|it| causes(it).any(|other| other == cause)).count() {
+                0 => kept.len() < 2 * KEPT_MAX,
+                examples => examples < SAME_KEPT_MAX && kept.len() < KEPT_MAX,
+            }
+        };
+        causes(record).any(has_room)
     }
+}
+
+fn causes(record: &Record) -> impl Iterator<Item = &str> {
+    [record.cause()].into_iter().chain(record.violations.iter().map(String::as_str))
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::examples::{record, results};
+    use super::super::examples::{record, results, shard};
     use super::super::results::tests::plan;
     use super::*;
 
     #[test]
-    fn run_with_a_new_violation_after_a_known_one_is_kept() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        std::fs::write(&file, "linearizable: stale read").unwrap();
-        let known = Known::read(file.path()).unwrap();
+    fn run_with_a_new_violation_after_a_frequent_one_is_kept() {
         let old = |seed| record(seed, RunOutcome::Violation, &["linearizable: stale read"]);
         let mut results = results((0..SAME_KEPT_MAX as u64).map(old));
         results.kept = results.trials.keys().cloned().collect();
-        assert!(!results.has_room_for(&old(9), &known));
+        assert!(!results.has_room_for(&old(9)));
         let new = record(9, RunOutcome::Violation, &["linearizable: stale read", "recovery"]);
-        assert!(results.has_room_for(&new, &known));
+        assert!(results.has_room_for(&new));
     }
 
     #[test]
     fn log_that_was_cut_at_any_byte_goes_on_with_its_complete_lines() {
         let place = tempfile::tempdir().unwrap();
         let mut archive = Archive::open(place.path(), false).unwrap();
-        archive.add_plan(plan(Some(2))).unwrap();
+        archive.add_plan(plan(Some(2)), |_| true).unwrap();
         let record = |seed| Line::Trial(Box::new(record(seed, RunOutcome::Valid, &[])));
         archive.append(&record(1)).unwrap();
         archive.append(&record(2)).unwrap();
@@ -121,7 +194,7 @@ mod tests {
         for length in 0..=text.len() {
             std::fs::write(&path, &text[..length]).unwrap();
             let mut archive = Archive::open(place.path(), true).unwrap();
-            archive.add_plan(plan(Some(2))).unwrap();
+            archive.add_plan(plan(Some(2)), |_| true).unwrap();
             for seed in [1, 2] {
                 let run = super::super::examples::record(seed, RunOutcome::Valid, &[]);
                 if !archive.state.has(&run.plan) {
@@ -130,6 +203,26 @@ mod tests {
             }
             drop(archive);
             assert_eq!(Results::read(place.path()).unwrap(), whole, "cut at {length}");
+        }
+    }
+
+    #[test]
+    fn earlier_merge_of_another_build_counts_only_when_that_build_returns() {
+        let place = tempfile::tempdir().unwrap();
+        for (build, day, violations) in
+            [("a", 1, &["lost"][..]), ("b", 2, &[]), ("a", 3, &["lost"])]
+        {
+            let mut part = Results::default();
+            shard("1/1", build, day, Some(1), violations)
+                .into_iter()
+                .for_each(|it| _ = part.add(it));
+            Archive::open(place.path(), true).unwrap().merge(&[part]).unwrap();
+            let results = Results::read(place.path()).unwrap();
+            assert_eq!(
+                Vec::from_iter(results.trials().iter().map(|it| &it.violations)),
+                [violations]
+            );
+            assert!(results.outdated().is_empty());
         }
     }
 

@@ -8,6 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use checker::report::as_released;
 use checker::verdict::ExitCode;
 use serde::Serialize;
 
@@ -67,7 +68,9 @@ impl Difference {
             .collect();
         let [before, after] = [base, new].map(violations);
         let missing_in = |all: &BTreeMap<String, usize>, other: &BTreeMap<String, usize>| {
-            let only = all.iter().filter(|(violation, _)| !other.contains_key(*violation));
+            // An older Faultline wrote the exit of a node without its signature.
+            let is_same = |a: &str, b: &str| a == b || as_released(a) == b || a == as_released(b);
+            let only = all.iter().filter(|(one, _)| !other.keys().any(|it| is_same(one, it)));
             only.map(|(violation, trials)| (violation.clone(), *trials)).collect()
         };
         Self {
@@ -196,12 +199,17 @@ mod tests {
 
     #[test]
     fn new_violation_fails_the_gate_and_an_old_one_does_not() {
-        let with = |violation| results([record(1, RunOutcome::Violation, &[violation])]);
+        let with = |violation: &str| results([record(1, RunOutcome::Violation, &[violation])]);
         let gate = |new| Difference::between(&with("bank: total"), &with(new), 0.25);
         assert_eq!(gate("bank: total").new.len(), 0);
         let changed = gate("linearizable: stale read");
         assert_eq!((changed.new.len(), changed.gone.len()), (1, 1));
         assert_eq!(changed.exit_code(), ExitCode::Violation);
         assert_eq!(gate("bank: total").exit_code(), ExitCode::Undecided, "no pair passed");
+        let exit = "nodes-alive: … terminated unexpectedly";
+        let [segv, abort] = ["SIGSEGV", "SIGABRT"].map(|signal| format!("{exit} with {signal}"));
+        let new =
+            |old: &str, new: &str| Difference::between(&with(old), &with(new), 0.25).new.len();
+        assert_eq!([new(exit, &segv), new(&abort, &segv)], [0, 1]);
     }
 }

@@ -27,6 +27,7 @@ pub(super) fn record(seed: u64, outcome: RunOutcome, violations: &[&str]) -> Rec
         plan: RunPlan { workload: "w.yaml".into(), seed, variant: Variant::default() },
         took_ms: 3_000,
         violations: violations.iter().map(ToString::to_string).collect(),
+        logged_crashes: BTreeSet::new(),
         skipped_violations: BTreeSet::new(),
         reason,
         figures: BTreeMap::new(),
@@ -47,4 +48,27 @@ pub(super) fn results(records: impl IntoIterator<Item = Record>) -> Results {
         results.add(Line::Trial(Box::new(record)));
     }
     results
+}
+
+/// Returns the log of a shard with one run of a build, on a day of January.
+#[cfg(test)]
+pub(super) fn shard(
+    shard: &str,
+    system: &str,
+    day: u8,
+    last_seed: Option<u64>,
+    violations: &[&str],
+) -> Vec<Line> {
+    use super::{CampaignPlan, Case, Inventory, Origin, Shard};
+
+    let shard: Shard = shard.parse().unwrap();
+    let build = crate::runner::Build { system: system.into(), label: None };
+    let outcome = if violations.is_empty() { RunOutcome::Valid } else { RunOutcome::Violation };
+    let mut run = record(shard.index + 1, outcome, violations);
+    run.plan.variant.build = Some(build.clone());
+    let origin = Origin::new(&Inventory::default(), shard, (1, last_seed), None);
+    let origin = Origin { started: format!("2027-01-{day:02}T02:00:00.000Z"), build, ..origin };
+    let cases = vec![Case::of(&run.plan)];
+    let plan = CampaignPlan { cases, first_seed: 1, last_seed, origin: Some(origin.clone()) };
+    vec![Line::Plan(plan.into()), Line::Trial(run.into()), Line::Ended(origin.into())]
 }

@@ -13,6 +13,7 @@ use super::results::Results;
 
 /// The largest list that is read, in MiB.
 const FILE_MIB_MAX: u64 = 1;
+const QUOTES: [char; 3] = ['`', '"', '\''];
 
 /// The fingerprints of known failures.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -40,7 +41,7 @@ impl Known {
     /// Returns a warning for each line that is no violation of any trial: it may be misspelt, or
     /// mended.
     pub fn unmatched(&self, results: &Results) -> Vec<String> {
-        let seen = results.trials.values().flat_map(|trial| &trial.violations);
+        let seen = results.trials().into_iter().flat_map(|trial| &trial.violations);
         self.not_among(&seen.map(String::as_str).collect())
     }
 
@@ -60,27 +61,43 @@ impl Known {
         spellings(fingerprint).iter().any(|line| self.lines.contains_key(*line))
     }
 
-    /// Whether a line begins with the fingerprint, such as one that also names faults.
+    /// Whether a line is exactly this fingerprint, and not one that accepts many crashes.
+    pub(crate) fn names(&self, fingerprint: &str) -> bool {
+        self.lines.contains_key(fingerprint)
+    }
+
+    /// Whether a line has the fingerprint, alone or with the faults that it needs.
     pub(crate) fn mentions(&self, fingerprint: &str) -> bool {
-        self.lines.keys().any(|line| spellings(fingerprint).iter().any(|it| line.starts_with(it)))
+        let is_start_of = |line: &str, spelling: &str| {
+            let rest = line.strip_prefix(spelling).map(|rest| rest.trim_start_matches(QUOTES));
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(';'))
+        };
+        self.lines.keys().any(|line| spellings(fingerprint).iter().any(|it| is_start_of(line, it)))
+    }
+
+    /// Whether a violation of a trial is known. Either fingerprint of a crash accepts both.
+    pub(crate) fn accepts(&self, record: &Record, violation: &str) -> bool {
+        let mut aliases = record.logged_crashes.iter().filter_map(|it| it.alias_of(violation));
+        self.contains(violation) || aliases.any(|alias| self.names(alias))
     }
 
     /// Moves the known violations of a trial to the end, so that a new one is named as its cause.
     pub fn new_first(&self, record: &Record) -> Record {
-        let mut record = record.clone();
-        record.violations.sort_by_key(|violation| self.contains(violation));
-        record
+        let mut sorted = record.clone();
+        sorted.violations.sort_by_key(|violation| self.accepts(record, violation));
+        sorted
     }
 
     /// Whether every violation of a trial is known. One new violation makes the trial new.
     pub fn covers(&self, record: &Record) -> bool {
-        !record.violations.is_empty() && record.violations.iter().all(|one| self.contains(one))
+        let violations = &record.violations;
+        !violations.is_empty() && violations.iter().all(|one| self.accepts(record, one))
     }
 }
 
-/// Returns the lines that accept a violation. That of a log pattern accepts all its crashes.
+/// Returns the lines that accept a violation. One without a signature accepts every crash.
 fn spellings(fingerprint: &str) -> [&str; 2] {
-    [fingerprint, without_signature(fingerprint).trim_end_matches(['`', '"', '\''])]
+    [fingerprint, without_signature(fingerprint).trim_end_matches(QUOTES)]
 }
 
 /// Returns the fingerprint on a line, without comment, bullet and quotes.
@@ -90,11 +107,13 @@ fn fingerprint(line: &str) -> &str {
         .find(|(at, _)| line[..*at].chars().next_back().is_none_or(char::is_whitespace));
     let line = end.map_or(line, |(at, _)| &line[..at]).trim();
     let bullet = ["- ", "* ", "+ ", "• "].into_iter().find_map(|bullet| line.strip_prefix(bullet));
-    bullet.unwrap_or(line).trim_matches(|c: char| c.is_whitespace() || "`\"'".contains(c))
+    bullet.unwrap_or(line).trim_matches(|c: char| c.is_whitespace() || QUOTES.contains(&c))
 }
 
 #[cfg(test)]
 mod tests {
+    use checker::report::LoggedCrash;
+
     use super::super::examples::{record, results};
     use super::super::record::RunOutcome;
     use super::*;
@@ -120,6 +139,23 @@ mod tests {
         let [one, other] = ["KeyError", "OSError"].map(|it| format!("{pattern} and reports {it}"));
         assert!(list(pattern).contains(&one) && list(&one).contains(&one));
         assert!(!list(&one).contains(&other));
+    }
+
+    #[test]
+    fn either_exact_line_of_a_crash_accepts_it_and_released_lines_keep_their_meaning() {
+        let (any_exit, pattern) = ("nodes-alive: … terminated unexpectedly", "node-logs: `Assert`");
+        let exit = format!("{any_exit} with SIGABRT, assertion a in f");
+        let line = format!("{pattern} and reports Assertion a");
+        let mut trial = record(1, RunOutcome::Violation, &[&exit, &line]);
+        trial.logged_crashes.insert(LoggedCrash { exit: exit.clone(), line: line.clone() });
+        let both = format!("{any_exit}\n{pattern}");
+        let other = format!("{any_exit} with SIGABRT");
+        let covers = |text: &str| list(text).covers(&trial);
+        assert!(covers(&exit) && covers(&line) && covers(&both));
+        assert!(!covers(any_exit) && !covers(pattern) && !covers(&other));
+        assert!(
+            !list(&other).mentions(&exit) && list(&format!("{exit}; needs: a")).mentions(&exit)
+        );
     }
 
     #[test]

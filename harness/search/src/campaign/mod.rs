@@ -1,17 +1,20 @@
 //! Campaigns: many runs of workloads, with many seeds.
 //!
 //! A [`Campaign`] keeps a [`Record`] of each run in an [`Archive`], which survives a kill at any
-//! moment. [`Results`] of several machines merge into one. [`Summary`] says what was found. Stored
-//! files call a run a *trial*.
+//! moment. [`Results`] of several machines merge into one. [`Summary`] says what was found, and the
+//! [`Origin`] of each shard what was tested. Stored files call a run a *trial*.
 
 mod archive;
 mod assertions;
+mod completeness;
 mod difference;
 #[doc(hidden)]
 pub mod examples;
 mod file;
 mod gap;
+mod inventory;
 mod known;
+mod origin;
 mod plan;
 mod planner;
 mod record;
@@ -26,7 +29,9 @@ pub use archive::{Archive, is_campaign};
 pub use difference::{Change, Difference, Effect};
 pub use file::{CampaignFile, seeds};
 pub use gap::Gap;
+pub use inventory::Inventory;
 pub use known::Known;
+pub use origin::Origin;
 pub use plan::{CampaignPlan, Case};
 pub use planner::Campaign;
 pub use record::{Record, RunOutcome};

@@ -3,10 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use faultline_os::processes::{fingerprint, sha256};
+use faultline_os::processes::fingerprint;
 use faultline_spec::shipped;
+use faultline_spec::workload::Workload;
 use serde::{Deserialize, Serialize};
 
+use super::inventory::{Inventory, hash, short};
+use super::origin::Origin;
 use super::shard::Shard;
 use crate::runner::{RunPlan, Variant};
 
@@ -17,6 +20,9 @@ pub struct CampaignPlan {
     pub first_seed: u64,
     /// The last seed. None for a campaign that goes on until its time is over.
     pub last_seed: Option<u64>,
+    /// Builds up to d54aa7dd did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Origin>,
 }
 
 /// A workload and what is changed of it.
@@ -33,15 +39,25 @@ impl Case {
         Self { workload: plan.workload.clone(), variant: plan.variant.clone() }
     }
 
-    /// Notes the versions of workload and program, so that a campaign that goes on after a change
-    /// takes no result of an old version for one of the new.
-    pub fn new(workload: &Path, variant: Variant) -> anyhow::Result<Self> {
+    /// Notes the build that the workload in a file tests, so that a campaign takes no result of an
+    /// old build for one of the new.
+    pub fn of_build(
+        file: &Path,
+        workload: &Workload,
+        variant: Variant,
+        inventory: &mut Inventory,
+    ) -> anyhow::Result<Self> {
+        let build = Some(inventory.add(workload, &variant));
+        Self::new(file, Variant { build, ..variant })
+    }
+
+    /// Notes the versions of workload and program.
+    pub(super) fn new(workload: &Path, variant: Variant) -> anyhow::Result<Self> {
         let version = |path: &Path| {
-            let hash = match shipped::text(path) {
-                Some(text) => sha256(text.as_bytes()),
-                None => fingerprint(path).with_context(|| format!("{}", path.display()))?,
-            };
-            anyhow::Ok(short(&hash))
+            anyhow::Ok(match shipped::text(path) {
+                Some(text) => hash(text),
+                None => short(&fingerprint(path).with_context(|| format!("{}", path.display()))?),
+            })
         };
         let mut revision = version(workload)?;
         if let Some(program) = &variant.program {
@@ -50,22 +66,39 @@ impl Case {
         let variant = Variant { revision: Some(revision), ..variant };
         Ok(Self { workload: workload.into(), variant })
     }
+
+    pub(super) fn without_build(mut self) -> Self {
+        self.variant.build = None;
+        self
+    }
+
+    /// Returns what the command line says of it, which is the same for every build.
+    pub fn as_named(&self) -> Self {
+        let variant = Variant { revision: None, build: None, ..self.variant.clone() };
+        Self { workload: self.workload.clone(), variant }
+    }
+
+    pub(super) fn label(&self) -> Option<&str> {
+        self.variant.build.as_ref()?.label.as_deref()
+    }
 }
 
 /// Returns the variant of a trial that runs a workload with this text unchanged.
 pub(super) fn unchanged(text: &str, simulated: bool) -> Variant {
-    Variant { revision: Some(short(&sha256(text.as_bytes()))), simulated, ..Variant::default() }
-}
-
-fn short(hash: &str) -> String {
-    hash.chars().take(16).collect()
+    Variant { revision: Some(hash(text)), simulated, ..Variant::default() }
 }
 
 impl CampaignPlan {
+    /// Whether its time ends it, so that its runs are not known in advance.
+    pub(super) fn is_timed(&self) -> bool {
+        self.last_seed.is_none()
+    }
+
     /// Returns the trials: all cases with the first seed, then with the next one. So a campaign
     /// that ends early has tried every case about as often.
     fn trials(&self) -> impl Iterator<Item = RunPlan> + '_ {
-        (self.first_seed..=self.last_seed.unwrap_or(u64::MAX)).flat_map(|seed| {
+        let seeds = self.first_seed..=self.last_seed.unwrap_or(u64::MAX);
+        seeds.take_while(|_| !self.cases.is_empty()).flat_map(|seed| {
             self.cases.iter().map(move |Case { workload, variant }| RunPlan {
                 workload: workload.clone(),
                 seed,
@@ -74,10 +107,10 @@ impl CampaignPlan {
         })
     }
 
-    /// Returns the cases that have trials in one part of the campaign. A part may lack some.
-    pub(super) fn cases_of(&self, part: Option<Shard>) -> Vec<Case> {
+    /// Returns the first trials of one part of the campaign. They have each of its cases.
+    pub(super) fn first_trials(&self, part: Option<Shard>) -> impl Iterator<Item = RunPlan> + '_ {
         // The places of a part repeat after as many trials as there are cases.
-        self.trials_of(part).take(self.cases.len()).map(|plan| Case::of(&plan)).collect()
+        self.trials_of(part).take(self.cases.len())
     }
 
     /// Returns the trials of one part of the campaign, or of all of it.

@@ -22,7 +22,7 @@ const OVERTIME: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct Campaign {
     pub plan: CampaignPlan,
-    pub shard: Option<Shard>,
+    pub shard: Shard,
     pub known: Known,
     /// No run starts after this much time.
     pub time: Option<Duration>,
@@ -39,35 +39,36 @@ impl Campaign {
         CampaignPlan { last_seed, ..self.plan.clone() }
     }
 
-    /// Executes the runs that the archive lacks, and passes each result to `show`. Returns whether
-    /// the time limit left a workload without any result.
+    /// Executes the runs that the archive lacks, and passes each result to `show`.
     pub fn run(
         &self,
         archive: &mut Archive,
         runner: Runner,
         show: &dyn Fn(&Record),
-    ) -> anyhow::Result<bool> {
+    ) -> anyhow::Result<()> {
+        let part = Some(self.shard);
         let deadline = self.time.map(|time| Instant::now() + time);
         let runner = Runner { deadline, cutoff: deadline.map(|end| end + OVERTIME), ..runner };
-        let left = self.plan.trials_of(self.shard).filter(|plan| !archive.results().has(plan));
+        let left = self.plan.trials_of(part).filter(|plan| !archive.results().has(plan));
         let total = self.required().last_seed.map(|_| left.count() as u64);
         let out = archive.runs_directory();
         let mut planner = CampaignPlanner {
             campaign: self,
             archive,
             show,
-            plans: Box::new(self.plan.trials_of(self.shard)),
-            cases: self.plan.cases_of(self.shard),
+            plans: Box::new(self.plan.trials_of(part)),
+            cases: self.plan.first_trials(part).map(|plan| Case::of(&plan)).collect(),
             starts: StartFailures::default(),
             progress: Progress::new(self.shows_progress, total, deadline),
             passed: 0,
             failures: BTreeSet::new(),
-            interrupted: Vec::new(),
         };
         runner.run_processes(&mut planner, &out)?;
         planner.progress.clear();
-        let is_late = runner.cutoff.is_some_and(|cutoff| Instant::now() >= cutoff);
-        Ok(is_late && require_untested(planner.archive, planner.interrupted)?)
+        match &self.plan.origin {
+            Some(origin) if !runner.stop.is_cancelled() => planner.archive.add_end(origin),
+            _ => Ok(()),
+        }
     }
 }
 
@@ -83,8 +84,6 @@ struct CampaignPlanner<'a> {
     passed: u64,
     /// The causes of violations that are not known.
     failures: BTreeSet<String>,
-    /// The runs that were interrupted before they had a verdict.
-    interrupted: Vec<RunPlan>,
 }
 
 impl Planner for CampaignPlanner<'_> {
@@ -99,11 +98,9 @@ impl Planner for CampaignPlanner<'_> {
     fn record(&mut self, run: Run) -> anyhow::Result<()> {
         if run.was_interrupted && !matches!(run.exit_code, ExitCode::Valid | ExitCode::Violation) {
             // It runs again when the campaign is resumed.
-            run.discard()?;
-            self.interrupted.push(run.plan);
-            return Ok(());
+            return Ok(run.discard()?);
         }
-        let record = self.archive.add_run(&run, &self.campaign.known)?;
+        let record = self.archive.add_run(&run)?;
         self.progress.above(|| (self.show)(&record));
         self.count(&record);
         Ok(())
@@ -127,18 +124,4 @@ impl CampaignPlanner<'_> {
         let (passed, failures) = (self.passed, self.failures.len());
         self.progress.show(&format!("{passed} passed, {failures} different failures"));
     }
-}
-
-/// Makes an interrupted run a missing one if no run of its workload has ended. Returns whether
-/// there is such a workload.
-fn require_untested(archive: &mut Archive, mut runs: Vec<RunPlan>) -> anyhow::Result<bool> {
-    let records = archive.results().trials();
-    let mut tested: BTreeSet<_> = records.iter().map(|record| Case::of(&record.plan)).collect();
-    runs.retain(|plan| tested.insert(Case::of(plan)));
-    for plan in &runs {
-        err!("faultline: no run of {} finished within --time", sanitize::line(&plan.title()));
-        let (cases, seed) = (vec![Case::of(plan)], plan.seed);
-        archive.add_plan(CampaignPlan { cases, first_seed: seed, last_seed: Some(seed) })?;
-    }
-    Ok(!runs.is_empty())
 }

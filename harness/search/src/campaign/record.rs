@@ -7,13 +7,13 @@ use checker::History;
 use checker::judge::RunVerdict;
 use checker::mutation::{self, Noticed};
 use checker::properties::{availability, commands, latency};
-use checker::report::Warning;
+use checker::report::{LoggedCrash, Warning};
 use checker::verdict::{CheckReport, ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::runner::{Attempt, Conclusion, Run, RunPlan, cause_of_old_reason};
+use crate::runner::{Attempt, Conclusion, Run, RunPlan, RunResult, TRIALS, cause_of_old_reason};
 
 /// The result of a run, from the best to the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -38,6 +38,9 @@ pub struct Record {
     /// The fingerprints of all violations. The first one is that of the report's first violation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub violations: Vec<String>,
+    /// The crashes that have two of them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) logged_crashes: BTreeSet<LoggedCrash>,
     /// The violated checks that the workload leaves out.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) skipped_violations: BTreeSet<String>,
@@ -81,7 +84,9 @@ impl Record {
         let info = recording.as_deref().and_then(|directory| RunInfo::read(directory).ok());
         let faults = judgement.into_iter().flat_map(|judgement| &judgement.faults);
         let faults = faults.filter(|fault| fault.effective).map(|fault| fault.kind.clone());
+        let logged_crashes = judgement.into_iter().flat_map(RunVerdict::logged_crashes);
         Self {
+            logged_crashes: logged_crashes.cloned().collect(),
             outcome: run.exit_code.into(),
             plan: run.plan.clone(),
             took_ms: run.took.as_millis() as u64,
@@ -109,6 +114,19 @@ impl Record {
     /// Whether it passed, but not at the first attempt.
     pub fn is_flaky(&self) -> bool {
         self.conclusion().is_flaky()
+    }
+
+    /// Returns its fingerprints, with only that of the exit for a crash that has two.
+    pub(crate) fn distinct_violations(&self) -> impl Iterator<Item = &str> {
+        let is_alias = |it: &&str| self.logged_crashes.iter().any(|crash| crash.line == *it);
+        self.violations.iter().map(String::as_str).filter(move |it| !is_alias(it))
+    }
+
+    /// Returns its run directory as `trials/TRIAL/RUN`, if the campaign in `folder` has that.
+    pub fn run_within(&self, folder: &Path) -> Option<PathBuf> {
+        let recording = self.recording.as_deref()?;
+        let (trial, run) = (recording.parent()?.file_name()?, recording.file_name()?);
+        Some(Path::new(TRIALS).join(trial).join(run)).filter(|path| folder.join(path).is_dir())
     }
 
     /// Returns what the run has in common with others of the same cause: the fingerprint of its
@@ -139,9 +157,14 @@ fn notices(judgement: &RunVerdict) -> BTreeMap<String, Noticed> {
     found.map(|(kind, noticed)| (kind.name().to_string(), noticed)).collect()
 }
 
-/// Returns all fingerprints, that of the report's first violation first.
+/// Returns all fingerprints, that of the report's first violation first. For a crash that has two,
+/// that is the one of the exit, whose signature is more exact.
 fn violations(run: &Run) -> Vec<String> {
-    let first = run.result.as_ref().and_then(|result| result.judgement.first_fingerprint());
+    let first = run.result.as_ref().and_then(|RunResult { judgement, .. }| {
+        let first = judgement.first_fingerprint()?;
+        let crash = judgement.logged_crashes().find(|crash| crash.line == first);
+        Some(crash.map_or(first, |crash| crash.exit.clone()))
+    });
     let others = run.fingerprints().into_iter().filter(|other| Some(other) != first.as_ref());
     first.clone().into_iter().chain(others).collect()
 }

@@ -4,36 +4,45 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::plan::CampaignPlan;
+use super::origin::Origin;
+use super::plan::{CampaignPlan, Case};
 use super::record::Record;
-use super::shard::Shard;
 use crate::runner::RunPlan;
 
 /// A line of `trials.jsonl`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Line {
-    Plan(CampaignPlan),
+    Plan(Box<CampaignPlan>),
     Trial(Box<Record>),
+    /// The plan with this origin has run until its end.
+    Ended(Box<Origin>),
+    /// The results of these cases no longer count, because the directory now has another build. It
+    /// takes the place of earlier such lines, and is never merged.
+    Replaced(BTreeSet<Case>),
 }
 
 /// What was planned, and the runs that have ended.
 ///
 /// Results merge in any order and any number of times with the same result. If two machines ran the
-/// same run, the worse outcome counts.
+/// same run, the worse outcome counts. Of several builds, only the latest does.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Results {
     pub(super) plans: BTreeSet<CampaignPlan>,
     pub(super) trials: BTreeMap<String, Record>,
     /// Those of them whose directory was kept.
     pub(super) kept: BTreeSet<String>,
+    pub(super) ended: BTreeSet<Origin>,
+    pub(super) replaced: BTreeSet<Case>,
 }
 
 impl Results {
     /// Adds a line. Returns false if it says nothing new.
     pub(super) fn add(&mut self, line: Line) -> bool {
         match line {
-            Line::Plan(plan) => self.plans.insert(plan),
+            Line::Plan(plan) => self.plans.insert(*plan),
+            Line::Ended(origin) => self.ended.insert(*origin),
+            Line::Replaced(cases) => std::mem::replace(&mut self.replaced, cases) != self.replaced,
             Line::Trial(record) => {
                 let id = record.plan.id();
                 let is_new = self.trials.get(&id).is_none_or(|known| known < &*record);
@@ -49,23 +58,52 @@ impl Results {
         }
     }
 
-    /// Returns all as the lines of a log.
-    #[cfg(test)]
+    /// Returns what a merge takes of them, as the lines of a log.
     pub(super) fn lines(&self) -> impl Iterator<Item = Line> + '_ {
-        let plans = self.plans.iter().cloned().map(Line::Plan);
-        plans.chain(self.trials.values().map(|record| Line::Trial(Box::new(record.clone()))))
+        let plans = self.plans_without(&self.replaced).into_iter();
+        let plans = plans.flat_map(|plan| {
+            let end = plan.origin.clone().filter(|origin| self.ended.contains(origin));
+            [Line::Plan(plan.clone().into())]
+                .into_iter()
+                .chain(end.map(|it| Line::Ended(it.into())))
+        });
+        let trials = self.trials_without(&self.replaced).into_iter();
+        plans.chain(trials.map(|record| Line::Trial(record.clone().into())))
     }
 
-    /// Returns the runs that have ended, in the order of workload and seed.
+    /// Returns the runs that count, in the order of workload and seed.
     pub fn trials(&self) -> Vec<&Record> {
-        let mut trials: Vec<_> = self.trials.values().collect();
-        trials.sort_by_key(|record| &record.plan);
-        trials
+        self.trials_without(&(&self.outdated() | &self.replaced))
     }
 
-    /// Whether the plans differ in more than their seeds.
+    /// Returns the plans that count.
+    pub(super) fn plans(&self) -> Vec<&CampaignPlan> {
+        self.plans_without(&(&self.outdated() | &self.replaced))
+    }
+
+    /// Returns the origins of the plans that count, the earliest first.
+    pub(crate) fn origins(&self) -> Vec<Origin> {
+        let origins = self.plans().into_iter().filter_map(|plan| plan.origin.clone());
+        BTreeSet::from_iter(origins).into_iter().collect()
+    }
+
+    /// Returns the cases of which a later plan has another build. An older Faultline did not record
+    /// builds, so its cases are not among them.
+    pub(super) fn outdated(&self) -> BTreeSet<Case> {
+        let mut plans = self.plans_without(&self.replaced);
+        plans.retain(|plan| plan.origin.is_some());
+        plans.sort_by_key(|plan| &plan.origin);
+        let cases = plans.iter().flat_map(|plan| &plan.cases);
+        let latest = BTreeMap::from_iter(cases.clone().map(|case| (case.as_named(), case)));
+        let label = cases.clone().next_back().and_then(Case::label);
+        let is_outdated = |case: &&Case| latest[&case.as_named()] != *case || case.label() != label;
+        cases.filter(is_outdated).cloned().collect()
+    }
+
+    /// Whether the plans differ in more than their seeds and builds.
     pub fn has_different_cases(&self) -> bool {
-        BTreeSet::from_iter(self.plans.iter().map(|plan| &plan.cases)).len() > 1
+        let named = |plan: &CampaignPlan| Vec::from_iter(plan.cases.iter().map(Case::as_named));
+        BTreeSet::from_iter(self.plans().into_iter().map(named)).len() > 1
     }
 
     /// Whether a run has ended.
@@ -73,46 +111,54 @@ impl Results {
         self.trials.contains_key(&plan.id())
     }
 
-    /// Returns the number of planned runs without a result, in one part of the campaign or in all
-    /// of it. They are no passes.
-    pub(super) fn missing(&self, part: Option<Shard>) -> u64 {
-        let has_end = self.plans.iter().filter(|plan| plan.last_seed.is_some());
-        let planned = has_end.flat_map(|plan| plan.trials_of(part));
-        let missing = planned.map(|run| run.id()).filter(|id| !self.trials.contains_key(id));
-        missing.collect::<BTreeSet<_>>().len() as u64
+    fn plans_without(&self, cases: &BTreeSet<Case>) -> Vec<&CampaignPlan> {
+        self.plans.iter().filter(|plan| !plan.cases.iter().any(|it| cases.contains(it))).collect()
+    }
+
+    fn trials_without(&self, cases: &BTreeSet<Case>) -> Vec<&Record> {
+        let counts =
+            |record: &&Record| cases.is_empty() || !cases.contains(&Case::of(&record.plan));
+        let mut trials = Vec::from_iter(self.trials.values().filter(counts));
+        trials.sort_by_key(|record| &record.plan);
+        trials
     }
 }
 
 #[cfg(test)]
 pub(super) mod tests {
+    use super::super::completeness::Completeness;
     use super::super::examples::{record, results};
-    use super::super::plan::Case;
     use super::super::record::RunOutcome;
+    use super::super::shard::Shard;
     use super::*;
     use crate::runner::Variant;
 
     pub(crate) fn plan(last_seed: Option<u64>) -> CampaignPlan {
         let case = Case { workload: "w.yaml".into(), variant: Variant::default() };
-        CampaignPlan { cases: vec![case], first_seed: 1, last_seed }
+        CampaignPlan { cases: vec![case], first_seed: 1, last_seed, origin: None }
+    }
+
+    fn missing(results: &Results, part: Option<Shard>) -> u64 {
+        Completeness::of(results, part).missing
     }
 
     #[test]
     fn part_misses_only_its_own_trials() {
         let mut results = results([1, 3].map(|seed| record(seed, RunOutcome::Valid, &[])));
-        results.add(Line::Plan(plan(Some(4))));
-        let missing = |part: &str| results.missing(Some(part.parse().unwrap()));
+        results.add(Line::Plan(plan(Some(4)).into()));
+        let missing = |part: &str| missing(&results, Some(part.parse().unwrap()));
         assert_eq!((missing("1/2"), missing("2/2")), (0, 2));
     }
 
     #[test]
     fn trials_without_a_result_are_missing_and_never_passes() {
         let mut results = results([1, 2].map(|seed| record(seed, RunOutcome::Valid, &[])));
-        results.add(Line::Plan(plan(Some(5))));
-        assert_eq!(results.missing(None), 3);
-        results.add(Line::Plan(plan(Some(6))));
-        assert_eq!(results.missing(None), 4, "plans may overlap");
-        results.add(Line::Plan(plan(None)));
-        assert_eq!(results.missing(None), 4, "a plan without an end misses nothing");
+        results.add(Line::Plan(plan(Some(5)).into()));
+        assert_eq!(missing(&results, None), 3);
+        results.add(Line::Plan(plan(Some(6)).into()));
+        assert_eq!(missing(&results, None), 4, "plans may overlap");
+        results.add(Line::Plan(plan(None).into()));
+        assert_eq!(missing(&results, None), 4, "a plan without an end misses nothing");
     }
 
     mod merging {
@@ -130,7 +176,7 @@ pub(super) mod tests {
             });
             (proptest::collection::vec(drawn, 0..8), 1..4_u64).prop_map(|(records, last)| {
                 let mut results = results(records);
-                results.add(Line::Plan(plan(Some(last))));
+                results.add(Line::Plan(plan(Some(last)).into()));
                 results
             })
         }

@@ -1,11 +1,12 @@
 //! The part of a campaign that one of several machines runs.
 
+use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
 /// One of `count` equal parts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Shard {
     /// The number of the part, from 0.
     pub(crate) index: u64,
@@ -81,6 +82,13 @@ fn number(
 ) -> Result<u64, String> {
     let text = variable(name).ok_or_else(|| format!("{beside} is set, but {name} is not"))?;
     text.trim().parse::<u64>().map_err(|_| format!("{name}={text} is not a number"))
+}
+
+/// As `--shard` takes it: `2/8`.
+impl fmt::Display for Shard {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.index.saturating_add(1), self.count)
+    }
 }
 
 impl FromStr for Shard {

@@ -11,14 +11,16 @@ use faultline_spec::shipped;
 use serde::Serialize;
 
 use super::assertions::Assertions;
+use super::completeness::Completeness;
 use super::gap::Gap;
 use super::known::Known;
-use super::plan::unchanged;
+use super::origin::Origin;
+use super::plan::{Case, unchanged};
 use super::record::{Record, RunOutcome};
 use super::results::Results;
 use super::shard::Shard;
 use crate::detection::{Detection, Kind};
-use crate::runner::Conclusion;
+use crate::runner::{Conclusion, exit_code_number};
 
 /// Version of `campaign.json`.
 const FORMAT: u32 = 1;
@@ -29,6 +31,8 @@ const CONFIDENCE: f64 = 0.95;
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Summary {
     format: u32,
+    #[serde(serialize_with = "exit_code_number")]
+    pub exit_code: ExitCode,
     /// The number of trials by result.
     pub trials: Counts,
     /// The violations, by the fingerprint of the first one of each trial.
@@ -46,6 +50,14 @@ pub struct Summary {
     /// Whether a warning changes the exit code.
     #[serde(skip)]
     pub denies_warnings: bool,
+    /// What each shard has tested.
+    pub origins: Vec<Origin>,
+    /// Why the results are not those of the whole campaign, so that it cannot pass.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub incomplete: Vec<String>,
+    /// What is not known about the results, and which do not count.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
     /// The situations that no trial reached.
     pub never: Vec<Gap>,
     #[serde(skip_serializing_if = "Assertions::is_empty")]
@@ -58,6 +70,9 @@ pub struct Summary {
     /// How probably the clean trials would have missed a bug, where an audit has measured that.
     #[serde(skip)]
     miss_probability: Option<String>,
+    /// How many violations are not known, with those that never come first in a run.
+    #[serde(skip)]
+    distinct_violations: usize,
 }
 
 /// Numbers of trials.
@@ -91,24 +106,33 @@ pub struct Group {
 }
 
 impl Summary {
-    /// Sums up a campaign, or the part of it that one machine runs.
+    /// Sums up all shards of a campaign, or the part that one command runs.
     pub fn of(results: &Results, known: &Known, part: Option<Shard>) -> Self {
         let trials = results.trials();
         let with = |outcome| trials.iter().filter(move |record| record.outcome == outcome);
         let (accepted, new): (Vec<&Record>, Vec<_>) =
             with(RunOutcome::Violation).partition(|record| known.covers(record));
         let new = Vec::from_iter(new.into_iter().map(|record| known.new_first(record)));
+        let distinct = new.iter().flat_map(|record| {
+            record.distinct_violations().filter(|violation| !known.accepts(record, violation))
+        });
+        let Completeness { missing, shortfalls, notes } = Completeness::of(results, part);
         let counts = Counts {
             valid: with(RunOutcome::Valid).count() as u64,
             violation: new.len() as u64,
             known: accepted.len() as u64,
             undecided: with(RunOutcome::Undecided).count() as u64,
             failed: with(RunOutcome::Failed).count() as u64,
-            missing: results.missing(part),
+            missing,
             repeated: trials.iter().map(|record| record.earlier.len() as u64).sum(),
         };
         Self {
             format: FORMAT,
+            exit_code: counts.exit_code(shortfalls.is_empty()),
+            origins: results.origins(),
+            incomplete: shortfalls,
+            notes,
+            distinct_violations: BTreeSet::from_iter(distinct).len(),
             trials: counts,
             failures: groups(&new),
             known: groups(accepted),
@@ -125,23 +149,20 @@ impl Summary {
         }
     }
 
-    /// Returns the result of the campaign: the worst of its trials. A trial without a result is
-    /// undecided, and so is a campaign without trials.
-    pub fn conclusion(&self) -> Conclusion {
-        let Counts { valid, violation, known, undecided, failed, missing, .. } = self.trials;
-        let codes = [
-            (violation, ExitCode::Violation),
-            (failed, ExitCode::RunFailed),
-            (undecided + missing + u64::from(valid + known == 0), ExitCode::Undecided),
-        ];
-        let codes = codes.into_iter().filter(|(trials, _)| *trials > 0).map(|(_, code)| code);
-        let worst = codes.fold(ExitCode::Valid, ExitCode::merge);
-        Conclusion::new(worst, !self.warnings.is_empty()).denying_warnings(self.denies_warnings)
+    /// Records an error of the command itself, so that the reports agree with its exit code.
+    pub fn add_error(&mut self, code: ExitCode, error: &str) {
+        self.exit_code = self.exit_code.merge(code);
+        self.incomplete.push(format!("{error}."));
     }
 
-    /// Returns the exit code of the campaign.
-    pub fn exit_code(&self) -> ExitCode {
-        self.conclusion().exit_code()
+    /// Returns the result of the campaign, before `--deny-warnings`.
+    pub fn conclusion(&self) -> Conclusion {
+        Conclusion::new(self.exit_code, !self.warnings.is_empty())
+    }
+
+    /// Whether it has every shard and every planned run.
+    pub fn is_complete(&self) -> bool {
+        self.incomplete.is_empty() && self.trials.missing == 0
     }
 
     /// Returns how frequent a failure may be and still have been missed, as a share of trials. None
@@ -153,7 +174,11 @@ impl Summary {
 
     /// Returns what the campaign means: what it found, and what its clean trials are worth.
     pub fn meaning(&self) -> String {
-        let found = match (self.failures.len(), self.missed_share_max()) {
+        let violations = self.distinct_violations.max(self.failures.len());
+        let found = match (violations, self.missed_share_max()) {
+            (0, Some(_)) if !self.is_complete() => {
+                "No new violation in the runs that ended.".into()
+            }
             // Any of the unknown runs may have been one, so the passes bound nothing.
             (0, Some(_)) if self.trials.undecided > 0 => {
                 "No new violation, but an unknown run may hide one.".into()
@@ -171,10 +196,12 @@ impl Summary {
         let skipped = self.skipped_violations.iter().map(|(name, trials)| {
             format!("Left out by `checks`, and VIOLATED in {trials} of the runs: {name}. ")
         });
+        let incomplete = self.incomplete.iter().map(|why| sanitize::line(why) + " ");
+        let incomplete = String::from_iter(incomplete);
         let skipped = sanitize::line(&skipped.collect::<String>());
         let missed = self.miss_probability.as_ref().map(|missed| format!(" {missed}."));
         let score = if self.trials.valid > 0 { self.mutation_score() } else { String::new() };
-        format!("{skipped}{found}{}{score}", missed.unwrap_or_default())
+        format!("{incomplete}{skipped}{found}{}{score}", missed.unwrap_or_default())
     }
 
     /// Says what the trials that passed would have noticed together.
@@ -207,6 +234,21 @@ impl Group {
     fn new(cause: String, example: &Record) -> Self {
         let (command, example) = (example.plan.command(), example.clone());
         Self { cause, trials: 0, also: BTreeSet::new(), command, example }
+    }
+}
+
+impl Counts {
+    /// Returns that of the worst trial. A trial without a result is undecided, and so is a campaign
+    /// without trials, or without all of its shards.
+    fn exit_code(self, is_complete: bool) -> ExitCode {
+        let Self { valid, violation, known, undecided, failed, missing, .. } = self;
+        let codes = [
+            (violation > 0, ExitCode::Violation),
+            (failed > 0, ExitCode::RunFailed),
+            (undecided + missing > 0 || valid + known == 0 || !is_complete, ExitCode::Undecided),
+        ];
+        let codes = codes.into_iter().filter(|(applies, _)| *applies).map(|(_, code)| code);
+        codes.fold(ExitCode::Valid, ExitCode::merge)
     }
 }
 
@@ -260,7 +302,8 @@ fn miss_probability(trials: &[&Record]) -> Option<String> {
     [Kind::Generic, Kind::Simulated].into_iter().find_map(|kind| {
         let clean = |path: &String| {
             let variant = unchanged(shipped::original(Path::new(path))?, kind == Kind::Simulated);
-            let own = trials.iter().filter(|record| record.plan.variant == variant);
+            let is_own = |plan| Case::of(plan).without_build().variant == variant;
+            let own = trials.iter().filter(|record| is_own(&record.plan));
             Some(own.filter(|record| record.outcome == RunOutcome::Valid).count())
         };
         let rounds = workloads.iter().map(clean).min()?.filter(|rounds| *rounds > 0)?;
@@ -300,7 +343,6 @@ fn groups<'a>(records: impl IntoIterator<Item = &'a Record>) -> Vec<Group> {
 #[cfg(test)]
 mod tests {
     use super::super::examples::{mixed, record, results};
-    use super::super::plan::Case;
     use super::*;
     use crate::runner::{RunPlan, Variant};
 
@@ -312,7 +354,7 @@ mod tests {
         assert_eq!(groups, [("linearizable: stale read", 2), ("vote-once: … voted twice", 1)]);
         assert_eq!(summary.failures[0].also, BTreeSet::from(["recovery".to_string()]));
         assert_eq!(summary.undecided[0].cause, "host");
-        assert_eq!(summary.exit_code(), ExitCode::Violation);
+        assert_eq!(summary.exit_code, ExitCode::Violation);
     }
 
     #[test]
@@ -328,7 +370,7 @@ mod tests {
         let code = |outcomes: &[RunOutcome]| {
             let records =
                 outcomes.iter().zip(1..).map(|(outcome, seed)| record(seed, *outcome, &[]));
-            Summary::of(&results(records), &Known::default(), None).exit_code()
+            Summary::of(&results(records), &Known::default(), None).exit_code
         };
         use RunOutcome::{Failed, Undecided, Valid, Violation};
         assert_eq!(code(&[Valid, Valid]), ExitCode::Valid);
@@ -380,6 +422,6 @@ mod tests {
             summary.meaning().contains("VIOLATED in 1 of the runs: linearizable"),
             "{summary:?}"
         );
-        assert_eq!(summary.exit_code(), ExitCode::Valid);
+        assert_eq!(summary.exit_code, ExitCode::Valid);
     }
 }

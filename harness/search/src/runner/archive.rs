@@ -13,6 +13,8 @@ use super::process::{MESSAGES, remove_killed_run};
 
 /// The directory of the runs.
 pub const TRIALS: &str = "trials";
+/// The folder of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
+pub(crate) const DATA: &str = "data";
 
 /// What writes an archive. Each has its own released format of lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,6 +122,23 @@ impl<C: Contents> Archive<C> {
         }
         Ok(())
     }
+}
+
+/// Copies a run directory, or a folder of them, without the disks of nodes and without links.
+pub(crate) fn copy_runs(from: &Path, to: &Path) -> anyhow::Result<()> {
+    std::fs::create_dir_all(to).with_context(|| format!("cannot write {}", to.display()))?;
+    let is_run = from.join("run.json").exists();
+    for entry in from.read_dir().with_context(|| format!("cannot read {}", from.display()))? {
+        let entry = entry?;
+        let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
+        if kind.is_file() {
+            std::fs::copy(entry.path(), &copy)
+                .with_context(|| format!("cannot write {}", copy.display()))?;
+        } else if kind.is_dir() && !(is_run && entry.file_name() == DATA) {
+            copy_runs(&entry.path(), &copy)?;
+        }
+    }
+    Ok(())
 }
 
 fn refuse_others(folder: &Path, owner: Owner) -> anyhow::Result<()> {

@@ -62,6 +62,14 @@ impl Conclusion {
     }
 }
 
+/// Writes an exit code into JSON.
+pub(crate) fn exit_code_number<S: serde::Serializer>(
+    code: &ExitCode,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    serializer.serialize_u8(*code as u8)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

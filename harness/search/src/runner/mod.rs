@@ -25,9 +25,11 @@ use faultline_spec::workload::{LinkKind, Workload};
 use tokio_util::sync::CancellationToken;
 
 pub use archive::{Archive, Contents, Owner, TRIALS};
+pub(crate) use archive::{DATA, copy_runs};
+pub(crate) use conclusion::exit_code_number;
 pub use conclusion::{Conclusion, may_repeat};
 pub(crate) use log::Log;
-pub use plan::{RunPlan, Variant};
+pub use plan::{Build, RunPlan, Variant};
 pub(crate) use process::cause_of_old_reason;
 pub use process::{Attempt, MESSAGES, Run, RunResult};
 pub(crate) use progress::Progress;

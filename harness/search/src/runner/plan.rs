@@ -1,5 +1,6 @@
 //! The inputs of a run, and the command line that executes it.
 
+use std::fmt;
 use std::path::PathBuf;
 
 use faultline_base::sabotage::Sabotage;
@@ -41,6 +42,29 @@ pub struct Variant {
     /// The version of workload and program, where results of different versions must not mix.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<String>,
+    /// The build of the system in a campaign. Builds up to d54aa7dd did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub build: Option<Build>,
+}
+
+/// One build of the system under test. The results of another one never count for it.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Build {
+    /// The fingerprint of the system.
+    pub system: String,
+    /// What the user calls it (`--label`).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label: Option<String>,
+}
+
+/// As in `v1.4 (3f2a1b9c)`.
+impl fmt::Display for Build {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.label {
+            Some(label) => write!(f, "{label} ({:.8})", self.system),
+            None => write!(f, "{:.8}", self.system),
+        }
+    }
 }
 
 impl RunPlan {
@@ -59,7 +83,7 @@ impl RunPlan {
 
     /// Returns the workload with what is changed of it: all but the seed.
     pub fn title(&self) -> String {
-        let Variant { plant, sabotage, simulated, program, settings, revision: _ } = &self.variant;
+        let Variant { plant, sabotage, simulated, program, settings, .. } = &self.variant;
         let program = program.iter().map(|program| program.display().to_string());
         let simulated = simulated.then(|| "simulated".to_string());
         let sabotage = sabotage.map(|mutant| mutant.name());

@@ -3,16 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use faultline_base::run_directory::logs::kinds;
 use faultline_os::processes::sha256;
 
 use super::record::{FORMAT, Header, Line, Record};
 use super::state::State;
-use crate::runner::{self, Contents, Owner, Run, TRIALS, Variant};
-
-/// The folder of a run with the disks of its nodes. Those of one etcd cluster take 400 MB.
-const DATA: &str = "data";
+use crate::runner::{self, Contents, DATA, Owner, Run, TRIALS, Variant, copy_runs};
 
 /// The directory of a search.
 pub type Archive = runner::Archive<State>;
@@ -27,11 +24,10 @@ impl Contents for State {
 
     fn add_line(&mut self, line: &str) -> anyhow::Result<bool> {
         let line = serde_json::from_str(line)?;
-        if let (Line::Search(new), Some(own)) = (&line, self.headers.first()) {
-            ensure!(
-                new.revision == own.revision,
-                "this is a search with another system file, program or --set"
-            );
+        if let Line::Search(new) = &line
+            && let Some(difference) = self.headers.iter().find_map(|own| new.difference(own))
+        {
+            bail!("this is a search of another build, which differs in {difference}");
         }
         self.kept.extend(directory(&line)?.map(PathBuf::from));
         let is_new = self.lines.insert(sha256(&serde_json::to_vec(&line)?)) || !self.is_merged;
@@ -65,19 +61,21 @@ impl Archive {
     pub(super) fn claim(&mut self, header: Header) -> anyhow::Result<()> {
         let name = self.folder().display().to_string();
         match self.state.headers.as_slice() {
-            [] => return self.append(&Line::Search(header)),
+            [] => return self.append(&Line::Search(header.into())),
             [earlier] => {
                 ensure!(
                     earlier.shard == header.shard,
                     "{name} has another shard: repeat its --shard"
                 );
                 self.state.endings.clear();
-                ensure!(
-                    earlier.revision == header.revision,
-                    "{name} has a search with another system file, program or --set: name another --out"
-                );
+                if let Some(difference) = header.difference(earlier) {
+                    bail!(
+                        "{name} has a search of another build, which differs in {difference}: \
+                         name another --out"
+                    );
+                }
             }
-            _ => anyhow::bail!("{name} has merged searches: resume their shards instead"),
+            _ => bail!("{name} has merged searches: resume their shards instead"),
         }
         Ok(())
     }
@@ -113,14 +111,15 @@ impl Archive {
         }
         kinds::merge(self.folder(), other).context("cannot merge the kinds of log lines")?;
         let mut runs = self.state.kept.iter().filter(|run| other.join(run).is_dir());
-        runs.try_for_each(|run| copy_run(&other.join(run), &self.folder().join(run)))
+        runs.try_for_each(|run| copy_runs(&other.join(run), &self.folder().join(run)))
     }
 }
 
 /// Validates a line that may come from anybody, and returns its run directory.
 fn directory(line: &Line) -> anyhow::Result<Option<&Path>> {
     let run = match line {
-        Line::Search(Header { format, shard, .. }) => {
+        Line::Search(header) => {
+            let Header { format, shard, .. } = &**header;
             ensure!(*format == FORMAT, "format {format} needs another version of Faultline");
             ensure!(shard.index < shard.count, "there is no such shard");
             None
@@ -141,19 +140,4 @@ fn remove_data(attempts: &Path) -> std::io::Result<()> {
         let data = attempt?.path().join(DATA);
         if data.exists() { std::fs::remove_dir_all(data) } else { Ok(()) }
     })
-}
-
-fn copy_run(from: &Path, to: &Path) -> anyhow::Result<()> {
-    std::fs::create_dir_all(to).with_context(|| format!("cannot write {}", to.display()))?;
-    for entry in std::fs::read_dir(from)? {
-        let entry = entry?;
-        let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
-        if kind.is_file() {
-            std::fs::copy(entry.path(), &copy)
-                .with_context(|| format!("cannot write {}", copy.display()))?;
-        } else if kind.is_dir() {
-            copy_run(&entry.path(), &copy)?;
-        }
-    }
-    Ok(())
 }

@@ -42,6 +42,7 @@ pub(super) struct Findings {
 #[derive(Debug)]
 struct Seen {
     fingerprint: String,
+    alias: Option<String>,
     is_timeout: bool,
     needs: Needs,
     example: Example,
@@ -83,6 +84,8 @@ pub(super) enum Stage {
 #[derive(Clone, Debug)]
 pub(super) struct Group {
     pub(super) fingerprint: String,
+    /// The other fingerprint of a crash that has two.
+    alias: Option<String>,
     /// Whether it only exceeds a time limit that the search has chosen.
     pub(super) is_timeout: bool,
     /// The fingerprints that come with it.
@@ -138,6 +141,7 @@ impl Findings {
                 }
                 None => self.seen.push(Seen {
                     fingerprint: sighting.fingerprint.clone(),
+                    alias: sighting.alias.clone(),
                     is_timeout: sighting.is_timeout,
                     needs: sighting.needs.clone(),
                     example: example(sighting),
@@ -240,10 +244,11 @@ impl Findings {
 
     /// Follows the trials from a violation to its smallest workload so far.
     fn group(&self, seen: &Seen) -> Group {
-        let Seen { fingerprint, is_timeout, needs, example, first, count, workloads } = seen;
+        let Seen { fingerprint, alias, is_timeout, needs, example, first, count, workloads } = seen;
         let whole = workloads.last().cloned().unwrap_or_default();
         let mut group = Group {
             fingerprint: fingerprint.clone(),
+            alias: alias.clone(),
             is_timeout: *is_timeout,
             also: BTreeSet::new(),
             needs: needs.clone(),
@@ -351,6 +356,7 @@ impl Group {
         let fingerprint = of_checker(&self.fingerprint);
         let spellings = [&self.fingerprint, fingerprint, without_signature(fingerprint)];
         spellings.iter().any(|it| known.contains(it))
+            || self.alias.as_deref().is_some_and(|alias| known.names(alias))
             || self.is_shrunk
                 && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
     }

@@ -21,7 +21,7 @@ use super::scenario::{Family, Scenario};
 use super::setup::file_text;
 use super::subject::Subject;
 use super::{catalog, gaps, situations, verdict};
-use crate::campaign::{Known, Shard};
+use crate::campaign::{Known, Origin, Shard};
 use crate::runner::{Planner, Progress, Run, RunPlan, Runner};
 
 /// After so many clusters in a row have failed, the search gives up.
@@ -40,12 +40,16 @@ pub struct Search {
     /// The seed, unless the search is resumed.
     pub seed: u64,
     pub shard: Shard,
+    /// What the user calls the build.
+    pub label: Option<String>,
     pub shows_progress: bool,
 }
 
 impl Search {
     /// Makes sure that a directory is empty or has an earlier part of this search, and claims it.
-    pub fn begin(&self, archive: &mut Archive) -> anyhow::Result<()> {
+    /// Faultline was built from `commit`.
+    pub fn begin(&self, archive: &mut Archive, commit: Option<&str>) -> anyhow::Result<()> {
+        let inventory = self.subject.inventory(self.label.clone());
         archive.claim(Header {
             format: FORMAT,
             system: self.subject.name.clone(),
@@ -54,6 +58,7 @@ impl Search {
             seed: self.seed,
             shard: self.shard,
             gaps: gaps::gaps(&self.subject),
+            origin: Some(Origin::new(&inventory, self.shard, (self.seed, Some(self.seed)), commit)),
         })
     }
 

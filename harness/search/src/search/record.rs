@@ -11,7 +11,7 @@ use super::needs::Needs;
 use super::scenario::Family;
 use super::setup::Setup;
 use super::timing::Timing;
-use crate::campaign::Shard;
+use crate::campaign::{Origin, Shard};
 use crate::runner::{Variant, cause_of_old_reason};
 
 /// The version of the log and of `search.json`.
@@ -20,7 +20,7 @@ pub(super) const FORMAT: u32 = 1;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Line {
-    Search(Header),
+    Search(Box<Header>),
     /// Scenarios that have become known.
     Scenarios(Vec<(Family, String)>),
     Run(Box<Record>),
@@ -44,13 +44,28 @@ pub(super) struct Ending {
 pub(super) struct Header {
     pub(super) format: u32,
     pub(super) system: String,
-    /// A hash of the system file and of the command line's settings.
+    /// The fingerprint of the system as builds up to d54aa7dd computed it. They have no origin.
     pub(super) revision: String,
     pub(super) variant: Variant,
     pub(super) seed: u64,
     pub(super) shard: Shard,
     /// What the search cannot do, each with what would enable it.
     pub(super) gaps: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) origin: Option<Origin>,
+}
+
+impl Header {
+    /// Names what differs if another search has tested another build.
+    pub(super) fn difference(&self, other: &Self) -> Option<String> {
+        match (&self.origin, &other.origin) {
+            (Some(own), Some(other)) => (own.build != other.build).then(|| own.difference(other)),
+            (Some(one), None) | (None, Some(one)) if one.build.label.is_some() => {
+                Some("label".into())
+            }
+            _ => (self.revision != other.revision).then(|| "system file, program or --set".into()),
+        }
+    }
 }
 
 /// Why a run was started.
@@ -201,6 +216,9 @@ pub(super) struct Played {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Sighting {
     pub(super) fingerprint: String,
+    /// The other fingerprint of a crash that has two.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) alias: Option<String>,
     pub(super) summary: String,
     /// Whether it only exceeds a time limit that the search has chosen.
     pub(super) is_timeout: bool,

@@ -34,7 +34,10 @@ pub(super) fn sightings(
     for (place, check) in violated.filter(counts).enumerate() {
         let unexplained = check.violations.is_empty().then_some(None);
         for violation in check.violations.iter().map(Some).chain(unexplained) {
-            let sighting = sighting(job, check, violation, spans);
+            let mut sighting = sighting(job, check, violation, spans);
+            let alias =
+                judgement.logged_crashes().find_map(|it| it.alias_of(&sighting.fingerprint));
+            sighting.alias = alias.map(String::from);
             let key = (place, sighting.fingerprint.clone(), sighting.needs.clone());
             found.entry(key).or_insert(sighting);
         }
@@ -77,7 +80,15 @@ fn attributed(
         rules = (0..if spans.is_empty() { all.len() } else { spans.len() }).collect();
     }
     let needs = Needs::of_rules(&job.workload, rules.iter().filter_map(|rule| all.get(*rule)));
-    Sighting { fingerprint, summary, is_timeout: false, may_reroute: false, rules, needs }
+    Sighting {
+        fingerprint,
+        alias: None,
+        summary,
+        is_timeout: false,
+        may_reroute: false,
+        rules,
+        needs,
+    }
 }
 
 /// Returns the time between the last two operations of a violation. One showed the correct state,

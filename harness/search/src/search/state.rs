@@ -132,7 +132,7 @@ pub(super) struct Tally {
 impl State {
     pub(super) fn add(&mut self, line: &Line) {
         match line {
-            Line::Search(header) => self.headers.push(header.clone()),
+            Line::Search(header) => self.headers.push(*header.clone()),
             Line::Scenarios(scenarios) => {
                 scenarios.iter().for_each(|(family, name)| self.list(*family, name));
             }

@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use super::clients::{self, Client};
 use super::setup::{CLIENT, NODES, Setup, VERSION, merge};
 use super::timing::Timing;
+use crate::campaign::Inventory;
 use crate::runner::Variant;
 use crate::shrink::workload_text;
 
@@ -34,7 +35,8 @@ pub struct Subject {
     pub(super) variant: Variant,
     /// The keys of `system` that name it in a workload.
     pub(super) system: Value,
-    /// What the command line sets in every workload.
+    /// What the command line sets in every workload: as it was written, and as values.
+    settings: Vec<String>,
     pub(super) overrides: Value,
     /// The cluster sizes, the usual one first.
     pub(super) sizes: Vec<(u32, Layout)>,
@@ -67,8 +69,19 @@ impl Subject {
         let name = file.as_ref().map_or(REFERENCE, |file| &file.name).to_string();
         let (overrides, options) = (overrides(settings)?, BTreeMap::new());
         let (sizes, clients) = (Vec::new(), Vec::new());
-        let mut subject =
-            Self { name, file, variant, system, overrides, sizes, clients, options, omitted };
+        let settings = settings.iter().map(|setting| setting.flag().1.into()).collect();
+        let mut subject = Self {
+            name,
+            file,
+            variant,
+            system,
+            settings,
+            overrides,
+            sizes,
+            clients,
+            options,
+            omitted,
+        };
         subject.options = subject.options();
         subject.sizes =
             subject.sizes().into_iter().map(|nodes| (nodes, Layout::default())).collect();
@@ -91,7 +104,23 @@ impl Subject {
         self.validate(&self.without_faults(&self.default_setup()))
     }
 
-    /// Returns a hash of everything that decides what the results mean.
+    /// Returns the inputs of the system in all its versions.
+    pub(super) fn inventory(&self, label: Option<String>) -> Inventory {
+        let mut inventory = Inventory::new(label);
+        let variant = Variant { settings: self.settings.clone(), ..self.variant.clone() };
+        let versions = self.options.get(VERSION).into_iter().flatten();
+        let others = versions.map(|version| self.default_setup().with(VERSION, version.clone()));
+        for setup in [self.default_setup()].into_iter().chain(others) {
+            // A version that cannot be loaded is never run.
+            if let Ok(workload) = self.validate(&self.without_faults(&setup)) {
+                inventory.add(&workload, &variant);
+            }
+        }
+        inventory
+    }
+
+    /// Returns the fingerprint of the system as builds up to d54aa7dd computed it, so that their
+    /// searches can be resumed and merged.
     pub(super) fn revision(&self) -> anyhow::Result<String> {
         let (mut files, mut images) = (Vec::from_iter(self.variant.program.clone()), Value::Null);
         if let Some(file) = &self.file {

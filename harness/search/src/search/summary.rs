@@ -17,7 +17,8 @@ use super::scenario::Family;
 use super::setup::{file_text, merge};
 use super::state::{State, Tally};
 use super::verdict;
-use crate::campaign::{Assertions, Known};
+use crate::campaign::{Assertions, Known, Origin};
+use crate::runner::exit_code_number;
 use crate::shrink::Rate;
 
 /// The most scenarios that are listed as not reached.
@@ -28,7 +29,7 @@ pub struct Summary {
     pub format: u32,
     pub system: String,
     pub seed: u64,
-    #[serde(serialize_with = "number")]
+    #[serde(serialize_with = "exit_code_number")]
     pub exit_code: ExitCode,
     /// What the exit code rests on.
     pub conclusion: String,
@@ -57,6 +58,11 @@ pub struct Summary {
     pub assertions: Assertions,
     /// The seconds of all runs, by what they were spent on.
     pub time: BTreeMap<&'static str, f64>,
+    /// What each shard has tested.
+    pub origins: Vec<Origin>,
+    /// What is not known about the results.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
 }
 
 /// A violation, with the faults that it needs.
@@ -127,10 +133,6 @@ pub enum ScenarioResult {
     NotReached,
 }
 
-fn number<S: serde::Serializer>(code: &ExitCode, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_u8(*code as u8)
-}
-
 impl Summary {
     pub fn of(archive: &Archive, known: &Known) -> Self {
         let (state, header) = (&archive.state, archive.state.headers.first());
@@ -141,7 +143,10 @@ impl Summary {
         let unconfirmed = unconfirmed.into_iter().map(suspicion);
         let findings = groups.into_iter().zip(1..).map(|(it, number)| finding(it, number, known));
         let busy: f64 = state.spent.values().map(|spent| spent.seconds).sum();
+        let has_old_shard = state.headers.iter().any(|header| header.origin.is_none());
         Self {
+            origins: state.headers.iter().filter_map(|header| header.origin.clone()).collect(),
+            notes: Vec::from_iter(has_old_shard.then(|| Origin::UNKNOWN.into())),
             format: FORMAT,
             system: header.map(|header| header.system.clone()).unwrap_or_default(),
             seed: header.map_or(0, |header| header.seed),
@@ -164,6 +169,12 @@ impl Summary {
             time: time(state),
             assertions: state.assertions.clone(),
         }
+    }
+
+    /// Records an error of the command itself, so that the reports agree with its exit code.
+    pub fn add_error(&mut self, code: ExitCode, error: &str) {
+        self.exit_code = self.exit_code.merge(code);
+        self.conclusion = format!("{error}; {}", self.conclusion);
     }
 
     /// Returns the variants of each finding. New ones come first, and then those that were shrunk.

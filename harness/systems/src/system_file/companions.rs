@@ -3,6 +3,7 @@
 //! Runs and bundles have copies of them, so that they can be repeated anywhere. They are passed
 //! around, so they only name the files that may hold a secret.
 
+mod inputs;
 mod omission;
 
 use std::collections::BTreeSet;
@@ -16,6 +17,7 @@ use faultline_spec::workload::{SystemSection, Workload};
 use serde_json::json;
 use serde_yaml::Value;
 
+pub use self::inputs::command_inputs;
 use self::omission::Filter;
 pub use self::omission::{Omission, Omissions, is_private};
 use super::file::{COPIES, NodeSpec, SystemFile};
@@ -184,6 +186,13 @@ impl SystemFile {
 /// Returns everything in a YAML text that could be the path of a file below its folder:
 /// `my bridge.py` in `"{{ here }}/my bridge.py"`, and `a.py` in `python3 a.py`.
 fn named(text: &str, scopes: &[Scope]) -> BTreeSet<String> {
+    let words = words(text, scopes);
+    let names = words.iter().map(|name| name.trim_start_matches("./").trim_start_matches('/'));
+    names.filter(|name| is_below(Path::new(name))).map(String::from).collect()
+}
+
+/// Returns everything in a YAML text that could be any path.
+fn words(text: &str, scopes: &[Scope]) -> BTreeSet<String> {
     let document = serde_yaml::from_str(text).unwrap_or_default();
     let is_part = |c: char| c.is_alphanumeric() || "_-./".contains(c);
     let written = strings(&document);
@@ -198,8 +207,7 @@ fn named(text: &str, scopes: &[Scope]) -> BTreeSet<String> {
         names.extend(string.split(|c| !is_part(c)));
     }
     let names = names.into_iter().filter(|name| name.contains(['.', '/']));
-    let names = names.map(|name| name.trim().trim_start_matches("./").trim_start_matches('/'));
-    names.filter(|name| is_below(Path::new(name))).map(String::from).collect()
+    names.map(|name| name.trim().into()).collect()
 }
 
 fn strings(value: &Value) -> Vec<&str> {

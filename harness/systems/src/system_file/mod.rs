@@ -45,7 +45,7 @@ use faultline_os::spawner::Placement;
 use faultline_spec::workload::SystemSection;
 
 pub use self::clients::{ClientContext, ClientSpec};
-pub use self::companions::{Omission, Omissions, is_private};
+pub use self::companions::{Omission, Omissions, command_inputs, is_private};
 pub use self::crash_message::CrashMessage;
 pub use self::fault_commands::{Begun, FaultCommands, HookRun};
 use self::file::{Leadership, SystemFile};

@@ -1,26 +1,34 @@
 //! The page of a campaign: failures in groups, with links to their recordings.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use faultline_base::console::counted;
-use faultline_search::campaign::{Assertions, Gap, Group, Results, RunOutcome, Summary, TRIALS};
+use faultline_search::campaign::{Assertions, Gap, Group, Results, RunOutcome, Summary};
+use faultline_search::nights::Compared;
 
 use super::super::code_word;
 use super::quotes::Quotes;
 use super::tables::table;
-use super::{address, code_class, escape, head};
+use super::{address, code_class, escape, head, nights};
 
 /// Builds the page of the campaign in `folder`.
-pub(in super::super) fn campaign(folder: &Path, results: &Results, summary: &Summary) -> String {
-    let word = code_word(summary.exit_code());
-    let class = code_class(summary.exit_code());
+pub(in super::super) fn campaign(
+    folder: &Path,
+    results: &Results,
+    compared: &Compared<'_, Summary>,
+) -> String {
+    let summary = compared.summary;
+    let word = code_word(summary.exit_code);
+    let class = code_class(summary.exit_code);
     let mut page = head(&format!("{word}: campaign"), "form-action 'none'");
     page += &format!(
-        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1><p>{}</p></header>\n",
+        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1><p>{}</p>{}</header>\n",
         escape(&summary.trials.to_string()),
         escape(&summary.meaning()),
+        nights::tested(&summary.origins, &summary.notes),
     );
+    page.extend(compared.earlier.map(nights::comparison));
     for (title, groups) in summary.sections() {
         page += &format!("<h2>{title}</h2>\n");
         page.extend(groups.iter().map(|group| section(folder, group)));
@@ -36,7 +44,7 @@ pub(in super::super) fn campaign(folder: &Path, results: &Results, summary: &Sum
         page += &format!("<h2>Assertions</h2>\n<p>{}</p><ul>{lines}</ul>\n", Assertions::MEANING);
     }
     page += &format!("<h2>Workloads</h2>\n{}", workloads(results));
-    page + "</main></body></html>\n"
+    page + &nights::shards(&summary.origins) + "</main></body></html>\n"
 }
 
 fn section(folder: &Path, group: &Group) -> String {
@@ -53,7 +61,7 @@ fn section(folder: &Path, group: &Group) -> String {
             group.also.iter().map(|also| format!("<li>{}</li>", escape(also))).collect();
         text += &format!("<p>In some of them also:</p><ul>{also}</ul>\n");
     }
-    if let Some(run) = group.example.recording.as_deref().and_then(|path| within(folder, path)) {
+    if let Some(run) = group.example.run_within(folder) {
         let link = address(&run.to_string_lossy());
         text += &Quotes::of_trial(folder, &run, true);
         text += &format!(
@@ -62,14 +70,6 @@ fn section(folder: &Path, group: &Group) -> String {
         );
     }
     text + &format!("<p>Again: <code>{}</code></p></section>\n", escape(&group.command))
-}
-
-/// Returns the directory of a run, as `trials/TRIAL/RUN`. None if the campaign in
-/// `folder` does not have it: results from another machine come without recordings.
-fn within(folder: &Path, recording: &Path) -> Option<PathBuf> {
-    let (trial, run) = (recording.parent()?.file_name()?, recording.file_name()?);
-    let path = Path::new(TRIALS).join(trial).join(run);
-    folder.join(&path).is_dir().then_some(path)
 }
 
 /// Lists the trials of each workload.

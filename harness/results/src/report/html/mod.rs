@@ -12,6 +12,7 @@ mod comparison;
 mod copies;
 mod logs;
 mod messages;
+mod nights;
 mod payload;
 mod quotes;
 mod recording;

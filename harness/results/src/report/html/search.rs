@@ -4,6 +4,7 @@ use std::path::Path;
 
 use checker::history::ReadOptions;
 use faultline_base::run_directory::read_judgement;
+use faultline_search::nights::Compared;
 use faultline_search::search::{Coverage, Finding, ScenarioResult, Summary};
 
 use super::super::code_word;
@@ -11,15 +12,18 @@ use super::super::search::{self as text, Item, Section};
 use super::quotes::Quotes;
 use super::recording::Recording;
 use super::tables::table;
-use super::{address, charts, code_class, escape, head};
+use super::{address, charts, code_class, escape, head, nights};
 
-pub(in super::super) fn search(directory: &Path, summary: &Summary) -> String {
+pub(in super::super) fn search(directory: &Path, compared: &Compared<'_, Summary>) -> String {
+    let summary = compared.summary;
     let (word, class) = (code_word(summary.exit_code), code_class(summary.exit_code));
     let mut page = head(&format!("{word}: search"), "form-action 'none'");
     page += &format!(
-        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1></header>\n",
-        prose(&text::headline(summary))
+        "<header class=\"{class}\"><h1>{word} <span>{}</span></h1>{}</header>\n",
+        prose(&text::headline(summary)),
+        nights::tested(&summary.origins, &summary.notes),
     );
+    page.extend(compared.earlier.map(nights::comparison));
     page.extend(text::warnings(summary).map(|it| section(directory, &it)));
     if !summary.findings.is_empty() {
         page += "<h2>Findings</h2>\n";
@@ -31,7 +35,7 @@ pub(in super::super) fn search(directory: &Path, summary: &Summary) -> String {
         page += &(scenarios(&summary.coverage) + &time(summary));
     }
     page.extend(text::lists(summary, false).iter().map(|it| section(directory, it)));
-    page + "</main></body></html>\n"
+    page + &nights::shards(&summary.origins) + "</main></body></html>\n"
 }
 
 fn section(directory: &Path, Section { title, items, .. }: &Section<'_>) -> String {

@@ -41,6 +41,7 @@ impl Observed<'_> {
         let rules = Vec::from_iter(last.map_or(0..all.len(), |last| last..last + 1));
         let stall = if self.may_stay_broken(stall) { Stall::Other } else { stall };
         Some(Sighting {
+            alias: None,
             fingerprint: stall.fingerprint().into(),
             summary: what,
             is_timeout: true,

@@ -20,6 +20,7 @@ fn header(shard: &str, revision: &str) -> Header {
         seed: 1,
         shard,
         gaps: vec![],
+        origin: None,
     }
 }
 

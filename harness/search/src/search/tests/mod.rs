@@ -34,6 +34,7 @@ fn timing() -> Timing {
 /// Returns the record of a run in which all rules together caused these violations.
 fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
     let sighting = |fingerprint: &&str| Sighting {
+        alias: None,
         fingerprint: fingerprint.to_string(),
         summary: fingerprint.to_string(),
         is_timeout: fingerprint.starts_with("progress") || Stall::of(fingerprint).is_some(),

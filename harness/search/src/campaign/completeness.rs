@@ -1,0 +1,200 @@
+//! Whether the results of a campaign are all there, and all of one build.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use faultline_base::console::counted;
+
+use super::origin::{Origin, listed};
+use super::plan::{CampaignPlan, Case};
+use super::record::RunOutcome;
+use super::results::Results;
+use super::shard::Shard;
+use crate::runner::RunPlan;
+
+/// What the results lack.
+#[derive(Debug, Default)]
+pub(super) struct Completeness {
+    /// The number of planned runs without a result.
+    pub(super) missing: u64,
+    /// Why they cannot pass, in sentences.
+    pub(super) shortfalls: Vec<String>,
+    /// What else a reader must know about them.
+    pub(super) notes: Vec<String>,
+}
+
+impl Completeness {
+    /// Examines the results of one shard, or with `None`, those of all shards.
+    pub(super) fn of(results: &Results, part: Option<Shard>) -> Self {
+        let plans = results.plans();
+        let (missing, untested) = missing_runs(results, &plans, part);
+        let mut shortfalls = Vec::from_iter(other_builds(results, &plans));
+        match part {
+            None => shortfalls.extend(missing_shards(results, &plans, missing > 0)),
+            Some(_) => {
+                let latest = plans.iter().max_by_key(|plan| &plan.origin);
+                let is_open = latest.is_some_and(|plan| may_be_cut_short(results, plan));
+                shortfalls.extend(is_open.then(|| "The campaign has not ended.".into()));
+            }
+        }
+        let untested = untested.iter().map(|title| format!("no run of {title} finished"));
+        let untested = Some(listed(untested)).filter(|list| !list.is_empty());
+        shortfalls.extend(untested.map(|list| format!("Within --time, {list}.")));
+        Self { missing, shortfalls, notes: notes(results, &plans) }
+    }
+}
+
+/// Counts the planned runs without a result. A time limit plans only one run of each workload, and
+/// those without any are named.
+fn missing_runs(
+    results: &Results,
+    plans: &[&CampaignPlan],
+    part: Option<Shard>,
+) -> (u64, BTreeSet<String>) {
+    // Only one build counts. Without it, shards of an older Faultline complete those of this one.
+    let case_of = |run: &RunPlan| Case::of(run).without_build();
+    let mut seeds: BTreeMap<Case, BTreeSet<u64>> = BTreeMap::new();
+    for record in results.trials() {
+        seeds.entry(case_of(&record.plan)).or_default().insert(record.plan.seed);
+    }
+    let (mut missing, mut untested) = (BTreeSet::new(), BTreeMap::new());
+    for plan in plans {
+        if plan.is_timed() {
+            let first = plan.first_trials(part).filter(|run| !seeds.contains_key(&case_of(run)));
+            untested.extend(first.map(|run| (case_of(&run), run.title())));
+        } else {
+            let runs = plan.trials_of(part).map(|run| (case_of(&run), run.seed));
+            let has =
+                |(case, seed): &(Case, u64)| seeds.get(case).is_some_and(|it| it.contains(seed));
+            missing.extend(runs.filter(|run| !has(run)));
+        }
+    }
+    let counted_already = BTreeSet::from_iter(missing.iter().map(|(case, _)| case));
+    let more = untested.keys().filter(|case| !counted_already.contains(case)).count();
+    ((missing.len() + more) as u64, untested.into_values().collect())
+}
+
+/// Names the shards without results, and those that were killed. A campaign with a last seed
+/// lacks a shard only if it lacks runs: a shard may have had none.
+fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) -> Vec<String> {
+    let (mut campaigns, mut latest) = (BTreeMap::<_, BTreeSet<u64>>::new(), BTreeMap::new());
+    let mut plans = Vec::from(plans);
+    plans.sort_by_key(|plan| &plan.origin);
+    for plan in plans {
+        let Some(Origin { shard, .. }) = plan.origin else { continue };
+        latest.insert((&plan.cases, shard), plan);
+        if plan.is_timed() || lacks_runs {
+            let campaign = (&plan.cases, plan.first_seed, plan.last_seed, shard.count);
+            campaigns.entry(campaign).or_default().insert(shard.index);
+        }
+    }
+    let mut shortfalls = BTreeSet::new();
+    for ((.., count), present) in campaigns {
+        // The count is untrusted, and only the first few are named.
+        let absent = (0..count).filter(|index| !present.contains(index)).take(1_000);
+        shortfalls.extend(about(absent.map(|index| Shard { index, count }), "No results of"));
+    }
+    let open = latest.into_iter().filter(|(_, plan)| may_be_cut_short(results, plan));
+    shortfalls.extend(about(open.map(|((_, shard), _)| shard), "Stopped before its --time:"));
+    shortfalls.into_iter().collect()
+}
+
+fn about(shards: impl Iterator<Item = Shard>, what: &str) -> Option<String> {
+    let shards = Some(listed(shards.map(|it| it.to_string()))).filter(|list| !list.is_empty())?;
+    Some(format!("{what} shard {shards}."))
+}
+
+/// With a time limit, no missing run shows that a campaign was killed or interrupted.
+fn may_be_cut_short(results: &Results, plan: &CampaignPlan) -> bool {
+    plan.is_timed() && plan.origin.as_ref().is_some_and(|origin| !results.ended.contains(origin))
+}
+
+/// A merge of several builds never passes: the user may have meant any of them.
+fn other_builds(results: &Results, plans: &[&CampaignPlan]) -> Option<String> {
+    let outdated = results.outdated();
+    let is_outdated = |plan: &&CampaignPlan| plan.cases.iter().any(|it| outdated.contains(it));
+    let others = results.plans.iter().filter(is_outdated).filter_map(|plan| plan.origin.as_ref());
+    let others = Vec::from_iter(others);
+    let (other, runs) = (others.iter().max()?, runs_of(results, &outdated));
+    let latest = plans.iter().filter_map(|plan| plan.origin.as_ref()).max();
+    let difference = latest.map(|latest| other.difference(latest)).filter(|it| !it.is_empty());
+    let shards = listed(others.iter().map(|it| format!("shard {} of {}", it.shard, it.date())));
+    Some(format!(
+        "The shards tested different builds, and only the latest counts. Not counted: {runs} of \
+         build {} ({shards}), which differs in {}.",
+        other.build,
+        difference.as_deref().unwrap_or("a workload"),
+    ))
+}
+
+fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
+    let mut notes = Vec::new();
+    if !results.replaced.is_empty() {
+        let runs = runs_of(results, &results.replaced);
+        notes.push(format!("Not counted: {runs} that this directory has of other builds."));
+    }
+    let old = Vec::from_iter(plans.iter().filter(|plan| plan.origin.is_none()));
+    if !old.is_empty() {
+        notes.push(Origin::UNKNOWN.into());
+    }
+    if old.iter().any(|plan| plan.is_timed()) {
+        notes.push("Nor did it record their shards, so some may be missing.".into());
+    }
+    notes
+}
+
+/// Counts the runs of some cases: `16 runs (2 with a violation)`.
+fn runs_of(results: &Results, cases: &BTreeSet<Case>) -> String {
+    let runs = results.trials.values().filter(|record| cases.contains(&Case::of(&record.plan)));
+    let all = counted(runs.clone().count() as u64, "run");
+    match runs.filter(|record| record.outcome == RunOutcome::Violation).count() {
+        0 => all,
+        violated => format!("{all} ({violated} with a violation)"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use checker::verdict::ExitCode;
+
+    use super::super::examples::shard;
+    use super::super::results::Line;
+    use super::super::{Known, Summary};
+    use super::*;
+
+    /// Returns the exit code and the explanation of merged shards.
+    fn merged(shards: &[&[Line]]) -> (ExitCode, String) {
+        let mut results = Results::default();
+        shards.concat().into_iter().for_each(|line| _ = results.add(line));
+        let summary = Summary::of(&results, &Known::default(), None);
+        (summary.exit_code, format!("{}. {}", summary.trials, summary.meaning()))
+    }
+
+    #[track_caller]
+    fn assert_merged(shards: &[&[Line]], code: ExitCode, words: &str) {
+        let found = merged(shards);
+        assert!(found.0 == code && found.1.contains(words), "{found:?}");
+    }
+
+    #[test]
+    fn timed_campaign_passes_only_if_every_shard_has_ended() {
+        let [one, two] = ["1/2", "2/2"].map(|it| shard(it, "a", 1, None, &[]));
+        assert_merged(&[&one, &two], ExitCode::Valid, "2 passed");
+        assert_merged(&[&one], ExitCode::Undecided, "No results of shard 2/2.");
+        let killed = &two[..two.len() - 1];
+        assert_merged(&[&one, killed], ExitCode::Undecided, "before its --time: shard 2/2.");
+        let resumed = shard("2/2", "a", 2, None, &[]);
+        assert_merged(&[&one, killed, &resumed], ExitCode::Valid, "2 passed");
+    }
+
+    #[test]
+    fn shard_of_an_earlier_build_neither_completes_nor_fails_a_later_one() {
+        for last_seed in [None, Some(2)] {
+            let stale = shard("2/2", "old", 1, last_seed, &["recovery"]);
+            let [one, two] = ["1/2", "2/2"].map(|it| shard(it, "new", 2, last_seed, &[]));
+            assert_merged(&[&stale, &one], ExitCode::Undecided, "No results of shard 2/2.");
+            let words = "Not counted: 1 run (1 with a violation) of build old";
+            assert_merged(&[&one, &two, &stale], ExitCode::Undecided, words);
+            assert_eq!(merged(&[&one, &stale]), merged(&[&stale, &one]));
+        }
+    }
+}

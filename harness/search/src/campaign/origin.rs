@@ -1,0 +1,115 @@
+//! What a campaign or a search has tested, where and when.
+
+use std::collections::BTreeSet;
+use std::time::SystemTime;
+
+use faultline_base::console::counted;
+use serde::{Deserialize, Serialize};
+
+use super::inventory::{Hashes, Inventory};
+use super::shard::Shard;
+use crate::runner::Build;
+
+/// How many hosts, versions or files a sentence names.
+const NAMED_MAX: usize = 4;
+
+/// One start of a campaign or a search, on one machine.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Origin {
+    /// The time, as in RFC 3339. It comes first, so that the latest origin is the greatest.
+    pub started: String,
+    pub host: String,
+    pub shard: Shard,
+    pub first_seed: u64,
+    /// None if only the time limits the seeds.
+    pub last_seed: Option<u64>,
+    /// The version of Faultline, and the commit from which it was built.
+    pub faultline: String,
+    pub commit: Option<String>,
+    #[serde(flatten)]
+    pub build: Build,
+    /// What the fingerprint of the system is made of.
+    pub(crate) inputs: Hashes,
+}
+
+impl Origin {
+    /// What a report says about results that have no origin.
+    pub(crate) const UNKNOWN: &str = "An older Faultline wrote some of these results. It did not \
+        record their date, host or build, so they may be of another build.";
+
+    /// Describes a start on this machine, now.
+    pub fn new(
+        inventory: &Inventory,
+        shard: Shard,
+        (first_seed, last_seed): (u64, Option<u64>),
+        commit: Option<&str>,
+    ) -> Self {
+        let (build, inputs) = inventory.total();
+        Self {
+            started: humantime::format_rfc3339_millis(SystemTime::now()).to_string(),
+            host: rustix::system::uname().nodename().to_string_lossy().into(),
+            shard,
+            first_seed,
+            last_seed,
+            faultline: env!("CARGO_PKG_VERSION").into(),
+            commit: commit.map(String::from),
+            build,
+            inputs,
+        }
+    }
+
+    /// Returns when it started: `2026-12-31 02:17 UTC`.
+    pub fn date(&self) -> String {
+        format!("{} UTC", String::from_iter(self.started.chars().take(16)).replace('T', " "))
+    }
+
+    /// Returns its seeds as `--seeds` takes them. Without a limit, the last one is left out.
+    pub fn seeds(&self) -> String {
+        match self.last_seed {
+            Some(last) if last == self.first_seed => last.to_string(),
+            Some(last) => format!("{}..{last}", self.first_seed),
+            None => format!("{}..", self.first_seed),
+        }
+    }
+
+    /// Returns the version of Faultline: `0.1.0 (3f2a1b9c0d4e)`.
+    pub fn version(&self) -> String {
+        let commit = self.commit.as_ref().map(|commit| format!(" ({commit})"));
+        format!("{}{}", self.faultline, commit.unwrap_or_default())
+    }
+
+    /// Says in one sentence what the shards have tested. None if there are none.
+    pub fn describe(all: &[Self]) -> Option<String> {
+        let each = |part: fn(&Self) -> String| listed(all.iter().map(part));
+        let (build, date) = (each(|it| it.build.to_string()), all.iter().max()?.date());
+        let shards = BTreeSet::from_iter(all.iter().map(|it| it.shard));
+        let shards = match shards.first()? {
+            shard if shards.len() == 1 && *shard == Shard::WHOLE => String::new(),
+            shard if shards.len() == 1 => format!(", shard {shard}"),
+            _ => format!(", {}", counted(shards.len() as u64, "shard")),
+        };
+        let (seeds, hosts) = (each(Self::seeds), each(|it| it.host.clone()));
+        let version = each(Self::version);
+        Some(format!(
+            "Tested build {build} at {date}: seeds {seeds}{shards}, on {hosts}, with Faultline \
+             {version}."
+        ))
+    }
+
+    /// Names what differs from the build of another origin: `label, server.py`. It is empty if only
+    /// a workload does.
+    pub(crate) fn difference(&self, other: &Self) -> String {
+        let names = self.inputs.keys().chain(other.inputs.keys());
+        let differing = names.filter(|name| self.inputs.get(*name) != other.inputs.get(*name));
+        let label = (self.build.label != other.build.label).then(|| "label".to_string());
+        listed(label.into_iter().chain(differing.cloned()))
+    }
+}
+
+/// Lists the first few different items.
+pub(super) fn listed(items: impl Iterator<Item = String>) -> String {
+    let mut seen = BTreeSet::new();
+    let mut items = Vec::from_iter(items.filter(|item| seen.insert(item.clone())));
+    let more = items.split_off(items.len().min(NAMED_MAX)).len();
+    items.join(", ") + &if more > 0 { format!(" and {more} more") } else { String::new() }
+}

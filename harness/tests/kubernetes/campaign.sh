@@ -2,32 +2,39 @@
 
 shards=2
 seeds=8
+night=20270104 # what `date` prints in the image, so that midnight changes nothing
 
 test_campaign() {
   mkdir -m 777 results
   kubectl apply -f "$here/volume.yaml"
   manifest | kubectl apply -f -
+  kubectl create job faultline-campaign --from=cronjob/faultline-campaign
   interrupt 0 delete_pod
   interrupt 1 evict_pod
-  wait_until has_job_ended
+  wait_until has_job_ended faultline-campaign
   has job/faultline-campaign .status.completedIndexes 0,1 || fail "a shard did not complete"
   has job/faultline-campaign .status.failed 1 || fail "only the deleted pod must count as failed"
   [ "$(kubectl get pods --field-selector status.phase=Succeeded -o name | wc -l)" = $shards ] ||
     fail "a shard had ended before it was interrupted"
-  "$faultline" merge results/part-* --out whole
-  [ "$(runs_in whole)" = $seeds ] || fail "the merged campaign has $(runs_in whole) of $seeds runs"
+  kubectl create job faultline-report --from=cronjob/faultline-report
+  wait_until has_job_ended faultline-report
+  has job/faultline-report .status.succeeded 1 || fail "the merged campaign did not pass"
+  local whole=results/nights/$night
+  [ "$(runs_in $whole)" = $seeds ] || fail "the merged campaign has $(runs_in $whole) of $seeds runs"
+  grep -q "No earlier results" $whole/report.html || fail "the page has no comparison"
   say "the campaign survived a deleted and an evicted pod"
 }
 
 manifest() {
-  sed -e "s/\b50\b/$shards/; s/1\.\.1000/1..$seeds/; s/--jobs 2/--jobs 1/" \
+  sed -e "s/\b50\b/$shards/; s/}999/}00$((seeds - 1))/; s/--jobs 2/--jobs 1/" \
+    -e 's/^  schedule:/  suspend: true\n&/' \
     -e 's/cpu: "2"/cpu: 500m/' "$repository/docs/scale/kubernetes.yaml"
 }
 
 # interrupt INDEX FUNCTION: calls it with the shard's pod, once that has finished a run.
 interrupt() {
   local pod
-  wait_until has_runs "results/part-$1"
+  wait_until has_runs "results/shards/$night/part-$1"
   pod=$(kubectl get pods -l "batch.kubernetes.io/job-completion-index=$1" -o name)
   "$2" "${pod#pod/}"
 }
@@ -40,7 +47,7 @@ evict_pod() {
 }
 
 has_job_ended() {
-  kubectl get job/faultline-campaign -o 'jsonpath={.status.conditions[*].type}' |
+  kubectl get "job/$1" -o 'jsonpath={.status.conditions[*].type}' |
     grep -Ew 'Complete|Failed'
 }
 

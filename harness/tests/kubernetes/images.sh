@@ -19,6 +19,8 @@ import_images() {
   add_program faultline kubectl
   mkdir images/faultline/workloads
   cp "$here/short.yaml" images/faultline/workloads
+  touch images/faultline/known.txt
+  printf '#!/bin/sh\necho %s\n' "$night" | install /dev/stdin images/faultline/bin/date
   import_image faultline '["faultline"]'
 }
 

@@ -21,7 +21,7 @@ from typing import Any
 from runners import ACTION, ROOT, GitHub, GitLab, Job, parse
 
 BLOCKS = re.findall(r"```\w+\n(.*?)```", (ROOT / "docs/ci.md").read_text(), re.DOTALL)
-COMMAND, GITHUB, GITLAB, NIGHTLY, SHARDED, PARALLEL = BLOCKS  # a new block needs a test
+COMMAND, GITHUB, GITLAB, NIGHTLY, PARALLEL = BLOCKS  # a new block needs a test
 FAULTLINE = f'#!/bin/sh\nexec "{Path(sys.argv[1]).resolve()}" "$@"\n'
 TOOLS = "bash cat curl find getconf git grep install mkdir mktemp rm sh sha256sum sort xargs"
 
@@ -54,6 +54,7 @@ class Site(unittest.TestCase):
             (self.site / "bin" / tool).symlink_to(shutil.which(tool) or self.fail(f"no {tool}"))
         self.commit("first")
         self.workload("ci.yaml")
+        write(self.site / "project/known.txt", "")
 
     def stand_in(self, name: str, script: str) -> None:
         write(self.site / "bin" / name, f"#!/bin/sh -e\n{script}\n")
@@ -189,12 +190,13 @@ class Template(Gate):
 
 
 class Examples(Site):
-    def nightly(self, cancel: bool = False) -> Job:
-        workflow = parse(replace(NIGHTLY, "}99", "}00"))
-        job = GitHub(self.site, cancel).run(workflow["jobs"]["nightly"])
-        self.assertTrue((job.home / "summary").read_text(), job.log)
-        self.assertFalse((job.work / "runs").exists())
-        return job
+    def nightly(self, number: int, parts: str = "1234", cancel: bool = False) -> Job:
+        """Runs these shards of a night on GitHub, and returns the job that merges them."""
+        jobs = parse(replace(NIGHTLY, "}99", "}03"))["jobs"]
+        shutil.rmtree(self.site / "artifacts", ignore_errors=True)
+        for part in parts:
+            GitHub(self.site, cancel, number).run(jobs["part"], part)
+        return GitHub(self.site, number=number).run(jobs["whole"])
 
     def test_first_command_has_the_exit_code_of_the_verdict(self) -> None:
         self.assertTrue((ROOT / COMMAND.split()[2]).is_file())
@@ -206,36 +208,36 @@ class Examples(Site):
             job.bash(COMMAND, {})
             self.expect(code, job)
 
-    def test_nightly_campaign_has_a_summary_however_it_ends(self) -> None:
-        self.expect(0, self.nightly())
+    def test_each_night_on_github_is_compared_with_the_earlier_ones(self) -> None:
+        def summary(code: int, job: Job) -> str:
+            return (self.expect(code, job).home / "summary").read_text()
+
+        self.assertIn("No results of shard 4/4", summary(3, self.nightly(1, parts="123")))
         self.workload("ci.yaml", "bug")
-        self.expect(1, self.nightly())
-        self.assertIn("--seed=700", (self.site / "artifacts/campaign/summary.md").read_text())
+        self.assertRegex(summary(1, self.nightly(2)), "(?s)1 earlier result: 1 new.*--seed=200")
+        self.workload("ci.yaml")
+        self.assertIn("2 earlier results: 1 gone", summary(0, self.nightly(3)))
+        page = self.site / "artifacts/nights/3/report.html"
+        (link,) = re.findall(r'href="(\.\./2/[^"]*)"', page.read_text())
+        self.assertTrue((page.parent / link).is_file())
+
+    def test_cancelled_night_has_a_summary(self) -> None:
         self.workload("ci.yaml", duration="1h")
-        self.expect(3, self.nightly(cancel=True))
+        job = self.expect(3, self.nightly(1, parts="1", cancel=True))
+        self.assertIn("UNKNOWN", (job.home / "summary").read_text())
 
-    def test_merge_passes_only_if_every_shard_did(self) -> None:
-        jobs = parse(replace(SHARDED, "1..200", "1..4"))["jobs"]
-        for part in jobs["part"]["strategy"]["matrix"]["part"]:
-            self.expect(0, GitHub(self.site).run(jobs["part"], part))
-        self.expect(0, GitHub(self.site).run(jobs["whole"]))
-        shutil.rmtree(self.site / "artifacts/part-4")
-        self.expect(3, GitHub(self.site).run(jobs["whole"]))
-        self.workload("ci.yaml", "bug")
-        for part in jobs["part"]["strategy"]["matrix"]["part"]:
-            self.expect(1, GitHub(self.site).run(jobs["part"], part))
-        job = self.expect(1, GitHub(self.site).run(jobs["whole"]))
-        self.assertIn("4 with a violation", (job.home / "summary").read_text())
-
-    def test_parallel_jobs_of_gitlab_are_merged_into_one_report(self) -> None:
-        pipeline = self.pipeline(replace(PARALLEL, "1..200", "1..4"))
-        for code, bug in enumerate(["", "bug"]):
+    def test_each_night_on_gitlab_is_compared_with_the_earlier_ones(self) -> None:
+        pipeline = self.pipeline(replace(PARALLEL, "}99", "}03"))
+        for number, (bug, change) in enumerate([("bug", "1 new"), ("", "1 gone")], 1):
             self.workload("ci.yaml", bug)
             for part in range(1, 5):
-                job = self.expect(code, GitLab(self.site).run(pipeline, "part", part))
-                self.assertFalse(job.junit)
-            (report,) = self.expect(code, GitLab(self.site).run(pipeline, "whole")).junit
+                job = GitLab(self.site, number=number).run(pipeline, "part", part)
+                self.assertFalse(self.expect(bool(bug), job).junit)
+            job = GitLab(self.site, number=number).run(pipeline, "whole")
+            (report,) = self.expect(bool(bug), job).junit
             self.assertEqual("<failure" in report, bool(bug))
+            page = self.site / f"artifacts/whole-1/nights/{number}/report.html"
+            self.assertIn(change, page.read_text())
 
 
 if __name__ == "__main__":

@@ -27,6 +27,13 @@ def parse(text: str) -> Any:
     return yaml.load(text, yaml.BaseLoader)
 
 
+def extend(template: Any, own: Any) -> Any:
+    """Merges mappings key by key, as GitLab's `extends` does. Lists are replaced."""
+    if not isinstance(template, dict):
+        return own
+    return template | {key: extend(template.get(key), value) for key, value in own.items()}
+
+
 def copy(source: Path, target: Path) -> bool:
     if source.exists():
         shutil.copytree(source, target, symlinks=True, dirs_exist_ok=True)
@@ -36,8 +43,8 @@ def copy(source: Path, target: Path) -> bool:
 class Job:
     """A job on a new machine. Jobs share `site`: its project, PATH, server, cache and artifacts."""
 
-    def __init__(self, site: Path, cancel: bool = False) -> None:
-        self.site, self.cancel = site, cancel
+    def __init__(self, site: Path, cancel: bool = False, number: int = 7) -> None:
+        self.site, self.cancel, self.number = site, cancel, str(number)
         self.home = Path(tempfile.mkdtemp(dir=site))
         self.work = self.home / "work"
         self.work.mkdir()
@@ -92,13 +99,14 @@ class GitHub(Job):
     def run(self, job: Any, part: str = "") -> Job:
         self.env |= {
             "GITHUB_ACTIONS": "true",
-            "GITHUB_RUN_NUMBER": "7",
+            "GITHUB_RUN_NUMBER": self.number,
+            "GITHUB_SHA": f"commit-{self.number}",
             "GITHUB_SERVER_URL": (self.site / "server").as_uri(),
             "GITHUB_STEP_SUMMARY": str(self.home / "summary"),
             "GITHUB_WORKSPACE": str(self.work),
             "RUNNER_TEMP": str(self.home),
         }
-        self.steps(job["steps"], {"matrix.part": part}, {})
+        self.steps(job["steps"], {"matrix.part": part, "github.run_id": self.number}, {})
         return self
 
     def steps(self, steps: Any, context: dict[str, str], env: dict[str, str]) -> None:
@@ -137,15 +145,19 @@ class GitHub(Job):
             case "actions/checkout":
                 self.checkout()
             case "actions/cache/restore":
-                if copy(cache / inputs["key"], Path(inputs["path"])):
+                if copy(cache / inputs["key"], self.work / inputs["path"]):
                     return {"cache-hit": "true"}
+                if "restore-keys" in inputs:
+                    for latest in sorted(cache.glob(inputs["restore-keys"] + "*"))[-1:]:
+                        copy(latest, self.work / inputs["path"])
             case "actions/cache/save":
-                copy(Path(inputs["path"]), cache / inputs["key"])
+                copy(self.work / inputs["path"], cache / inputs["key"])
             case "actions/upload-artifact":
                 shutil.rmtree(artifacts / inputs["name"], ignore_errors=True)
                 copy(self.work / inputs["path"].splitlines()[0], artifacts / inputs["name"])
             case "actions/download-artifact":
-                copy(artifacts, self.work)
+                for artifact in artifacts.glob(inputs["pattern"]):
+                    copy(artifact, self.work / artifact.name)
             case _:
                 assert name == f"OWNER/faultline/{ACTION}", f"no stand-in for {name}"
                 self.composite(ref, inputs)
@@ -171,20 +183,25 @@ class GitLab(Job):
     def run(self, pipeline: Any, name: str, part: int = 1) -> Job:
         own = pipeline[name]
         template = parse((ROOT / "docs" / pipeline["include"]["local"]).read_text())[own["extends"]]
-        job = template | own
-        env = template["variables"] | own["variables"] | {"CI_PROJECT_DIR": str(self.work)}
+        job = extend(template, own)
+        env = job["variables"] | {
+            "CI_COMMIT_SHORT_SHA": f"commit-{self.number}",
+            "CI_PIPELINE_IID": self.number,
+            "CI_PROJECT_DIR": str(self.work),
+        }
         if "parallel" in job:
             env |= {"CI_NODE_INDEX": str(part), "CI_NODE_TOTAL": job["parallel"]}
-        (cached,) = job["cache"]["paths"]
         self.checkout()
         for needed in job.get("needs", []):
             for artifact in self.site.glob(f"artifacts/{needed}-*"):
                 copy(artifact, self.work)
-        copy(self.site / "cache", self.work / cached)
+        cache = self.site / "cache" / job["cache"]["key"].replace("$CI_JOB_NAME_SLUG", name)
+        copy(cache, self.work)
         self.bash("\n".join(job["before_script"] + job["script"]), env)
         if self.saves(job["cache"]):
-            shutil.rmtree(self.site / "cache", ignore_errors=True)
-            copy(self.work / cached, self.site / "cache")
+            shutil.rmtree(cache, ignore_errors=True)
+            for path in job["cache"]["paths"]:
+                copy(self.work / path, cache / path)
         if self.saves(job["artifacts"]):
             self.upload(job["artifacts"], self.site / f"artifacts/{name}-{part}")
         return self
@@ -194,6 +211,7 @@ class GitLab(Job):
 
     def upload(self, artifacts: Any, target: Path) -> None:
         def matches(patterns: list[str]) -> list[Path]:
+            patterns = [pattern.replace("$CI_PIPELINE_IID", self.number) for pattern in patterns]
             return [path for pattern in patterns for path in self.work.glob(pattern)]
 
         shutil.rmtree(target, ignore_errors=True)

@@ -254,16 +254,21 @@ fn released_shards_are_resumed_and_merged() {
     let place = copy_of("d54aa7dd");
     place.file("small.yaml", &place.read("d54aa7dd/pass/workload.yaml"));
     let [one, other] = ["d54aa7dd/part-1", "d54aa7dd/part-2"];
-    let log = place.read(&format!("{one}/trials.jsonl"));
-    let campaign = ["campaign", "small.yaml", "--seeds=7..10", "--plant=ack-before-commit"];
-    let resume = [&campaign[..], &["--shard=1/2", "--resume", one]].concat();
-    check(&place, &resume, 1, &["1 passed, 1 with a violation"]);
-    assert_eq!(place.read(&format!("{one}/trials.jsonl")), log, "no run is repeated");
-
     check(&place, &["merge", other, "--out", "half"], 3, &["2 passed"]);
-    check(&place, &["merge", other, one, "--out", "whole"], 1, &["3 passed, 1 with a violation"]);
+    let words = ["3 passed, 1 with a violation", "An older Faultline wrote"];
+    check(&place, &["merge", other, one, "--out", "whole"], 1, &words);
     let then = json(&sample("d54aa7dd/campaign/campaign.json"));
     assert_kept(&then, &json(&place.path().join("whole/campaign.json")), "campaign");
+
+    // Nobody knows which build the old runs have tested, so they are repeated, and stay in the log.
+    let log = place.read(&format!("{one}/trials.jsonl"));
+    let campaign = ["campaign", "small.yaml", "--seeds=7..10", "--plant=ack-before-commit"];
+    let output = place.output(&[&campaign[..], &["--shard=1/2", "--resume", one]].concat());
+    assert!(text(&output).contains("Not counted: 2 runs (1 with a violation)"), "{output:?}");
+    let resumed = place.read(&format!("{one}/trials.jsonl"));
+    assert_eq!(resumed.strip_prefix(&log).unwrap().matches(r#"{"trial""#).count(), 2);
+    place.output(&["merge", other, one, "--out", "mixed"]);
+    assert_eq!(json(&place.path().join("mixed/campaign.json"))["trials"]["missing"], 0);
 }
 
 #[test]

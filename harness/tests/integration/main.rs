@@ -24,6 +24,7 @@ mod maelstrom;
 mod maelstrom_programs;
 mod merged_logs;
 mod network_faults;
+mod nights;
 mod nodes;
 mod objects;
 mod on_demand;

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Runs a campaign on a real Slurm: `harness/tests/slurm/run.sh FAULTLINE`, as root. The controller
-# and the daemon listen on loopback and end with this script. Jobs are killed while they work, and
-# no trial may be lost. Needs the Debian package `slurm-wlm`.
+# Runs the recipes on a real Slurm: `harness/tests/slurm/run.sh FAULTLINE [COPY]`, as root. The
+# controller and the daemon listen on loopback and end with this script. First jobs are killed while
+# they work, and no trial may be lost. Then five nights are played, whose pages are copied to COPY.
+# Needs the Debian package `slurm-wlm`.
 set -euo pipefail
 faultline=$(realpath "$1")
 root=$(realpath "$(dirname "$0")/../../..")
+copy=${2:+$(realpath "$2")}
 place=$(mktemp -d)
 host=$(hostname -s)
 cat >"$place/slurm.conf" <<END
@@ -61,4 +63,34 @@ done
 "$faultline" merge results/part-* --out whole
 whole=$(grep -c '^{"trial"' whole/trials.jsonl)
 echo "$killed of 4 jobs killed at work; $whole of $seeds trials in the merged campaign"
-[ "$killed" -gt 0 ] && [ "$whole" -eq $seeds ]
+[ "$killed" -gt 0 ]
+[ "$whole" -eq $seeds ]
+
+mkdir nightly && cd nightly
+cp "$root"/harness/tests/crashes/{system,workload}.yaml .
+
+# night LABEL BUGS EXIT_CODE TEXT...: the page must have each text.
+night() {
+  local code=0 text page
+  sed "s/^BUGS = .*/BUGS = '$2'/" "$root/harness/tests/crashes/server.py" >server.py
+  SHARDS=4 SEEDS=12 "$root/docs/scale/slurm-nightly.sh" workload.yaml --label "$1" || code=$?
+  page=$(printf '%s\n' nights/*/report.html | tail -n 1)
+  [ -z "$copy" ] || cp -r nights "$copy"
+  [ $code = "$3" ] || { echo "$1: exit code $code, and not $3" && exit 1; }
+  for text in "${@:4}"; do
+    grep -qF "$text" "$page" || { echo "$1: $page lacks '$text'" && exit 1; }
+  done
+}
+
+lose_shard() {
+  until scancel "$(squeue --noheader --format=%F | head -n 1)_3" 2>/dev/null; do sleep 0.2; done
+}
+
+night good "" 0 "12 passed" "no failures"
+night crash append 1 "6 with a violation" "1 earlier result: 1 new"
+lose_shard &
+night crash append 1 "No results of shard 4/4" "2 earlier results: 1 known"
+grep -ohm 1 'nodes-alive: [^"]*' nights/*/campaign.json | sort -u >known.txt
+night second-crash "append compact" 1 "6 with a known violation" "3 earlier results: 1 new, 1 known"
+night fixed "" 0 "12 passed" "4 earlier results: 2 gone"
+echo "all five nights have the right exit code and page"

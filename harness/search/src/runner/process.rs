@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
-use std::os::unix::process::CommandExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
@@ -55,7 +55,7 @@ pub struct Run {
     pub result: Option<RunResult>,
     /// Why the run itself failed.
     pub error: Option<String>,
-    /// Whether the runner was told to stop before the run ended.
+    /// Whether the runner, or this run, was told to stop before the run ended.
     pub(crate) was_interrupted: bool,
 }
 
@@ -93,7 +93,9 @@ impl RunPlan {
         command.stdout(File::create(&output)?).stderr(File::create(&messages)?);
         let clock = Instant::now();
         let status = wait(command.spawn()?, stop)?;
-        let (took, was_interrupted) = (clock.elapsed(), stop.is_cancelled());
+        // A scheduler terminates all processes of a job, and may reach this one after its child.
+        let was_terminated = status.signal() == Some(Signal::TERM.as_raw());
+        let (took, was_interrupted) = (clock.elapsed(), stop.is_cancelled() || was_terminated);
         let result: Option<RunResult> = last_line(&output);
         let error = match result {
             Some(_) => None,

@@ -1,0 +1,94 @@
+//! Campaigns of a server whose build changes from night to night.
+
+use serde_json::Value;
+
+use crate::installed::installed;
+use crate::support::{Place, check, repository};
+
+const EXIT: &str = "nodes-alive: … terminated unexpectedly with exit code 1";
+
+/// Installs the server of `tests/crashes/` with these bugs.
+fn build(place: &Place, bugs: &str) {
+    for name in ["server.py", "system.yaml", "workload.yaml"] {
+        let text = std::fs::read_to_string(repository(&format!("harness/tests/crashes/{name}")));
+        place.file(name, &text.unwrap().replace(r#"BUGS = """#, &format!("BUGS = {bugs:?}")));
+    }
+}
+
+fn faultline(place: &Place, command: &str, code: i32, words: &[&str]) {
+    check(place, &Vec::from_iter(command.split(' ')), code, words);
+}
+
+/// Requires that all reports in a directory have the result of an exit code other than 0.
+fn assert_reports(place: &Place, folder: &str, code: i32, word: &str) -> Value {
+    let read = |name| place.read(&format!("{folder}/{name}"));
+    let json: Value = serde_json::from_str(&read("campaign.json")).unwrap();
+    assert_eq!(json["exit_code"], code);
+    assert!(read("summary.md").starts_with(&format!("## {word}")));
+    assert!(read("report.html").contains(&format!("<h1>{word}")));
+    assert!(read("junit.xml").contains(if code == 1 { "<failure" } else { "<error" }));
+    json
+}
+
+#[test]
+fn resumed_campaign_counts_only_the_runs_of_its_build() {
+    if !installed("python3") {
+        return;
+    }
+    let place = Place::new();
+    let resume = "campaign workload.yaml --seeds=1..1 --resume=c";
+    let runs = || place.read("c/trials.jsonl").matches(r#"{"trial""#).count();
+    build(&place, "");
+    faultline(&place, resume, 0, &["PASS  1 passed"]);
+    faultline(&place, resume, 0, &["PASS  1 passed"]);
+    assert_eq!(runs(), 1);
+    build(&place, "append");
+    faultline(&place, resume, 1, &["FAIL  1 with a violation", "Not counted: 1 run"]);
+    build(&place, "");
+    faultline(&place, &format!("{resume} --label=v3"), 0, &["PASS  1 passed", "build v3"]);
+    assert_eq!(runs(), 3);
+}
+
+#[test]
+fn timed_campaign_without_a_shard_does_not_pass_in_any_report() {
+    let place = Place::new();
+    for part in ["1", "2"] {
+        let campaign = "campaign quickstart --simulate --time=1h --seeds=1..2";
+        faultline(&place, &format!("{campaign} --shard={part}/2 --out={part}"), 0, &[]);
+    }
+    faultline(&place, "merge 1 --out=whole", 3, &["No results of shard 2/2"]);
+    assert_reports(&place, "whole", 3, "UNKNOWN");
+    faultline(&place, "merge 1 2 --out=whole", 0, &["PASS  2 passed"]);
+    faultline(&place, "merge 1 2 absent --out=whole", 2, &["absent/trials.jsonl"]);
+    assert_reports(&place, "whole", 2, "ERROR");
+}
+
+#[test]
+fn second_crash_is_new_while_the_first_is_known() {
+    if !installed("python3") {
+        return;
+    }
+    let place = Place::new();
+    build(&place, "append");
+    faultline(&place, "campaign workload.yaml --seeds=1..1 --label=one --out=nights/1", 1, &[]);
+    let json = assert_reports(&place, "nights/1", 1, "FAIL");
+    let first = json["failures"][0]["cause"].as_str().unwrap();
+    assert!(first.starts_with(&format!("{EXIT}, AssertionError: assert not")), "{first}");
+    place.file("known.txt", first);
+
+    build(&place, "append compact");
+    faultline(&place, "campaign workload.yaml --seeds=2..3 --label=two --out=part", 1, &[]);
+    let merge = "merge part --out=nights/2 --earlier nights --allow-known=known.txt";
+    faultline(&place, merge, 1, &["1 earlier result: 1 new, 1 known"]);
+    std::fs::remove_dir_all(place.path().join("part")).unwrap();
+    let json = assert_reports(&place, "nights/2", 1, "FAIL");
+    let [new, known] = &json["earlier"]["failures"].as_array().unwrap()[..] else { panic!() };
+    assert_eq!(new["fingerprint"], format!("{EXIT}, IndexError in compact < do_PUT"));
+    assert_eq!((&known["fingerprint"], &known["all_runs"]), (&first.into(), &2.into()));
+    assert_eq!(["first", "last"].map(|it| &known[it]["build"]["label"]), ["one", "two"]);
+    for failure in [new, known] {
+        let page = format!("{}/report.html", failure["run"].as_str().unwrap());
+        assert!(place.read("nights/2/report.html").contains(&page));
+        assert!(place.read(&format!("nights/2/{page}")).contains("Its log reports the crash"));
+    }
+}

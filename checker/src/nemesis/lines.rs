@@ -146,6 +146,7 @@ lines! {
         status: text,
         log: texts,
         crash: node,
+        fatal: flag,
         error: text,
         did_not_start: node,
         refused_damaged_data: node,

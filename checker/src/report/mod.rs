@@ -57,13 +57,18 @@ pub struct LoggedCrash {
     pub exit: String,
     /// The fingerprint of the line.
     pub line: String,
+    /// Whether no process survives that message. Otherwise it may have been handled, and the exit
+    /// may have another cause.
+    pub fatal: bool,
 }
 
 impl LoggedCrash {
-    /// Returns the other fingerprint, if this is one of the two.
+    /// Returns the other fingerprint, if a user who accepts that one has accepted this one too.
     pub fn alias_of(&self, fingerprint: &str) -> Option<&str> {
-        let Self { exit, line } = self;
-        [(exit, line), (line, exit)].into_iter().find(|it| it.0 == fingerprint).map(|it| &**it.1)
+        if fingerprint == self.line {
+            return Some(&self.exit);
+        }
+        (fingerprint == self.exit && self.fatal).then_some(&self.line)
     }
 }
 

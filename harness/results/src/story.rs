@@ -18,6 +18,7 @@ pub(crate) struct Story<'a> {
 /// The violations of one kind.
 pub(crate) struct Entry<'a> {
     pub(crate) check: &'a str,
+    pub(crate) class: Class,
     pub(crate) group: ViolationGroup,
     pub(crate) proof: &'a Violation,
     /// The incident in or after which they began, with its number, if that is known.
@@ -45,6 +46,7 @@ impl<'a> Story<'a> {
             }
             entries.extend(groups.into_iter().map(|group| Entry {
                 check: &check.name,
+                class: check.class(),
                 proof: &check.violations[group.proof],
                 incident:
                     incident_of(&group, &check.violations[group.proof], &verdict.incidents).filter(

@@ -4,6 +4,7 @@ package main
 import (
 	"log"
 	"os"
+	"time"
 )
 
 type Log struct{ entries []int }
@@ -20,6 +21,8 @@ func main() {
 		(*Log)(nil).Get(0)
 	case "panic":
 		(&Log{}).Commit(os.Getpid())
+	case "wait":
+		time.Sleep(time.Hour)
 	case "map":
 		terms := map[int]int{}
 		write := func() {

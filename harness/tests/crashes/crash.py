@@ -1,5 +1,6 @@
 """Crashes in the way that its argument names."""
 
+import asyncio
 import ctypes
 import faulthandler
 import os
@@ -16,4 +17,15 @@ def append(index: int, bug: str) -> None:
     os.environ[f"key-{index}"]
 
 
+async def replicate() -> None:
+    append(os.getpid(), "assert")
+
+
+async def serve() -> None:
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(replicate())
+
+
+if sys.argv[1] == "group":
+    asyncio.run(serve())
 append(os.getpid(), sys.argv[1])

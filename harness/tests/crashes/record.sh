@@ -32,14 +32,15 @@ for bug in thread recursion; do record rust-$bug env RUST_BACKTRACE=0 ./rust $bu
 record rust-unwrap env RUST_BACKTRACE=1 ./rust unwrap
 go build -trimpath -o go crash.go
 for bug in index nil panic map; do record go-$bug ./go $bug; done
+record go-signal timeout -s ABRT 1 ./go wait
 javac -nowarn Crash.java 2>/dev/null
 for bug in uncaught cause recursion segv; do record java-$bug java Crash $bug; done
-for bug in assert raise segv key; do record python-$bug /usr/bin/python3 crash.py $bug; done
+for bug in assert raise segv key group; do record python-$bug /usr/bin/python3 crash.py $bug; done
 for bug in throw reject heap; do record node-$bug node --max-old-space-size=16 crash.js $bug; done
 erlc crash.erl
 for bug in server process boot; do record erlang-$bug erl -noshell -run crash main $bug; done
 record erlang-script escript crash.beam script
-for bug in segfault assert; do
+for bug in segfault assert panic; do
   (sleep 1 && redis-cli -s socket debug $bug >/dev/null 2>&1) &
   record redis-$bug redis-server --port 0 --unixsocket socket --enable-debug-command yes
 done

@@ -5,6 +5,7 @@
 
 pub mod kinds;
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -15,8 +16,10 @@ use crate::sanitize::secrets::masked_bytes;
 
 /// The folder of the times, beside that of the logs.
 pub const TIMES: &str = "log-times";
-/// The last line of a log that has reached its limit.
+/// Follows the last line that a log has room for.
 pub const FULL: &str = "faultline: the log is full; the rest is not kept";
+/// Stands above what a program printed last, if its log keeps that.
+const END: &str = "faultline: the log ended with these lines:";
 /// Lines within this many nanoseconds share a time, so that a busy log costs few more writes.
 const RESOLUTION: u64 = 1_000_000;
 
@@ -31,6 +34,10 @@ pub struct LogWriter {
     bytes_max: u64,
     lines: usize,
     last_time: Option<u64>,
+    /// The latest texts that found no room, with their times. They are written on drop.
+    end: VecDeque<(u64, Vec<u8>)>,
+    end_bytes: usize,
+    end_bytes_max: usize,
 }
 
 impl LogWriter {
@@ -49,7 +56,25 @@ impl LogWriter {
         let open = |path: &Path| File::options().append(true).create(true).open(path);
         let (text, times, before) = (open(path)?, open(&times)?, std::fs::read(path)?);
         let (bytes, lines) = (before.len() as u64, line_ends(&before));
-        Ok(Self { text, times, epoch, bytes, bytes_max, lines, last_time: None })
+        let (last_time, end, end_bytes, end_bytes_max) = (None, VecDeque::new(), 0, 0);
+        Ok(Self {
+            text,
+            times,
+            epoch,
+            bytes,
+            bytes_max,
+            lines,
+            last_time,
+            end,
+            end_bytes,
+            end_bytes_max,
+        })
+    }
+
+    /// Also keeps so much of the end of a full log, where a program reports its crash.
+    pub fn keeping_end(mut self, bytes_max: usize) -> Self {
+        self.end_bytes_max = bytes_max;
+        self
     }
 
     /// Appends what was printed just now.
@@ -59,9 +84,21 @@ impl LogWriter {
 
     /// Appends what was printed at a time of the monotonic clock.
     pub fn write_at(&mut self, time: u64, text: &[u8]) {
-        if self.bytes > self.bytes_max {
+        if self.bytes <= self.bytes_max {
+            self.add(time, text);
+            if self.bytes > self.bytes_max {
+                self.add(time, format!("{FULL}\n").as_bytes());
+            }
             return;
         }
+        self.end_bytes += text.len();
+        self.end.push_back((time, text.into()));
+        while self.end_bytes > self.end_bytes_max {
+            self.end_bytes -= self.end.pop_front().map_or(0, |(_, text)| text.len());
+        }
+    }
+
+    fn add(&mut self, time: u64, text: &[u8]) {
         if self.last_time.is_none_or(|last| last.abs_diff(time) >= RESOLUTION) {
             self.last_time = Some(time);
             let entry = format!("{} {}\n", self.lines + 1, time.saturating_sub(self.epoch) / 1_000);
@@ -71,9 +108,14 @@ impl LogWriter {
         self.bytes += text.len() as u64;
         self.lines += line_ends(&text);
         let _ = self.text.write_all(&text);
-        if self.bytes > self.bytes_max {
-            let _ = writeln!(self.text, "{FULL}");
-        }
+    }
+}
+
+impl Drop for LogWriter {
+    fn drop(&mut self) {
+        let end = std::mem::take(&mut self.end);
+        let title = end.front().map(|(time, _)| (*time, format!("{END}\n").into_bytes()));
+        title.into_iter().chain(end).for_each(|(time, text)| self.add(time, &text));
     }
 }
 
@@ -134,6 +176,18 @@ mod tests {
     use super::*;
 
     const MS: u64 = 1_000_000;
+
+    #[test]
+    fn full_log_keeps_its_end() {
+        let run = tempfile::tempdir().unwrap();
+        std::fs::create_dir(run.path().join("logs")).unwrap();
+        let path = run.path().join("logs/n1.1.log");
+        let mut log = LogWriter::create(&path, 0, 1).unwrap().keeping_end(5);
+        (1..6).for_each(|line| log.write_at(line * MS, format!("{line}\n").as_bytes()));
+        drop(log);
+        assert_eq!(read(&path).unwrap(), format!("1\n{FULL}\n{END}\n4\n5\n"));
+        assert_eq!(LineTimes::read(&path).unwrap().of(5), 5 * MS);
+    }
 
     #[test]
     fn each_line_has_its_time_and_the_text_is_unchanged() {

@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-use checker::judge::RunVerdict;
+use checker::judge::{Class, RunVerdict};
 use checker::report::{Report, Violation};
 use checker::verdict::{FaultReport, OperationReport, Verdict};
 use faultline_base::run_directory::RunInfo;
@@ -15,7 +15,7 @@ use super::needs::Needs;
 use super::script::Repetition;
 use crate::logs::{MergedLog, Origin, Row};
 use crate::reference::Group;
-use crate::report::seconds;
+use crate::report::{seconds, steps};
 
 static CLIENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"\bprocess (\d+)").expect("the pattern is well-formed"));
@@ -165,8 +165,13 @@ fn happened(
     if violation.explanation.is_empty() {
         let _ = writeln!(text, "1. {}", markdown(&in_their_words(&violation.summary)));
     }
-    for (number, step) in (1..).zip(&violation.explanation) {
-        let _ = writeln!(text, "{number}. {}", markdown(&in_their_words(step)));
+    if check.is_some_and(|check| check.class() == Class::Crash) {
+        let log = steps(violation, Class::Crash, markdown);
+        let _ = write!(text, "{}. {log}", markdown(&violation.summary));
+    } else {
+        for (number, step) in (1..).zip(&violation.explanation) {
+            let _ = writeln!(text, "{number}. {}", markdown(&in_their_words(step)));
+        }
     }
     let total = check.map_or("", |check| check.detail.as_str());
     text + &format!("\nIn the whole run: {}.\n\n", markdown(&in_their_words(total)))

@@ -43,7 +43,7 @@ pub(super) fn lines(
         }
         match read(&run.join("logs").join(&name), &name, info, history) {
             Ok(own) => {
-                let full = own.last().filter(|last| last.text.ends_with(logs::FULL));
+                let full = own.iter().rfind(|line| line.text.ends_with(logs::FULL));
                 caveats.extend(full.map(|last| {
                     format!("logs/{name} reached its size limit at {} s", seconds(last.time))
                 }));

@@ -3,11 +3,11 @@
 
 use std::fmt::Write;
 
-use checker::judge::RunVerdict;
+use checker::judge::{Class, RunVerdict};
 use checker::report::Violation;
 use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
-use faultline_base::sanitize::{markdown, markdown_code};
+use faultline_base::sanitize::{line, markdown, markdown_code};
 
 use super::run_record::{Outcome, RunRecord};
 use super::short::totals;
@@ -95,7 +95,7 @@ fn short(info: &RunInfo, judgement: &RunVerdict) -> String {
     let story = Story::of(judgement, &info.nodes);
     let mut text = heading(info, judgement) + &totals(Some(info), judgement) + "\n";
     text += &(shortened(incidents(&story), INCIDENTS_BYTES_MAX) + &entries(&story));
-    text.extend(story.entries.first().map(|first| proof(first.proof)));
+    text.extend(story.entries.first().map(|first| proof(first.proof, first.class)));
     text
 }
 
@@ -115,9 +115,25 @@ fn entries(story: &Story<'_>) -> String {
     story.entries.iter().map(|entry| format!("\n* {}\n", markdown(&entry.to_string()))).collect()
 }
 
-fn proof(violation: &Violation) -> String {
-    let steps = violation.explanation.iter().map(|step| format!("1. {}\n", markdown(step)));
-    format!("\n### {}\n\n{}", markdown(&violation.summary), String::from_iter(steps))
+fn proof(violation: &Violation, class: Class) -> String {
+    let steps = steps(violation, class, markdown);
+    format!("\n### {}\n\n{steps}", markdown(&violation.summary))
+}
+
+/// Returns the explanation of a violation as a list. That of a crash quotes a log after its first
+/// line, which becomes a block of code.
+pub(crate) fn steps(
+    violation: &Violation,
+    class: Class,
+    escape: impl Fn(&str) -> String,
+) -> String {
+    match violation.explanation.split_first() {
+        Some((title, log)) if class == Class::Crash => {
+            let log = log.iter().map(|text| format!("    {}\n", line(text)));
+            format!("{}\n\n{}", escape(title), String::from_iter(log))
+        }
+        _ => violation.explanation.iter().map(|step| format!("1. {}\n", escape(step))).collect(),
+    }
 }
 
 /// Returns the content of `summary.md`.
@@ -127,7 +143,9 @@ pub(super) fn summary(info: &RunInfo, judgement: &RunVerdict) -> String {
         let (name, detail) = (markdown(&row.name), markdown(&row.detail));
         let _ = writeln!(text, "| {} | {name} | {detail} |", row.word());
     }
-    text.extend(judgement.checks.iter().flat_map(|check| &check.violations).map(proof));
+    for check in &judgement.checks {
+        text.extend(check.violations.iter().map(|violation| proof(violation, check.class())));
+    }
     if !judgement.faults.is_empty() {
         text += "\n| fault | action | active | effect |\n|---|---|---|---|\n";
         for fault in &judgement.faults {

@@ -36,6 +36,7 @@ pub use campaign::{campaign_summary, record_line, write_campaign};
 pub use difference::difference;
 pub use github::GitHub;
 pub use invocation::{Invocation, ReportFiles};
+pub(crate) use markdown::steps;
 pub use nights::nights_summary;
 pub use run_record::{Outcome, RunRecord, result_line};
 pub use schedule::{planned_rows, planned_table};

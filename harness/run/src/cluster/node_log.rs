@@ -16,8 +16,9 @@ use faultline_systems::{NodeStart, System};
 use super::crash_report::CrashReport;
 use super::starter::Starter;
 
-/// The size limit of a log. The rest of the output is discarded.
+/// The size limit of a log. Of the rest of the output, only the end is kept.
 const LOG_BYTES_MAX: u64 = 8 * 1024 * 1024;
+const END_BYTES_MAX: usize = 1024 * 1024;
 /// The most bytes of a line of standard error. A longer one comes in pieces.
 const LINE_BYTES_MAX: u64 = 64 * 1024;
 /// How many lines of the log are shown when a node ends unexpectedly.
@@ -51,8 +52,8 @@ impl LastOutput {
     /// Adds it to the evidence about a process.
     pub(crate) fn add_to(&self, line: NodeLine) -> NodeLine {
         let line = line.log(&self.lines);
-        let Some(CrashReport { what, lines }) = &self.crash else { return line };
-        line.crash(NodeLine::default().what(what).log(lines))
+        let Some(CrashReport { what, lines, is_fatal }) = &self.crash else { return line };
+        line.crash(NodeLine::default().what(what).log(lines).fatal(*is_fatal))
     }
 }
 
@@ -78,7 +79,7 @@ pub(super) fn follow_output(
     let (system, NodeStart { node, incarnation, .. }) = (starter.system, starter.start);
     let file = LogWriter::create(log, starter.epoch, LOG_BYTES_MAX)
         .with_context(|| format!("cannot write {}", log.display()))?;
-    let log = Arc::new(std::sync::Mutex::new(file));
+    let log = Arc::new(std::sync::Mutex::new(file.keeping_end(END_BYTES_MAX)));
     type Take = fn(&dyn System, &str, u64, &[u8]) -> bool;
     let copy = |source: Box<dyn Read + Send>, line_bytes_max, take: Take| {
         let (log, system, node) = (log.clone(), system.clone(), node.to_string());

@@ -75,7 +75,7 @@ impl Known {
         self.lines.keys().any(|line| spellings(fingerprint).iter().any(|it| is_start_of(line, it)))
     }
 
-    /// Whether a violation of a trial is known. Either fingerprint of a crash accepts both.
+    /// Whether a violation of a trial is known. One fingerprint of a crash may accept both.
     pub(crate) fn accepts(&self, record: &Record, violation: &str) -> bool {
         let mut aliases = record.logged_crashes.iter().filter_map(|it| it.alias_of(violation));
         self.contains(violation) || aliases.any(|alias| self.names(alias))
@@ -147,7 +147,10 @@ mod tests {
         let exit = format!("{any_exit} with SIGABRT, assertion a in f");
         let line = format!("{pattern} and reports Assertion a");
         let mut trial = record(1, RunOutcome::Violation, &[&exit, &line]);
-        trial.logged_crashes.insert(LoggedCrash { exit: exit.clone(), line: line.clone() });
+        let crash = |fatal| [LoggedCrash { exit: exit.clone(), line: line.clone(), fatal }].into();
+        trial.logged_crashes = crash(false);
+        assert!(list(&exit).covers(&trial) && !list(&line).covers(&trial));
+        trial.logged_crashes = crash(true);
         let both = format!("{any_exit}\n{pattern}");
         let other = format!("{any_exit} with SIGABRT");
         let covers = |text: &str| list(text).covers(&trial);

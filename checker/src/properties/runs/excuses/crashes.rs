@@ -272,6 +272,7 @@ mod tests {
         assert_eq!(verdicts(exit, "WARNING: DATA RACE"), [Invalid; 3]);
         assert_eq!(verdicts(abort, "==7==ERROR: AddressSanitizer: heap"), [Invalid; 3]);
         assert_eq!(verdicts(exit, "[signal SIGSEGV: segmentation violation]"), [Invalid; 3]);
+        assert_eq!(verdicts("exit status: 66", "Found 1 data race(s)"), [Invalid; 3]);
         for banner in ["plugins: html-sanitizer", "handles SIGSEGV", "data race detector: off"] {
             assert_eq!(verdicts(exit, banner), [Valid, Invalid, Invalid], "{banner}");
         }

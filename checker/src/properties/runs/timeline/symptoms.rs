@@ -10,12 +10,19 @@ use crate::nemesis::{FaultLine, NodeLine, Note};
 
 /// The headers with which sanitizers, runtimes and glibc report a memory error or a data race. They
 /// are matched exactly as printed, because a healthy server may log the same words.
-const MEMORY_ERRORS: [&str; 15] = [
-    ": AddressSanitizer:",
-    ": LeakSanitizer:",
-    ": ThreadSanitizer:",
-    ": MemorySanitizer:",
-    ": UndefinedBehaviorSanitizer:",
+const MEMORY_ERRORS: [&str; 21] = [
+    "==ERROR: AddressSanitizer: ",
+    "==ERROR: HWAddressSanitizer: ",
+    "==ERROR: LeakSanitizer: ",
+    "==WARNING: MemorySanitizer: ",
+    "WARNING: ThreadSanitizer: ",
+    // These end a report, or follow those that came long before the exit.
+    "SUMMARY: AddressSanitizer: ",
+    "SUMMARY: MemorySanitizer: ",
+    "SUMMARY: ThreadSanitizer: ",
+    "SUMMARY: UndefinedBehaviorSanitizer: ",
+    "ThreadSanitizer: reported ",
+    " data race(s)",
     // Go and the JVM catch the signal, and print its name.
     "SIGSEGV: segmentation violation",
     "#  SIGSEGV (0xb)",

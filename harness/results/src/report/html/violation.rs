@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use checker::judge::RunVerdict;
+use checker::judge::{Class, RunVerdict};
 use checker::report::Violation;
 use checker::verdict::OperationReport;
 use faultline_base::console::counted;
@@ -72,7 +72,15 @@ fn section(
         let quoted = quotes.cited(step, &recording.traces).unwrap_or_default();
         format!("<li>{}{quoted}</li>", escape(step))
     };
-    let steps: String = violation.explanation.iter().map(step).collect();
+    let mut crashes = judgement.checks.iter().filter(|check| check.class() == Class::Crash);
+    let is_crash = crashes.any(|it| it.violations.iter().any(|it| std::ptr::eq(it, violation)));
+    let steps = match violation.explanation.split_first() {
+        Some((title, log)) if is_crash => {
+            let log = Vec::from_iter(log.iter().map(|line| escape(line))).join("\n");
+            format!("<p>{}</p><pre>{log}</pre>", escape(title))
+        }
+        _ => format!("<ol>{}</ol>", String::from_iter(violation.explanation.iter().map(step))),
+    };
     // A violation without operations is one of what nodes did.
     let moment = violation.time.filter(|_| violation.operations.is_empty());
     let logs = moment.map_or_else(String::new, |time| logs::differences(&recording.traces, time));
@@ -84,7 +92,7 @@ fn section(
         list(&format!("The cluster at {} s", seconds(time)), &told)
     });
     format!(
-        "<article class=\"violation\"><h3>{}</h3><ol>{steps}</ol>{}{}{logs}{situation}{lines}\
+        "<article class=\"violation\"><h3>{}</h3>{steps}{}{}{logs}{situation}{lines}\
          <p><a href=\"#violation={number}\">Show on the timeline</a></p></article>\n",
         escape(&violation.summary),
         cycle(violation),

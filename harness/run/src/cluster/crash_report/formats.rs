@@ -9,7 +9,7 @@ use super::signature::{Frames, LINES_BEFORE_FRAMES_MAX, Pattern};
 use super::signature::{function, message, pattern, source};
 
 /// Whether a process can go on after a report, which decides where to look for it.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Severity {
     /// It cannot. The first one counts, wherever it is.
     Fatal,
@@ -83,7 +83,8 @@ const ERLANG_REPORT: &str = r#"(?x)
       | exception\ (?:error|exit|throw): | terminating\ (?:in\ do_boot|during\ boot) )
     [\s*{(",]* ([a-z][a-z_\ ]*)"#;
 /// A line with which the signal handler of a C program may begin its backtrace.
-const SIGNAL: &str = r"(?i)segmentation fault|\bsig(?:segv|abrt|bus|fpe|ill)\b|signal:? \d|assert";
+const SIGNAL: &str =
+    r"(?i-u)segmentation fault|sig(?:segv|abrt|bus|fpe|ill)|signal:? \d|assert|guru meditation";
 
 fn whole_message(header: &Captures<'_>, _: &str) -> Option<String> {
     Some(message(&header[0]))
@@ -125,8 +126,11 @@ fn undefined_behavior(header: &Captures<'_>, report: &str) -> Option<String> {
 fn signal_handler(_: &Captures<'_>, report: &str) -> Option<String> {
     let first_frame = native_frame().find(first_lines(report, LINES_BEFORE_FRAMES_MAX))?;
     let between = report[..first_frame.start()].split_once('\n')?.1;
-    let is_last = !pattern!(SIGNAL).is_match(between);
-    is_last.then(|| native_frames(report))?.map(|frames| frames.below_handler().signature(""))
+    let frames = native_frames(report).filter(|_| !pattern!(SIGNAL).is_match(between))?;
+    // Redis and its forks have their own `assert`.
+    let failed = pattern!("'(.*)' is not true$").captures(between);
+    let what = failed.map(|failed| assertion(&failed[1], "")).unwrap_or_default();
+    Some(frames.below_handler().signature(&what))
 }
 
 /// Frames as debuggers and sanitizers print them, or as `backtrace_symbols` does.
@@ -148,8 +152,14 @@ fn native_frames(report: &str) -> Option<Frames> {
 
 fn go(header: &Captures<'_>, report: &str) -> Option<String> {
     let frame = pattern!(r"^ *(?:\S*/)?([\w%-]+\.\S+|panic)\([^()\n]*\)$");
-    let runtime = pattern!(r"^ *(?:panic\(|runtime[./]|internal/|log\.|go\.uber\.org/zap)");
-    Some(Frames::read(report, frame, runtime)?.signature(&message(&header[0])))
+    let runtime =
+        pattern!(r"^ *(?:panic\(|runtime[./]|internal/|go\.uber\.org/zap)|\.Panic(?:f|ln)?\(");
+    let frames = Frames::read(report, frame, runtime)?;
+    // A signal from outside finds all goroutines waiting, and they are printed in any order.
+    let first = pattern!(r"^goroutine [1-9].*\[(\w+).*\n(.*)").captures(report);
+    let is_idle = first.is_some_and(|it| &it[1] != "running" && !it[2].starts_with("runtime.cgo"));
+    let frames = if is_idle && header[0].starts_with("SIG") { Frames::default() } else { frames };
+    Some(frames.signature(&message(&header[0])))
 }
 
 fn rust(header: &Captures<'_>, report: &str) -> Option<String> {
@@ -192,6 +202,8 @@ fn jvm(_: &Captures<'_>, report: &str) -> Option<String> {
 
 /// A message may have any data, so the statement that raised the exception stands in for it.
 fn python(_: &Captures<'_>, report: &str) -> Option<String> {
+    // The members of an `ExceptionGroup` are drawn in a box.
+    let report = &*pattern!(r"^ +\| ").replace_all(report, "");
     // A class has a module or mixed case, unlike the `INFO:` or `info:` of another thread.
     let class = pattern!(r"^((?:[\w<>]+\.)+[A-Za-z_]\w*|[A-Z]\w*[a-z]\w*)(?:: |:?$)");
     let first_frame = pattern!(r#"^ +File ""#).find(report)?;

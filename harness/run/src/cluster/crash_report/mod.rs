@@ -21,7 +21,10 @@ const SHUTDOWN_MAX: Duration = Duration::from_secs(10);
 /// How soon a process must end after an exception that it may have handled. Servers log those all
 /// the time while their peers are gone.
 const EXIT_AFTER_EXCEPTION_MAX: Duration = Duration::from_secs(2);
-/// How many headers of a format are tried, and how much is read after each.
+/// How much of the end of a log is searched. The exit of a node is noted only afterwards.
+const SEARCHED_BYTES_MAX: usize = 2 * 1024 * 1024;
+/// How many of the first and of the last headers of a format are tried, and how much is read after
+/// each.
 const CANDIDATES_MAX: usize = 100;
 const REPORT_LINES_MAX: usize = 2_000;
 /// A long excerpt has so many lines of its beginning, and of the end of the log. Python names the
@@ -37,6 +40,8 @@ pub(super) struct CrashReport {
     pub(super) what: String,
     /// The log from the crash message on, safe to show.
     pub(super) lines: Vec<String>,
+    /// Whether no process survives it. Otherwise it may have nothing to do with the end.
+    pub(super) is_fatal: bool,
 }
 
 impl CrashReport {
@@ -47,9 +52,12 @@ impl CrashReport {
         end: &ProcessEnd,
         age: &dyn Fn(usize) -> Duration,
     ) -> Option<Self> {
-        let log = &log.replace("\r\n", "\n");
+        let (older, log) =
+            log.split_at(log.floor_char_boundary(log.len().saturating_sub(SEARCHED_BYTES_MAX)));
+        let (first_line, log) = (older.matches('\n').count() + 1, &log.replace("\r\n", "\n"));
         let since = |limit| {
-            let older = log.split_inclusive('\n').zip(1..).take_while(|it| age(it.1) > limit);
+            let older =
+                log.split_inclusive('\n').zip(first_line..).take_while(|it| age(it.1) > limit);
             &log[older.map(|(line, _)| line.len()).sum::<usize>()..]
         };
         // After a failure that it could survive, a process ends itself. Any other signal has a
@@ -57,22 +65,26 @@ impl CrashReport {
         let has_given_up = end.signal().is_none() || end.is_abort();
         let [shutdown, last_moment] = [SHUTDOWN_MAX, EXIT_AFTER_EXCEPTION_MAX].map(since);
         FORMATS.iter().find_map(|format| match format.severity {
-            Severity::Fatal => Self::first(format, log, format.headers(log)),
+            Severity::Fatal => Self::read(format, log),
             _ if !has_given_up => None,
-            Severity::Failure => Self::first(format, shutdown, format.headers(shutdown)),
-            Severity::Exception => {
-                let headers = Vec::from_iter(format.headers(last_moment));
-                Self::first(format, last_moment, headers.into_iter().rev())
-            }
+            Severity::Failure => Self::read(format, shutdown),
+            Severity::Exception => Self::read(format, last_moment),
         })
     }
 
-    /// Reads the first report that begins at one of these offsets.
-    fn first(format: &Format, log: &str, headers: impl Iterator<Item = usize>) -> Option<Self> {
-        headers.take(CANDIDATES_MAX).find_map(|start| {
+    fn read(format: &Format, log: &str) -> Option<Self> {
+        let mut headers = Vec::from_iter(format.headers(log));
+        if headers.len() > 2 * CANDIDATES_MAX {
+            headers.drain(CANDIDATES_MAX..headers.len() - CANDIDATES_MAX);
+        }
+        if format.severity == Severity::Exception {
+            headers.reverse();
+        }
+        headers.into_iter().find_map(|start| {
             let what = format.read(first_lines(&log[start..], REPORT_LINES_MAX))?;
-            let start = log[..start].rfind('\n').map_or(0, |end| end + 1);
-            Some(Self { what: shortened(&what, CHARS_MAX), lines: excerpt(&log[start..]) })
+            let lines = excerpt(&log[log[..start].rfind('\n').map_or(0, |end| end + 1)..]);
+            let is_fatal = format.severity == Severity::Fatal;
+            Some(Self { what: shortened(&what, CHARS_MAX), lines, is_fatal })
         })
     }
 }

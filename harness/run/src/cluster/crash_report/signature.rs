@@ -32,6 +32,8 @@ pub(super) type Pattern = &'static LazyLock<Regex>;
 /// Masks the data in a message: quoted text, paths, and words with a digit.
 pub(super) fn message(text: &str) -> String {
     let text = pattern!(r#""[^"]*"|\B'[^']*'"#).replace_all(text, "0");
+    // The name in `commit(8)` or `term=3` is no data.
+    let text = pattern!(r"((?:^|\s)[A-Za-z_]+[(=])\S*[0-9/][^\s)]*").replace_all(&text, "${1}…");
     let is_data = |word: &str| word.contains(|it: char| it.is_ascii_digit() || it == '/');
     let words = text.split_whitespace().map(|word| if is_data(word) { MASK } else { word });
     let mut words = Vec::from_iter(words);

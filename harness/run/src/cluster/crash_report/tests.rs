@@ -70,7 +70,8 @@ fn words_of_a_crash_in_ordinary_lines_are_no_report() {
 #[test]
 fn excerpt_begins_at_the_crash_message_and_keeps_the_end_of_the_log() {
     let frames = String::from_iter((1..99).map(|number| format!("#{number} caller\n")));
-    let log = format!("ready\n12:00 Segmentation fault\n#0 culprit\n{frames}");
+    let log = "asserting leadership\n".repeat(999)
+        + &format!("ready\n12:00 Segmentation fault\n#0 culprit\n{frames}");
     let report = CrashReport::find(&log, &EXIT, &|_| Duration::ZERO).unwrap();
     assert_eq!(report.what, "in culprit < caller");
     assert_eq!(report.lines[..2], ["12:00 Segmentation fault", "#0 culprit"]);

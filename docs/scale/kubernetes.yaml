@@ -27,6 +27,7 @@ spec:
           containers:
             - name: faultline
               image: registry.example.org/faultline:1 # the binary, a shell, workloads and known.txt
+              imagePullPolicy: Always # or a node would test the build that it has cached
               command: [sh, -c]
               args: # `exec` lets SIGTERM reach Faultline; --jobs would ignore the CPU request
                 - >-
@@ -61,6 +62,7 @@ spec:
           containers:
             - name: faultline
               image: registry.example.org/faultline:1
+              imagePullPolicy: Always
               command: [sh, -c]
               args:
                 - >-

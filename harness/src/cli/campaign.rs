@@ -12,7 +12,7 @@ use faultline_os::processes::executable;
 use faultline_results::report::{GitHub, campaign_summary, record_line, write_campaign};
 use faultline_search::campaign::{
     Archive, Campaign, CampaignFile, CampaignPlan, Case, Inventory, Known, Origin, Record, Results,
-    RunOutcome, Shard, Summary, seeds,
+    RunOutcome, Shard, Summary, is_campaign, seeds,
 };
 use faultline_search::nights::Compared;
 use faultline_search::runner::{Runner, Variant, default_jobs};
@@ -124,11 +124,12 @@ pub(super) fn warn_of_unmatched(known: &Known, results: &Results) {
 }
 
 pub(super) fn campaign(arguments: &CampaignArguments) -> Exit {
-    let (plan, jobs) = arguments.plan()?;
+    let prepared = arguments.plan().and_then(|it| Ok((it, arguments.known.read().map_err(usage)?)));
+    let ((plan, jobs), known) = prepared.inspect_err(|_| arguments.note_failed_start())?;
     let campaign = Campaign {
         plan,
         shard: arguments.shard(),
-        known: arguments.known.read().map_err(usage)?,
+        known,
         time: arguments.time,
         failures_max: if arguments.until_failure { Some(1) } else { arguments.stop_after },
         shows_progress: arguments.output.is_verbose(),
@@ -172,6 +173,17 @@ impl CampaignArguments {
             err!("faultline: interrupted; to continue, repeat the command with --resume {folder}");
         }
         Ok(summary.exit_code)
+    }
+
+    /// Keeps a merge from taking the results in the directory for those of this build.
+    fn note_failed_start(&self) {
+        let Some(folder) = self.resume.as_ref().filter(|folder| is_campaign(folder)) else {
+            return;
+        };
+        let error = "its last --resume did not start, so its results may be of an earlier build";
+        let noted =
+            Archive::open(folder, true).and_then(|mut it| it.set_errors(vec![error.into()]));
+        noted.unwrap_or_else(|error| err!("faultline: {}", sanitize::line(&format!("{error:#}"))));
     }
 
     /// Whether this command would plan a case of an earlier one, if it named that workload too.

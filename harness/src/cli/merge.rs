@@ -7,7 +7,7 @@ use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::sanitize;
 use faultline_results::report::{campaign_summary, nights_summary, write_campaign};
-use faultline_search::campaign::{self, Known, Results};
+use faultline_search::campaign::{self, Known};
 use faultline_search::nights::{Compared, Night, Nights};
 use faultline_search::search::{self, is_search};
 
@@ -38,31 +38,31 @@ pub(super) struct MergeArguments {
     warnings: WarningArguments,
 }
 
-/// A shard that cannot be read is an error. The reports are still written, so that they show what
-/// the others found, and so that those of an earlier merge do not stay in place.
+/// A file that cannot be read is an error. The reports are still written, so that they show what
+/// the shards have found, and so that those of an earlier merge do not stay in place.
 pub(super) fn merge(arguments: &MergeArguments) -> Exit {
-    let known = arguments.known.read().map_err(usage)?;
+    let mut errors = Vec::new();
+    let known = noting(arguments.known.read(), &mut errors).unwrap_or_default();
     match arguments.parts.iter().any(|part| is_search(part)) {
-        true => arguments.searches(&known),
-        false => arguments.campaigns(&known).map_err(usage),
+        true => arguments.searches(&known, errors),
+        false => arguments.campaigns(&known, errors).map_err(usage),
     }
 }
 
 impl MergeArguments {
-    fn campaigns(&self, known: &Known) -> anyhow::Result<ExitCode> {
-        let (out, mut errors) = (self.out("campaign"), Vec::new());
+    fn campaigns(&self, known: &Known, mut errors: Vec<String>) -> anyhow::Result<ExitCode> {
+        let out = self.out("campaign");
         let mut archive = campaign::Archive::open(out, true)?;
-        let parts = self.parts.iter().map(|part| noting(Results::read(part), &mut errors));
-        archive.merge(&Vec::from_iter(parts.flatten()))?;
+        errors.extend(archive.merge(&self.parts)?);
+        errors.iter().for_each(|error| _ = usage(error));
+        archive.set_errors(errors.clone())?;
         let results = archive.results();
         let mut summary = campaign::Summary::of(results, known, None);
         // The result stands without its runs.
         if let Err(error) = archive.copy_examples(&summary, &self.parts) {
             err!("faultline: not all runs are copied: {}", sanitize::line(&format!("{error:#}")));
         }
-        let nights = self.compare(|| Ok(Night::of_campaign(out, results, known)), known);
-        let nights = noting(nights, &mut errors).flatten();
-        errors.iter().for_each(|error| summary.add_error(usage(error), error));
+        let nights = self.compare(|| Night::of_campaign(out, results, known), known);
         apply_warnings(&mut summary, self.warnings);
         let compared = Compared { summary: &summary, earlier: nights.as_ref() };
         write_campaign(out, results, known, &compared)?;
@@ -81,24 +81,19 @@ impl MergeArguments {
         Ok(summary.exit_code)
     }
 
-    fn searches(&self, known: &Known) -> Exit {
-        let (out, mut errors) = (self.out("search"), Vec::new());
+    fn searches(&self, known: &Known, mut errors: Vec<String>) -> Exit {
+        let out = self.out("search");
         let mut archive = search::Archive::open(out, true).map_err(usage)?;
         self.parts.iter().for_each(|part| _ = noting(archive.merge(part), &mut errors));
         let mut summary = summarize(&archive, known).map_err(run_failed)?;
-        let nights = self.compare(|| Night::of_search(out, &summary), known);
-        let nights = noting(nights, &mut errors).flatten();
         errors.iter().for_each(|error| summary.add_error(usage(error), error));
+        let nights = self.compare(|| Night::of_search(out, &summary), known);
         show(summary, nights.as_ref(), (out, known), self.output, self.warnings).map_err(run_failed)
     }
 
-    fn compare(
-        &self,
-        tonight: impl FnOnce() -> anyhow::Result<Night>,
-        known: &Known,
-    ) -> anyhow::Result<Option<Nights>> {
-        let read = || Nights::read(tonight()?, (&self.earlier, &self.parts), known);
-        (!self.earlier.is_empty()).then(read).transpose()
+    fn compare(&self, tonight: impl FnOnce() -> Night, known: &Known) -> Option<Nights> {
+        let read = || Nights::read(&tonight(), (&self.earlier, &self.parts), known);
+        (!self.earlier.is_empty()).then(read)
     }
 
     fn out(&self, default: &'static str) -> &Path {

@@ -47,6 +47,25 @@ fn resumed_campaign_counts_only_the_runs_of_its_build() {
     build(&place, "");
     faultline(&place, &format!("{resume} --label=v3"), 0, &["PASS  1 passed", "build v3"]);
     assert_eq!(runs(), 3);
+    place.file("system.yaml", "nodde: {}");
+    faultline(&place, resume, 2, &[]);
+    faultline(&place, "merge c --out=whole", 2, &["its last --resume did not start"]);
+    faultline(&place, "report whole", 0, &[]);
+    assert_reports(&place, "whole", 2, "ERROR");
+}
+
+#[test]
+fn violation_of_an_unchanged_workload_counts_when_another_is_resumed() {
+    let place = Place::new();
+    let quiet = "system: { kind: raft, nodes: 3 }\nclients: { count: 3, rate: 50/s }\n\
+                 workload: { kind: register, keys: 1 }\nduration: 1s\nfaults: none\n";
+    place.file("fails.yaml", &format!("{quiet}expect: {{ gap_max: 1ms }}\n"));
+    place.file("passes.yaml", quiet);
+    let resume = "campaign --simulate --seeds=1..1 --resume=c passes.yaml";
+    faultline(&place, &format!("{resume} fails.yaml"), 1, &[]);
+    place.file("passes.yaml", &format!("{quiet}# edited\n"));
+    faultline(&place, resume, 1, &["1 passed, 1 with a violation", "Not counted: 1 run that"]);
+    faultline(&place, "merge c --out=whole", 1, &["1 passed, 1 with a violation"]);
 }
 
 #[test]
@@ -89,6 +108,6 @@ fn second_crash_is_new_while_the_first_is_known() {
     for failure in [new, known] {
         let page = format!("{}/report.html", failure["run"].as_str().unwrap());
         assert!(place.read("nights/2/report.html").contains(&page));
-        assert!(place.read(&format!("nights/2/{page}")).contains("Its log reports the crash"));
+        assert!(place.read(&format!("nights/2/{page}")).contains("Its log, from the error on"));
     }
 }

@@ -27,7 +27,7 @@ test_campaign() {
 
 manifest() {
   sed -e "s/\b50\b/$shards/; s/}999/}00$((seeds - 1))/; s/--jobs 2/--jobs 1/" \
-    -e 's/^  schedule:/  suspend: true\n&/' \
+    -e 's/^  schedule:/  suspend: true\n&/; s/Policy: Always/Policy: Never/' \
     -e 's/cpu: "2"/cpu: 500m/' "$repository/docs/scale/kubernetes.yaml"
 }
 

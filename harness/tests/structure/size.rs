@@ -9,7 +9,7 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 /// Lines of Rust in each crate's `src/`, without comments, blank lines and tests.
 const LINES_MAX: &[(&str, usize)] = &[
     ("checker", 61_400),
-    ("harness", 7_000),
+    ("harness", 7_100),
     ("harness/base", 1_900),
     ("harness/bench", 1_700),
     ("harness/compose", 3_200),
@@ -20,8 +20,8 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/netns", 200),
     ("harness/os", 4_800),
     ("harness/results", 7_400),
-    ("harness/run", 14_500),
-    ("harness/search", 8_700),
+    ("harness/run", 14_700),
+    ("harness/search", 9_700),
     ("harness/seccomp", 300),
     ("harness/spec", 9_100),
     ("harness/systems", 15_200),

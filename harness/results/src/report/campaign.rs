@@ -18,7 +18,7 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::junit::{self, rerun};
 use super::run_record::conclusion_word;
-use super::terminal::{painted_rows, table};
+use super::terminal::painted_rows;
 use super::{code_word, html, nights};
 
 /// Returns a trial in one line: `FAIL  leader-storm, seed 7: linearizable: stale read`.
@@ -39,13 +39,14 @@ pub fn record_line(record: &Record, screen: &Screen) -> String {
 pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
     let mut text = String::new();
     for (title, groups) in summary.sections() {
-        let mut rows = table(&["runs", title], screen);
-        for group in groups {
-            rows.add_row([group.trials.to_string(), causes(group, |it| line(&it)).join("\n")]);
-        }
-        // Not in the table, which would break them: the first half of a command is another one.
+        // No table, which would break long lines: users copy both fingerprints and commands.
+        let row = |group: &Group| {
+            format!(" {:<5} {}\n", group.trials, causes(group, |it| line(&it)).join("\n       "))
+        };
         let commands = groups.iter().map(|group| format!("  {}\n", line(&group.command)));
-        text += &format!("{}\nagain\n{}\n", rows.trim_fmt(), commands.collect::<String>());
+        let (rows, commands) =
+            (String::from_iter(groups.iter().map(row)), String::from_iter(commands));
+        text += &format!(" runs  {title}\n{rows}again\n{commands}\n");
     }
     if !summary.never.is_empty() {
         let gaps = summary.never.iter().map(|gap| format!("  {}\n", line(&gap.to_string())));

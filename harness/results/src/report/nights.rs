@@ -65,7 +65,9 @@ pub(super) fn count(failure: &Failure) -> String {
     let count = match failure.status {
         Status::Gone => format!("in {earlier}; {passed} of its workloads passed on later builds"),
         Status::NotSeen if passes == 0 => {
-            format!("in {earlier}; no campaign of a later build has passed a run of its workloads")
+            format!(
+                "in {earlier}; no campaign of a later build has passed a run of the same workloads"
+            )
         }
         Status::NotSeen => {
             format!(
@@ -88,5 +90,5 @@ pub(super) fn builds(Failure { first, last, .. }: &Failure) -> String {
 }
 
 pub(super) fn unreadable(nights: &Nights) -> impl Iterator<Item = String> {
-    nights.unreadable.iter().map(|why| format!("An earlier result is left out: {why}"))
+    nights.unreadable.iter().map(|why| format!("Cannot read an earlier result: {why}"))
 }

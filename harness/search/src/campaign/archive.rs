@@ -49,9 +49,14 @@ impl Archive {
         plan: CampaignPlan,
         mut is_current: impl FnMut(&Case) -> bool,
     ) -> anyhow::Result<()> {
-        let named = BTreeSet::from_iter(plan.cases.iter().map(|case| &case.workload));
-        self.replace(&plan.cases, |case| named.contains(&case.workload) || !is_current(case))?;
+        self.replace(&plan.cases, |case| !is_current(case))?;
+        self.set_errors(Vec::new())?;
         self.append(&Line::Plan(plan.into()))
+    }
+
+    /// Records why the last command failed. No report of the results passes until one succeeds.
+    pub fn set_errors(&mut self, errors: Vec<String>) -> anyhow::Result<()> {
+        self.append(&Line::Errors(errors))
     }
 
     /// Records a run. Its directory is kept if an attempt did not pass and there is room.
@@ -74,16 +79,43 @@ impl Archive {
     }
 
     /// Adds the results of shards. What an earlier merge has left here of another build no longer
-    /// counts.
-    pub fn merge(&mut self, parts: &[Results]) -> anyhow::Result<()> {
-        let plans = parts.iter().flat_map(|part| part.plans());
-        let cases = Vec::from_iter(plans.flat_map(|plan| plan.cases.iter().cloned()));
-        let builds = cases.iter().filter(|case| case.variant.build.is_some());
-        let named = BTreeSet::from_iter(builds.clone().map(Case::as_named));
-        let labels = BTreeSet::from_iter(builds.map(Case::label));
-        let has_other_label = |case: &Case| !labels.is_empty() && !labels.contains(&case.label());
-        self.replace(&cases, |case| named.contains(&case.as_named()) || has_other_label(case))?;
-        parts.iter().flat_map(Results::lines).try_for_each(|line| self.append(&line))
+    /// counts. Returns why some shards are of no use.
+    pub fn merge(&mut self, parts: &[PathBuf]) -> anyhow::Result<Vec<String>> {
+        let (mut shards, mut errors) = (Vec::new(), Vec::new());
+        for part in parts {
+            match Results::read(part) {
+                Ok(results) => {
+                    let own = results.errors.iter().filter(|_| !is_same(part, self.folder()));
+                    errors.extend(own.map(|error| format!("{}: {error}", part.display())));
+                    shards.push(results);
+                }
+                Err(error) => errors.push(format!("{error:#}")),
+            }
+        }
+        // What an earlier merge has left must not pass in their place.
+        if errors.is_empty() && shards.iter().all(|it| it.plans.is_empty()) {
+            errors.push("no shard has started".into());
+        }
+        self.add_shards(&shards)?;
+        Ok(errors)
+    }
+
+    fn add_shards(&mut self, shards: &[Results]) -> anyhow::Result<()> {
+        let lines = Vec::from_iter(shards.iter().flat_map(Results::lines));
+        let mut cases = Vec::new();
+        for line in &lines {
+            if let Line::Plan(plan) = line {
+                cases.extend_from_slice(&plan.cases);
+            }
+            self.append(line)?;
+        }
+        // Results of an older Faultline have no build that could replace another.
+        if cases.iter().all(|case| case.variant.build.is_none()) {
+            return Ok(());
+        }
+        let labels = BTreeSet::from_iter(cases.iter().map(Case::label));
+        let outdated = self.state.outdated();
+        self.replace(&cases, |case| outdated.contains(case) || !labels.contains(&case.label()))
     }
 
     /// Copies the runs that the reports link to from the directories of shards: the examples of a
@@ -111,23 +143,25 @@ impl Archive {
         Ok(())
     }
 
-    /// Stops counting the earlier plans that have a case of another build. The `current` cases
-    /// count, even if they had been replaced.
+    /// Lets only the `current` cases count for their workloads. Earlier cases of other workloads
+    /// count unless they are of another build.
     fn replace(
         &mut self,
         current: &[Case],
         mut is_other_build: impl FnMut(&Case) -> bool,
     ) -> anyhow::Result<()> {
+        let named = BTreeSet::from_iter(current.iter().map(|case| &case.workload));
         let (current, before) = (BTreeSet::from_iter(current), &self.state.replaced);
-        let mut replaced = BTreeSet::new();
-        for plan in &self.state.plans {
-            let others = plan.cases.iter().filter(|case| !current.contains(case));
-            if others.clone().any(|case| before.contains(case) || is_other_build(case)) {
-                replaced.extend(others.cloned());
-            }
-        }
-        self.append(&Line::Replaced(replaced))
+        let mut earlier = BTreeSet::from_iter(self.state.plans.iter().flat_map(|plan| &plan.cases));
+        earlier.retain(|case| !current.contains(case));
+        earlier
+            .retain(|it| named.contains(&it.workload) || before.contains(it) || is_other_build(it));
+        self.append(&Line::Replaced(earlier.into_iter().cloned().collect()))
     }
+}
+
+fn is_same(folder: &Path, other: &Path) -> bool {
+    folder.canonicalize().ok() == other.canonicalize().ok()
 }
 
 /// Whether a folder is the directory of a campaign.
@@ -216,7 +250,7 @@ mod tests {
             shard("1/1", build, day, Some(1), violations)
                 .into_iter()
                 .for_each(|it| _ = part.add(it));
-            Archive::open(place.path(), true).unwrap().merge(&[part]).unwrap();
+            Archive::open(place.path(), true).unwrap().add_shards(&[part]).unwrap();
             let results = Results::read(place.path()).unwrap();
             assert_eq!(
                 Vec::from_iter(results.trials().iter().map(|it| &it.violations)),

@@ -11,6 +11,9 @@ use super::results::Results;
 use super::shard::Shard;
 use crate::runner::RunPlan;
 
+/// No more shards are looked for.
+const SHARDS_MAX: u64 = 1 << 20;
+
 /// What the results lack.
 #[derive(Debug, Default)]
 pub(super) struct Completeness {
@@ -52,6 +55,8 @@ fn missing_runs(
 ) -> (u64, BTreeSet<String>) {
     // Only one build counts. Without it, shards of an older Faultline complete those of this one.
     let case_of = |run: &RunPlan| Case::of(run).without_build();
+    let excluded = results.excluded();
+    let counts = |run: &RunPlan| !excluded.contains(&Case::of(run));
     let mut seeds: BTreeMap<Case, BTreeSet<u64>> = BTreeMap::new();
     for record in results.trials() {
         seeds.entry(case_of(&record.plan)).or_default().insert(record.plan.seed);
@@ -59,10 +64,11 @@ fn missing_runs(
     let (mut missing, mut untested) = (BTreeSet::new(), BTreeMap::new());
     for plan in plans {
         if plan.is_timed() {
-            let first = plan.first_trials(part).filter(|run| !seeds.contains_key(&case_of(run)));
+            let first = plan.first_trials(part).filter(counts);
+            let first = first.filter(|run| !seeds.contains_key(&case_of(run)));
             untested.extend(first.map(|run| (case_of(&run), run.title())));
         } else {
-            let runs = plan.trials_of(part).map(|run| (case_of(&run), run.seed));
+            let runs = plan.trials_of(part).filter(counts).map(|run| (case_of(&run), run.seed));
             let has =
                 |(case, seed): &(Case, u64)| seeds.get(case).is_some_and(|it| it.contains(seed));
             missing.extend(runs.filter(|run| !has(run)));
@@ -88,19 +94,27 @@ fn missing_shards(results: &Results, plans: &[&CampaignPlan], lacks_runs: bool) 
         }
     }
     let mut shortfalls = BTreeSet::new();
-    for ((.., count), present) in campaigns {
-        // The count is untrusted, and only the first few are named.
-        let absent = (0..count).filter(|index| !present.contains(index)).take(1_000);
-        shortfalls.extend(about(absent.map(|index| Shard { index, count }), "No results of"));
+    let is_only_campaign = campaigns.len() == 1;
+    for ((cases, first_seed, _, count), present) in campaigns {
+        // The count is untrusted.
+        let absent = (0..count.min(SHARDS_MAX)).filter(|index| !present.contains(index));
+        let which = match is_only_campaign {
+            true => String::new(),
+            false => {
+                format!(" of {} from seed {first_seed}", listed(cases.iter().map(Case::title)))
+            }
+        };
+        let absent = shards(absent.map(|index| Shard { index, count }));
+        shortfalls.extend(absent.map(|shards| format!("No results of shard {shards}{which}.")));
     }
     let open = latest.into_iter().filter(|(_, plan)| may_be_cut_short(results, plan));
-    shortfalls.extend(about(open.map(|((_, shard), _)| shard), "Stopped before its --time:"));
+    let open = shards(open.map(|((_, shard), _)| shard));
+    shortfalls.extend(open.map(|shards| format!("Stopped before its --time: shard {shards}.")));
     shortfalls.into_iter().collect()
 }
 
-fn about(shards: impl Iterator<Item = Shard>, what: &str) -> Option<String> {
-    let shards = Some(listed(shards.map(|it| it.to_string()))).filter(|list| !list.is_empty())?;
-    Some(format!("{what} shard {shards}."))
+fn shards(shards: impl Iterator<Item = Shard>) -> Option<String> {
+    Some(listed(shards.map(|it| it.to_string()))).filter(|list| !list.is_empty())
 }
 
 /// With a time limit, no missing run shows that a campaign was killed or interrupted.
@@ -110,19 +124,20 @@ fn may_be_cut_short(results: &Results, plan: &CampaignPlan) -> bool {
 
 /// A merge of several builds never passes: the user may have meant any of them.
 fn other_builds(results: &Results, plans: &[&CampaignPlan]) -> Option<String> {
-    let outdated = results.outdated();
+    let outdated = Some(results.outdated()).filter(|cases| !cases.is_empty())?;
     let is_outdated = |plan: &&CampaignPlan| plan.cases.iter().any(|it| outdated.contains(it));
     let others = results.plans.iter().filter(is_outdated).filter_map(|plan| plan.origin.as_ref());
-    let others = Vec::from_iter(others);
-    let (other, runs) = (others.iter().max()?, runs_of(results, &outdated));
     let latest = plans.iter().filter_map(|plan| plan.origin.as_ref()).max();
-    let difference = latest.map(|latest| other.difference(latest)).filter(|it| !it.is_empty());
-    let shards = listed(others.iter().map(|it| format!("shard {} of {}", it.shard, it.date())));
+    let build = others.clone().max().zip(latest).map(|(other, latest)| {
+        let shards = listed(others.map(|it| format!("shard {} of {}", it.shard, it.date())));
+        let difference = Some(other.difference(latest)).filter(|it| !it.is_empty());
+        let difference = difference.as_deref().unwrap_or("a workload");
+        format!("build {} ({shards}), which differs in {difference}", other.build)
+    });
     Some(format!(
-        "The shards tested different builds, and only the latest counts. Not counted: {runs} of \
-         build {} ({shards}), which differs in {}.",
-        other.build,
-        difference.as_deref().unwrap_or("a workload"),
+        "The shards tested different builds, and only the latest counts. Not counted: {} of {}.",
+        runs_of(results, &outdated),
+        build.as_deref().unwrap_or("an older Faultline, which recorded no label"),
     ))
 }
 
@@ -184,6 +199,19 @@ mod tests {
         assert_merged(&[&one, killed], ExitCode::Undecided, "before its --time: shard 2/2.");
         let resumed = shard("2/2", "a", 2, None, &[]);
         assert_merged(&[&one, killed, &resumed], ExitCode::Valid, "2 passed");
+    }
+
+    #[test]
+    fn earlier_build_of_a_system_does_not_count_for_another_workload_either() {
+        let renamed = |line: Line| {
+            serde_json::from_str(&serde_json::json!(line).to_string().replace("w.yaml", "v.yaml"))
+        };
+        let other = |build| {
+            Vec::from_iter(shard("1/1", build, 1, Some(1), &[]).into_iter().flat_map(renamed))
+        };
+        let latest = shard("1/1", "new", 2, Some(1), &[]);
+        assert_merged(&[&other("new"), &latest], ExitCode::Valid, "2 passed");
+        assert_merged(&[&other("old"), &latest], ExitCode::Undecided, "different builds");
     }
 
     #[test]

@@ -66,8 +66,9 @@ pub(super) fn shard(
     let outcome = if violations.is_empty() { RunOutcome::Valid } else { RunOutcome::Violation };
     let mut run = record(shard.index + 1, outcome, violations);
     run.plan.variant.build = Some(build.clone());
-    let origin = Origin::new(&Inventory::default(), shard, (1, last_seed), None);
-    let origin = Origin { started: format!("2027-01-{day:02}T02:00:00.000Z"), build, ..origin };
+    let mut origin = Origin::new(&Inventory::default(), shard, (1, last_seed), None);
+    (origin.started, origin.build) = (format!("2027-01-{day:02}T02:00:00.000Z"), build);
+    origin.systems.insert("store".into(), system.into());
     let cases = vec![Case::of(&run.plan)];
     let plan = CampaignPlan { cases, first_seed: 1, last_seed, origin: Some(origin.clone()) };
     vec![Line::Plan(plan.into()), Line::Trial(run.into()), Line::Ended(origin.into())]

@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use faultline_os::processes::{OURSELVES, fingerprint, sha256};
-use faultline_spec::workload::Workload;
+use faultline_spec::workload::{SystemSection, Workload};
 use faultline_systems::system_file::file::SystemFile;
 use faultline_systems::system_file::{command_inputs, image_digests};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::runner::{Build, Variant};
 
@@ -20,7 +20,9 @@ pub(crate) type Hashes = BTreeMap<String, BTreeSet<String>>;
 #[derive(Clone, Debug, Default)]
 pub struct Inventory {
     label: Option<String>,
-    all: Hashes,
+    pub(super) inputs: Hashes,
+    /// The fingerprint of each system, by its [`identity`].
+    pub(super) systems: BTreeMap<String, String>,
     /// Many workloads share one large program.
     files: BTreeMap<PathBuf, String>,
 }
@@ -32,51 +34,54 @@ impl Inventory {
     }
 
     /// Adds the system of a workload, and returns its build.
-    pub(crate) fn add(&mut self, workload: &Workload, variant: &Variant) -> Build {
-        let mut own = Hashes::new();
-        for (name, hash) in self.inputs(workload, variant) {
-            own.entry(name.clone()).or_default().insert(hash.clone());
-            self.all.entry(name).or_default().insert(hash);
-        }
-        self.build(&own)
-    }
-
-    /// Returns the build of all systems together, and what its fingerprint is made of.
-    pub(super) fn total(&self) -> (Build, Hashes) {
-        (self.build(&self.all), self.all.clone())
-    }
-
-    fn build(&self, inputs: &Hashes) -> Build {
-        Build { system: hash(&json!(inputs).to_string()), label: self.label.clone() }
-    }
-
-    fn inputs(&mut self, workload: &Workload, variant: &Variant) -> Vec<(String, String)> {
-        let system = &workload.system;
+    pub(crate) fn add_system(&mut self, system: &SystemSection, variant: &Variant) -> Build {
         let mut texts = Vec::from_iter(variant.settings.iter().map(|it| ("--set", it.clone())));
         texts.extend(variant.plant.clone().map(|bug| ("--plant", bug)));
-        texts
-            .extend(workload.workload.custom.iter().map(|it| ("the object file", it.text.clone())));
+        if system.is_reference() || variant.program.is_some() {
+            let program = variant.program.as_deref().unwrap_or_else(|| Path::new(OURSELVES));
+            texts.push(("the node binary", self.hash_of(program)));
+        }
         let files = match (SystemFile::of(system), &system.maelstrom) {
             (Some(file), _) => {
-                let values = json!([system.with, system.version, system.versions, system.next]);
-                texts.extend([("the system file", file.text.clone())]);
-                texts.extend([("`with` or `version`", values.to_string())]);
+                texts.push(("the system file", file.text.clone()));
+                texts.push(("`with` or `version`", choices(system).to_string()));
                 // An image that is missing fails the first run, with a better message.
                 let images = image_digests(system).unwrap_or_default();
                 texts.extend(images.into_values().map(|digest| ("an image", digest)));
-                file.inputs(workload)
+                file.inputs(system)
             }
             (None, Some(it)) => command_inputs(&it.program, &it.arguments, &it.folder),
             (None, None) => BTreeSet::new(),
         };
+        let fingerprint = self.add(&texts, &files);
+        self.systems.insert(identity(system, variant), fingerprint.clone());
+        Build { system: fingerprint, label: self.label.clone() }
+    }
+
+    /// Adds the files that only a workload names. Returns their hash, if there are any.
+    pub(super) fn add_workload(&mut self, workload: &Workload) -> Option<String> {
+        let object = workload.workload.custom.iter().map(|it| ("the object file", it.text.clone()));
+        let (texts, file) = (Vec::from_iter(object), SystemFile::of(&workload.system));
+        let files = file.map(|file| file.inputs_of_workload(workload)).unwrap_or_default();
+        (texts.len() + files.len() > 0).then(|| self.add(&texts, &files))
+    }
+
+    /// Returns the build of all systems together.
+    pub(super) fn build(&self) -> Build {
+        Build { system: hash(&json!(self.inputs).to_string()), label: self.label.clone() }
+    }
+
+    /// Adds inputs, and returns one hash of them.
+    fn add(&mut self, texts: &[(&str, String)], files: &BTreeSet<PathBuf>) -> String {
         let name = |file: &Path| file.file_name().unwrap_or_default().to_string_lossy().into();
         let mut inputs = Vec::from_iter(texts.iter().map(|it| (it.0.to_string(), hash(&it.1))));
         inputs.extend(files.iter().map(|file| (name(file), self.hash_of(file))));
-        if system.is_reference() || variant.program.is_some() {
-            let program = variant.program.as_deref().unwrap_or_else(|| Path::new(OURSELVES));
-            inputs.push(("the node binary".into(), self.hash_of(program)));
+        let mut own = Hashes::new();
+        for (name, hash) in inputs {
+            own.entry(name.clone()).or_default().insert(hash.clone());
+            self.inputs.entry(name).or_default().insert(hash);
         }
-        inputs
+        hash(&json!(own).to_string())
     }
 
     fn hash_of(&mut self, file: &Path) -> String {
@@ -85,6 +90,27 @@ impl Inventory {
         let read = || fingerprint(file).map_or_else(|_| size(), |hash| short(&hash));
         self.files.entry(file.into()).or_insert_with(read).clone()
     }
+}
+
+/// Returns a hash of how a system is named, which is the same for all its builds. So a merge can
+/// tell two builds of one system from two systems, even if their workloads differ.
+fn identity(system: &SystemSection, variant: &Variant) -> String {
+    let here = std::env::current_dir().unwrap_or_default();
+    let relative = |path: &Path| path.strip_prefix(&here).unwrap_or(path).display().to_string();
+    let file = SystemFile::of(system).map(|file| match &system.file {
+        Some(path) => relative(&file.folder.join(path.file_name().unwrap_or_default())),
+        None => file.name.clone(),
+    });
+    let command = system.maelstrom.as_ref();
+    let command = command.map(|it| (relative(&it.folder), &it.program, &it.arguments));
+    let Variant { settings, plant, program, .. } = variant;
+    let program = program.as_deref().map(relative);
+    hash(&json!([file, command, choices(system), settings, plant, program]).to_string())
+}
+
+/// Returns what a workload chooses of a system file.
+fn choices(system: &SystemSection) -> Value {
+    json!([system.with, system.version, system.versions, system.next])
 }
 
 pub(super) fn hash(text: &str) -> String {

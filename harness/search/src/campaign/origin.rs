@@ -1,6 +1,6 @@
 //! What a campaign or a search has tested, where and when.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::SystemTime;
 
 use faultline_base::console::counted;
@@ -29,7 +29,9 @@ pub struct Origin {
     #[serde(flatten)]
     pub build: Build,
     /// What the fingerprint of the system is made of.
-    pub(crate) inputs: Hashes,
+    inputs: Hashes,
+    /// The fingerprint of each of its systems, by a hash of how that is named.
+    pub(super) systems: BTreeMap<String, String>,
 }
 
 impl Origin {
@@ -44,7 +46,6 @@ impl Origin {
         (first_seed, last_seed): (u64, Option<u64>),
         commit: Option<&str>,
     ) -> Self {
-        let (build, inputs) = inventory.total();
         Self {
             started: humantime::format_rfc3339_millis(SystemTime::now()).to_string(),
             host: rustix::system::uname().nodename().to_string_lossy().into(),
@@ -53,8 +54,9 @@ impl Origin {
             last_seed,
             faultline: env!("CARGO_PKG_VERSION").into(),
             commit: commit.map(String::from),
-            build,
-            inputs,
+            build: inventory.build(),
+            inputs: inventory.inputs.clone(),
+            systems: inventory.systems.clone(),
         }
     }
 
@@ -63,7 +65,7 @@ impl Origin {
         format!("{} UTC", String::from_iter(self.started.chars().take(16)).replace('T', " "))
     }
 
-    /// Returns its seeds as `--seeds` takes them. Without a limit, the last one is left out.
+    /// Returns its seeds: `7`, `1..100`, or without a last one, `1..`.
     pub fn seeds(&self) -> String {
         match self.last_seed {
             Some(last) if last == self.first_seed => last.to_string(),
@@ -81,8 +83,10 @@ impl Origin {
     /// Says in one sentence what the shards have tested. None if there are none.
     pub fn describe(all: &[Self]) -> Option<String> {
         let each = |part: fn(&Self) -> String| listed(all.iter().map(part));
-        let (build, date) = (each(|it| it.build.to_string()), all.iter().max()?.date());
-        let shards = BTreeSet::from_iter(all.iter().map(|it| it.shard));
+        let latest = all.iter().max()?;
+        let (build, date) = (each(|it| it.build.to_string()), latest.date());
+        let shards = all.iter().map(|it| it.shard).filter(|it| it.count == latest.shard.count);
+        let shards = BTreeSet::from_iter(shards);
         let shards = match shards.first()? {
             shard if shards.len() == 1 && *shard == Shard::WHOLE => String::new(),
             shard if shards.len() == 1 => format!(", shard {shard}"),

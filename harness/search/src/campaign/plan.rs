@@ -35,7 +35,7 @@ pub struct Case {
 
 impl Case {
     /// Returns the case of a trial.
-    pub(super) fn of(plan: &RunPlan) -> Self {
+    pub(crate) fn of(plan: &RunPlan) -> Self {
         Self { workload: plan.workload.clone(), variant: plan.variant.clone() }
     }
 
@@ -47,8 +47,10 @@ impl Case {
         variant: Variant,
         inventory: &mut Inventory,
     ) -> anyhow::Result<Self> {
-        let build = Some(inventory.add(workload, &variant));
-        Self::new(file, Variant { build, ..variant })
+        let build = Some(inventory.add_system(&workload.system, &variant));
+        let mut case = Self::new(file, Variant { build, ..variant })?;
+        case.variant.revision.get_or_insert_default().extend(inventory.add_workload(workload));
+        Ok(case)
     }
 
     /// Notes the versions of workload and program.
@@ -67,6 +69,10 @@ impl Case {
         Ok(Self { workload: workload.into(), variant })
     }
 
+    pub(super) fn title(&self) -> String {
+        RunPlan { workload: self.workload.clone(), seed: 0, variant: self.variant.clone() }.title()
+    }
+
     pub(super) fn without_build(mut self) -> Self {
         self.variant.build = None;
         self
@@ -76,6 +82,11 @@ impl Case {
     pub fn as_named(&self) -> Self {
         let variant = Variant { revision: None, build: None, ..self.variant.clone() };
         Self { workload: self.workload.clone(), variant }
+    }
+
+    /// Returns the hash of the text of its workload, with which its revision begins.
+    pub(crate) fn workload_hash(&self) -> String {
+        short(self.variant.revision.as_deref().unwrap_or_default())
     }
 
     pub(super) fn label(&self) -> Option<&str> {
@@ -110,7 +121,8 @@ impl CampaignPlan {
     /// Returns the first trials of one part of the campaign. They have each of its cases.
     pub(super) fn first_trials(&self, part: Option<Shard>) -> impl Iterator<Item = RunPlan> + '_ {
         // The places of a part repeat after as many trials as there are cases.
-        self.trials_of(part).take(self.cases.len())
+        let last = self.origin.as_ref().and_then(|origin| origin.last_seed).unwrap_or(u64::MAX);
+        self.trials_of(part).take(self.cases.len()).filter(move |run| run.seed <= last)
     }
 
     /// Returns the trials of one part of the campaign, or of all of it.

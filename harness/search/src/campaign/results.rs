@@ -20,6 +20,9 @@ pub(super) enum Line {
     /// The results of these cases no longer count, because the directory now has another build. It
     /// takes the place of earlier such lines, and is never merged.
     Replaced(BTreeSet<Case>),
+    /// Why the last command could not start, or not read all shards. The results may then be those
+    /// of an earlier night. It takes the place of earlier such lines too.
+    Errors(Vec<String>),
 }
 
 /// What was planned, and the runs that have ended.
@@ -34,6 +37,7 @@ pub struct Results {
     pub(super) kept: BTreeSet<String>,
     pub(super) ended: BTreeSet<Origin>,
     pub(super) replaced: BTreeSet<Case>,
+    pub(super) errors: Vec<String>,
 }
 
 impl Results {
@@ -43,6 +47,7 @@ impl Results {
             Line::Plan(plan) => self.plans.insert(*plan),
             Line::Ended(origin) => self.ended.insert(*origin),
             Line::Replaced(cases) => std::mem::replace(&mut self.replaced, cases) != self.replaced,
+            Line::Errors(errors) => std::mem::replace(&mut self.errors, errors) != self.errors,
             Line::Trial(record) => {
                 let id = record.plan.id();
                 let is_new = self.trials.get(&id).is_none_or(|known| known < &*record);
@@ -63,9 +68,9 @@ impl Results {
         let plans = self.plans_without(&self.replaced).into_iter();
         let plans = plans.flat_map(|plan| {
             let end = plan.origin.clone().filter(|origin| self.ended.contains(origin));
-            [Line::Plan(plan.clone().into())]
-                .into_iter()
-                .chain(end.map(|it| Line::Ended(it.into())))
+            let mut plan = plan.clone();
+            plan.cases.retain(|case| !self.replaced.contains(case));
+            [Line::Plan(plan.into())].into_iter().chain(end.map(|it| Line::Ended(it.into())))
         });
         let trials = self.trials_without(&self.replaced).into_iter();
         plans.chain(trials.map(|record| Line::Trial(record.clone().into())))
@@ -73,12 +78,12 @@ impl Results {
 
     /// Returns the runs that count, in the order of workload and seed.
     pub fn trials(&self) -> Vec<&Record> {
-        self.trials_without(&(&self.outdated() | &self.replaced))
+        self.trials_without(&self.excluded())
     }
 
     /// Returns the plans that count.
     pub(super) fn plans(&self) -> Vec<&CampaignPlan> {
-        self.plans_without(&(&self.outdated() | &self.replaced))
+        self.plans_without(&self.excluded())
     }
 
     /// Returns the origins of the plans that count, the earliest first.
@@ -87,17 +92,27 @@ impl Results {
         BTreeSet::from_iter(origins).into_iter().collect()
     }
 
-    /// Returns the cases of which a later plan has another build. An older Faultline did not record
-    /// builds, so its cases are not among them.
+    /// Returns the cases that do not count.
+    pub(super) fn excluded(&self) -> BTreeSet<Case> {
+        &self.outdated() | &self.replaced
+    }
+
+    /// Returns the cases of which a later plan has another label, system or workload file. An older
+    /// Faultline did not record builds, so only a label shows that its cases are of another one.
     pub(super) fn outdated(&self) -> BTreeSet<Case> {
         let mut plans = self.plans_without(&self.replaced);
-        plans.retain(|plan| plan.origin.is_some());
         plans.sort_by_key(|plan| &plan.origin);
-        let cases = plans.iter().flat_map(|plan| &plan.cases);
+        let origins = plans.iter().filter_map(|plan| plan.origin.as_ref());
+        let label = origins.clone().next_back().and_then(|it| it.build.label.as_deref());
+        let systems = BTreeMap::from_iter(origins.flat_map(|origin| &origin.systems));
+        let systems = BTreeSet::from_iter(systems.into_values());
+        let cases = plans.iter().flat_map(|it| &it.cases).filter(|it| !self.replaced.contains(it));
         let latest = BTreeMap::from_iter(cases.clone().map(|case| (case.as_named(), case)));
-        let label = cases.clone().next_back().and_then(Case::label);
-        let is_outdated = |case: &&Case| latest[&case.as_named()] != *case || case.label() != label;
-        cases.filter(is_outdated).cloned().collect()
+        let is_latest = |case: &Case| {
+            let Some(build) = &case.variant.build else { return true };
+            systems.contains(&build.system) && latest[&case.as_named()] == case
+        };
+        cases.filter(|case| case.label() != label || !is_latest(case)).cloned().collect()
     }
 
     /// Whether the plans differ in more than their seeds and builds.
@@ -111,8 +126,14 @@ impl Results {
         self.trials.contains_key(&plan.id())
     }
 
+    /// A plan with one of these cases still counts for its other cases, unless a plan without any
+    /// has taken those over.
     fn plans_without(&self, cases: &BTreeSet<Case>) -> Vec<&CampaignPlan> {
-        self.plans.iter().filter(|plan| !plan.cases.iter().any(|it| cases.contains(it))).collect()
+        let is_whole = |plan: &&CampaignPlan| !plan.cases.iter().any(|it| cases.contains(it));
+        let planned =
+            BTreeSet::from_iter(self.plans.iter().filter(is_whole).flat_map(|it| &it.cases));
+        let is_left = |case: &Case| !cases.contains(case) && !planned.contains(case);
+        self.plans.iter().filter(|plan| is_whole(plan) || plan.cases.iter().any(is_left)).collect()
     }
 
     fn trials_without(&self, cases: &BTreeSet<Case>) -> Vec<&Record> {

@@ -126,7 +126,7 @@ impl Summary {
             missing,
             repeated: trials.iter().map(|record| record.earlier.len() as u64).sum(),
         };
-        Self {
+        let mut summary = Self {
             format: FORMAT,
             exit_code: counts.exit_code(shortfalls.is_empty()),
             origins: results.origins(),
@@ -146,7 +146,9 @@ impl Summary {
             notices: notices(with(RunOutcome::Valid).chain(with(RunOutcome::Undecided)).copied()),
             skipped_violations: skipped_violations(&trials),
             miss_probability: miss_probability(&trials),
-        }
+        };
+        results.errors.iter().for_each(|error| summary.add_error(ExitCode::Usage, error));
+        summary
     }
 
     /// Records an error of the command itself, so that the reports agree with its exit code.

@@ -8,11 +8,10 @@ mod night;
 mod tests;
 mod track;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use checker::report::as_released;
 use serde::Serialize;
 
 pub use self::night::{Night, Tested};
@@ -76,41 +75,26 @@ pub struct Compared<'a, Summary> {
 
 impl Nights {
     /// Compares a result with the earlier ones among `named`, or in these directories. Its own
-    /// `shards` may be among them, and are left out.
-    ///
-    /// # Errors
-    ///
-    /// If one of `named` is no directory. A damaged result is only noted, because it says nothing
-    /// about this one.
-    pub fn read(
-        tonight: Night,
-        (named, shards): (&[PathBuf], &[PathBuf]),
-        known: &Known,
-    ) -> anyhow::Result<Self> {
-        let mut folders = results_among(named)?;
+    /// `shards` may be among them, and are left out. A missing or damaged result is only noted,
+    /// because it says nothing about this one.
+    pub fn read(tonight: &Night, (named, shards): (&[PathBuf], &[PathBuf]), known: &Known) -> Self {
+        let mut unreadable = Vec::new();
+        let mut note = |error: anyhow::Error| unreadable.push(format!("{error:#}"));
+        let found = named.iter().flat_map(|folder| results_in(folder).map_err(&mut note));
+        let mut folders = BTreeSet::from_iter(found.flatten());
         let own = Vec::from_iter(shards.iter().filter_map(|shard| shard.canonicalize().ok()));
         folders.retain(|folder| *folder != tonight.folder && !own.contains(folder));
-        let (mut nights, mut unreadable) = (Vec::new(), Vec::new());
-        for folder in folders {
-            match Night::read(&folder, known) {
-                Ok(night) if night.is_before(&tonight) => nights.push(night),
-                Ok(_) => {}
-                Err(error) => unreadable.push(format!("{error:#}")),
-            }
-        }
+        let nights =
+            folders.iter().flat_map(|folder| Night::read(folder, known).map_err(&mut note));
+        let mut nights = Vec::from_iter(nights.filter(|night| night.is_before(tonight)));
         nights.sort_by(|a, b| a.tested.started.cmp(&b.tested.started));
-        Ok(Self { unreadable, ..Self::compare(&nights, &tonight, known) })
+        Self { unreadable, ..Self::compare(&nights, tonight, known) }
     }
 
     fn compare(earlier: &[Night], tonight: &Night, known: &Known) -> Self {
         let mut tracks: BTreeMap<&str, Track<'_>> = BTreeMap::new();
         for night in earlier.iter().chain([tonight]) {
             for fingerprint in night.failures.keys() {
-                // An older Faultline wrote a crash without its signature. That one has not gone.
-                let general = as_released(fingerprint);
-                if general != fingerprint && !night.failures.contains_key(general) {
-                    tracks.remove(general);
-                }
                 tracks.entry(fingerprint).or_insert_with(|| Track::new(fingerprint, night));
             }
             tracks.values_mut().for_each(|track| track.add(night));
@@ -122,21 +106,13 @@ impl Nights {
     }
 }
 
-/// Returns the directories with results: those that are named, or those in them.
-fn results_among(named: &[PathBuf]) -> anyhow::Result<Vec<PathBuf>> {
+/// Returns the canonical path of a result, or those of the results in a directory.
+fn results_in(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
     let is_result = |folder: &Path| is_campaign(folder) || is_search(folder);
-    let mut folders = Vec::new();
-    for folder in named {
-        let unreadable = || format!("cannot read --earlier {}", folder.display());
-        let entries = folder.read_dir().with_context(unreadable)?.flatten().map(|it| it.path());
-        match is_result(folder) {
-            true => folders.push(folder.canonicalize()?),
-            false => {
-                folders.extend(entries.filter(|it| is_result(it)).flat_map(|it| it.canonicalize()))
-            }
-        }
+    if is_result(folder) {
+        return Ok(vec![folder.canonicalize()?]);
     }
-    folders.sort();
-    folders.dedup();
-    Ok(folders)
+    let entries = folder.read_dir().with_context(|| folder.display().to_string())?;
+    let results = entries.flatten().map(|entry| entry.path()).filter(|it| is_result(it));
+    Ok(results.flat_map(|result| result.canonicalize()).collect())
 }

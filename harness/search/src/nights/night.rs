@@ -1,18 +1,33 @@
 //! The failures and passes of one campaign or search.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use checker::report::as_released;
 use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::{Known, Origin, Results, RunOutcome};
+use crate::campaign::{Case, Known, Origin, Record, Results, RunOutcome};
 use crate::runner::Build;
 use crate::search::{self, is_search};
 
-/// A workload with its settings. Its seeds and the build may differ from night to night.
-pub(super) type Workload = (PathBuf, Vec<String>);
+/// A workload as it was run. Only its seeds and the build may differ from night to night: the
+/// passes of an edited workload may just lack the fault.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Workload {
+    pub(super) path: PathBuf,
+    hash: String,
+    settings: Vec<String>,
+    is_simulated: bool,
+}
+
+/// Runs, each as a hash. A resumed campaign has the same run on several nights, and it counts once.
+pub(super) type RunSet = BTreeSet<u64>;
+
+/// The count of a finding is untrusted.
+const SEEN_MAX: u64 = 100_000;
 
 /// One result.
 #[derive(Debug)]
@@ -37,8 +52,8 @@ pub struct Tested {
 /// The runs of one night that had a failure.
 #[derive(Debug, Default)]
 pub(super) struct Occurrences {
-    pub(super) count: u64,
-    pub(super) by_workload: BTreeMap<Workload, u64>,
+    pub(super) runs: RunSet,
+    pub(super) by_workload: BTreeMap<Workload, RunSet>,
     pub(super) is_accepted: bool,
     /// The command that repeats one of them, and its directory within that of the night.
     pub(super) command: String,
@@ -46,10 +61,10 @@ pub(super) struct Occurrences {
 }
 
 /// The runs of one workload that had a verdict, and those of them that passed.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Debug, Default)]
 pub(super) struct Runs {
-    pub(super) checked: u64,
-    pub(super) passed: u64,
+    pub(super) checked: RunSet,
+    pub(super) passed: RunSet,
 }
 
 /// The parts of `search.json` that are compared.
@@ -75,15 +90,16 @@ impl Night {
     pub fn of_campaign(folder: &Path, results: &Results, known: &Known) -> Self {
         let mut night = Self::new(folder, &results.origins());
         for record in results.trials() {
-            let workload = (record.plan.workload.clone(), record.plan.variant.settings.clone());
+            let (workload, id) = (Workload::of(record), id((record.plan.id(), record.took_ms)));
             let runs = night.runs.entry(workload.clone()).or_default();
             let has_passed = record.outcome == RunOutcome::Valid;
-            runs.passed += u64::from(has_passed);
-            runs.checked += u64::from(has_passed || record.outcome == RunOutcome::Violation);
+            runs.passed.extend(has_passed.then_some(id));
+            runs.checked
+                .extend((has_passed || record.outcome == RunOutcome::Violation).then_some(id));
             for fingerprint in record.distinct_violations() {
                 let seen = night.failures.entry(fingerprint.into()).or_default();
-                seen.add(1, record.plan.command(), record.run_within(folder));
-                *seen.by_workload.entry(workload.clone()).or_default() += 1;
+                seen.add([id], record.plan.command(), record.run_within(folder));
+                seen.by_workload.entry(workload.clone()).or_default().insert(id);
                 seen.is_accepted = known.accepts(record, fingerprint);
             }
         }
@@ -91,8 +107,9 @@ impl Night {
     }
 
     /// Reduces the summary of the search in `folder`.
-    pub fn of_search(folder: &Path, summary: &search::Summary) -> anyhow::Result<Self> {
-        Ok(Self::of_findings(folder, serde_json::from_value(serde_json::to_value(summary)?)?))
+    pub fn of_search(folder: &Path, summary: &search::Summary) -> Self {
+        let search = serde_json::from_value(serde_json::json!(summary));
+        Self::of_findings(folder, search.expect("it has these fields of a summary"))
     }
 
     pub(super) fn read(folder: &Path, known: &Known) -> anyhow::Result<Self> {
@@ -104,6 +121,13 @@ impl Night {
         Ok(Self::of_findings(folder, read().with_context(|| file.display().to_string())?))
     }
 
+    /// Returns the runs that had a failure. An older Faultline wrote every exit of a node without a
+    /// signature, so any crash stands for that.
+    pub(super) fn occurrences(&self, fingerprint: &str) -> Vec<&Occurrences> {
+        let is_same = |own: &str| own == fingerprint || as_released(own) == fingerprint;
+        self.failures.iter().filter(|it| is_same(it.0)).map(|it| it.1).collect()
+    }
+
     /// Whether it began earlier. One without a date is from an older Faultline, so it did.
     pub(super) fn is_before(&self, other: &Self) -> bool {
         let dates = self.tested.started.as_ref().zip(other.tested.started.as_ref());
@@ -112,13 +136,15 @@ impl Night {
 
     fn of_findings(folder: &Path, search: Search) -> Self {
         let mut night = Self::new(folder, &search.origins);
-        for Finding { fingerprint, also, known, seen, run, command } in search.findings {
+        for (number, finding) in search.findings.into_iter().enumerate() {
+            let Finding { fingerprint, also, known, seen, run, command } = finding;
+            let seen = (0..seen.clamp(1, SEEN_MAX)).map(|time| id((folder, number, time)));
             let run = run.filter(|run| run.is_relative() && folder.join(run).is_dir());
             for fingerprint in [fingerprint].into_iter().chain(also) {
                 let found = night.failures.entry(fingerprint).or_default();
                 // Each set of faults is a finding of its own, and may be accepted on its own.
-                found.is_accepted = known && (found.is_accepted || found.count == 0);
-                found.add(seen.max(1), command.clone().unwrap_or_default(), run.clone());
+                found.is_accepted = known && (found.is_accepted || found.runs.is_empty());
+                found.add(seen.clone(), command.clone().unwrap_or_default(), run.clone());
             }
         }
         night
@@ -137,13 +163,29 @@ impl Night {
 }
 
 impl Occurrences {
-    /// Counts runs. The first one with a directory is the example.
-    fn add(&mut self, count: u64, command: String, run: Option<PathBuf>) {
-        if self.count == 0 || self.run.is_none() && run.is_some() {
+    /// Adds runs. The first one with a directory is the example.
+    fn add(&mut self, runs: impl IntoIterator<Item = u64>, command: String, run: Option<PathBuf>) {
+        if self.runs.is_empty() || self.run.is_none() && run.is_some() {
             (self.command, self.run) = (command, run);
         }
-        self.count += count;
+        self.runs.extend(runs);
     }
+}
+
+impl Workload {
+    fn of(record: &Record) -> Self {
+        let case = Case::of(&record.plan);
+        Self {
+            path: case.workload.strip_prefix(".").unwrap_or(&case.workload).into(),
+            hash: case.workload_hash(),
+            is_simulated: case.variant.simulated,
+            settings: case.variant.settings,
+        }
+    }
+}
+
+fn id(run: impl std::hash::Hash) -> u64 {
+    BuildHasherDefault::<DefaultHasher>::default().hash_one(run)
 }
 
 /// As in `v1.4 (3f2a1b9c), 2026-12-31`.

@@ -1,4 +1,8 @@
-use super::night::{Occurrences, Runs};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use checker::report::as_released;
+
+use super::night::{Occurrences, RunSet, Runs, Workload};
 use super::*;
 use crate::runner::Build;
 
@@ -6,10 +10,14 @@ const CRASH: &str = "nodes-alive: … terminated unexpectedly with SIGSEGV";
 
 /// A night on which so many runs of a workload crashed, and so many passed.
 fn night(build: &str, workload: &str, failed: u64, passed: u64) -> Night {
-    let workload = (PathBuf::from(workload), Vec::new());
+    static RUNS: AtomicU64 = AtomicU64::new(0);
+    let runs = |count| RunSet::from_iter((0..count).map(|_| RUNS.fetch_add(1, Ordering::Relaxed)));
+    let (failed, passed, path) = (runs(failed), runs(passed), workload.into());
+    let mut workload = Workload::default();
+    workload.path = path;
     let occurrences = Occurrences {
-        count: failed,
-        by_workload: [(workload.clone(), failed)].into(),
+        runs: failed.clone(),
+        by_workload: [(workload.clone(), failed.clone())].into(),
         run: Some("trials/w/run".into()),
         ..Occurrences::default()
     };
@@ -17,8 +25,8 @@ fn night(build: &str, workload: &str, failed: u64, passed: u64) -> Night {
     Night {
         folder: Path::new("/nights").join(build),
         tested: Tested { name: build.into(), started: None, build: Some(tested) },
-        failures: BTreeMap::from_iter((failed > 0).then(|| (CRASH.into(), occurrences))),
-        runs: [(workload, Runs { checked: failed + passed, passed })].into(),
+        failures: BTreeMap::from_iter((!failed.is_empty()).then(|| (CRASH.into(), occurrences))),
+        runs: [(workload, Runs { checked: &failed | &passed, passed })].into(),
     }
 }
 
@@ -72,5 +80,15 @@ fn crash_without_a_signature_has_not_gone_when_it_gets_one() {
     let occurrences = released.failures.remove(CRASH).unwrap();
     released.failures.insert(as_released(CRASH).into(), occurrences);
     let found = failures(&[released, night("b", "w", 4, 99)]);
-    assert_eq!(Vec::from_iter(found.iter().map(|it| &*it.fingerprint)), [CRASH]);
+    let found = Vec::from_iter(found.iter().map(|it| (&*it.fingerprint, it.status)));
+    assert_eq!(found, [(CRASH, Status::New), (as_released(CRASH), Status::Known)]);
+}
+
+#[test]
+fn run_that_several_nights_have_counts_once() {
+    let mut nights =
+        Vec::from([night("a", "w", 4, 0), night("b", "w", 0, 2), night("b", "w", 0, 0)]);
+    let passed = nights[1].runs.values().flat_map(|runs| runs.passed.clone()).collect();
+    nights[2].runs.values_mut().next().unwrap().passed = passed;
+    assert_eq!((failures(&nights)[0].status, failures(&nights)[0].passes), (Status::NotSeen, 2));
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::night::{Night, Occurrences, Workload};
+use super::night::{Night, Occurrences, RunSet, Workload};
 use super::{Failure, Status};
 use crate::campaign::Known;
 
@@ -24,11 +24,11 @@ pub(super) struct Track<'a> {
 /// The runs of one workload.
 #[derive(Default)]
 struct Tally {
-    /// Those of the builds that have the failure, and how many of them showed it.
-    checked: u64,
-    failed: u64,
+    /// Those of the builds that have the failure, and those of them that showed it.
+    checked: RunSet,
+    failed: RunSet,
     /// Those that have passed since.
-    passed: u64,
+    passed: RunSet,
 }
 
 impl<'a> Track<'a> {
@@ -38,33 +38,38 @@ impl<'a> Track<'a> {
     }
 
     pub(super) fn add(&mut self, night: &'a Night) {
-        if let Some(occurrences) = night.failures.get(self.fingerprint) {
+        let found = night.occurrences(self.fingerprint);
+        if !found.is_empty() {
             self.has_returned = self.has_gone();
             if self.has_returned {
                 self.workloads.clear();
             }
-            self.seen.push((night, occurrences));
-            for (workload, count) in &occurrences.by_workload {
-                self.workloads.entry(workload).or_default().failed += count;
-            }
             // The passes in between were luck.
-            self.workloads.values_mut().for_each(|it| it.checked += std::mem::take(&mut it.passed));
+            self.workloads.values_mut().for_each(|it| it.checked.append(&mut it.passed));
+        }
+        for occurrences in found {
+            self.seen.push((night, occurrences));
+            for (workload, runs) in &occurrences.by_workload {
+                self.workloads.entry(workload).or_default().failed.extend(runs);
+            }
         }
         let has_failure = self.is_in_build_of(night);
         for (workload, tally) in &mut self.workloads {
-            let runs = night.runs.get(*workload).copied().unwrap_or_default();
-            match has_failure {
-                true => tally.checked += runs.checked,
-                false => tally.passed += runs.passed,
+            match night.runs.get(*workload) {
+                Some(runs) if has_failure => tally.checked.extend(&runs.checked),
+                Some(runs) => tally.passed.extend(runs.passed.difference(&tally.checked)),
+                None => {}
             }
         }
     }
 
     pub(super) fn failure(&self, tonight: &Night, known: &Known) -> Failure {
-        let today = tonight.failures.get(self.fingerprint);
+        let found = tonight.occurrences(self.fingerprint);
+        let today = found.first();
+        let is_first = std::ptr::eq(self.first, tonight);
         let status = match today {
             Some(_) if self.has_returned => Status::Returned,
-            Some(_) if self.seen.len() == 1 && !known.names(self.fingerprint) => Status::New,
+            Some(_) if is_first && !known.names(self.fingerprint) => Status::New,
             Some(_) => Status::Known,
             None if self.has_gone() => Status::Gone,
             None => Status::NotSeen,
@@ -75,12 +80,13 @@ impl<'a> Track<'a> {
         Failure {
             fingerprint: self.fingerprint.into(),
             status,
-            accepted: today.map_or_else(|| known.contains(self.fingerprint), |it| it.is_accepted),
-            runs: today.map_or(0, |it| it.count),
-            all_runs: self.seen.iter().map(|(_, it)| it.count).sum(),
+            accepted: known.contains(self.fingerprint)
+                || today.is_some() && found.iter().all(|it| it.is_accepted),
+            runs: count(found.iter().copied()),
+            all_runs: count(self.seen.iter().map(|(_, it)| *it)),
             first: self.first.tested.clone(),
             last: last.map_or(self.first, |(night, _)| night).tested.clone(),
-            passes: self.workloads.values().map(|tally| tally.passed).sum(),
+            passes: self.workloads.values().map(|tally| tally.passed.len() as u64).sum(),
             command: example.map(|(_, it)| it.command.clone()).unwrap_or_default(),
             run: run.map(|run| relative(&run, &tonight.folder)),
         }
@@ -96,7 +102,7 @@ impl<'a> Track<'a> {
     /// Whether every workload that had it has passed since, and so often that this is no chance.
     fn has_gone(&self) -> bool {
         let tallies = self.workloads.values();
-        tallies.clone().all(|tally| tally.passed > 0)
+        tallies.clone().all(|tally| !tally.passed.is_empty())
             && tallies.map(Tally::chance).product::<f64>() <= CHANCE_MAX
     }
 }
@@ -105,9 +111,13 @@ impl Tally {
     /// Returns the chance that all failures fall among the earlier runs, if nothing has changed.
     /// That is Fisher's exact test, which allows for how little a few failures say about the rate.
     fn chance(&self) -> f64 {
-        let earlier = (0..self.failed).map(|drawn| self.checked.saturating_sub(drawn) as f64);
-        earlier.map(|left| left / (left + self.passed as f64)).product()
+        let earlier = (0..self.failed.len()).map(|it| self.checked.len().saturating_sub(it) as f64);
+        earlier.map(|left| left / (left + self.passed.len() as f64)).product()
     }
+}
+
+fn count<'a>(occurrences: impl Iterator<Item = &'a Occurrences>) -> u64 {
+    RunSet::from_iter(occurrences.flat_map(|it| it.runs.iter().copied())).len() as u64
 }
 
 /// Returns a path as seen from a directory. Both are canonical.

@@ -113,7 +113,7 @@ impl Subject {
         for setup in [self.default_setup()].into_iter().chain(others) {
             // A version that cannot be loaded is never run.
             if let Ok(workload) = self.validate(&self.without_faults(&setup)) {
-                inventory.add(&workload, &variant);
+                inventory.add_system(&workload.system, &variant);
             }
         }
         inventory

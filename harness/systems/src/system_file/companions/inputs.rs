@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use faultline_base::script_files::with_imports;
 use faultline_spec::template::Template;
-use faultline_spec::workload::Workload;
+use faultline_spec::workload::{SystemSection, Workload};
 
 use super::omission::{Filter, Omission};
 use super::{SystemFile, words};
@@ -16,22 +16,11 @@ use crate::system_file::find_program;
 const SCRIPTS: [&str; 9] = ["jar", "js", "lua", "mjs", "pl", "py", "rb", "sh", "ts"];
 
 impl SystemFile {
-    /// Returns the programs and scripts that the file or the workload names, and the other files
-    /// below its folder that it names. Elsewhere, those may be logs or belong to the host.
-    pub fn inputs(&self, workload: &Workload) -> BTreeSet<PathBuf> {
-        let (system, folder) = (&workload.system, self.folder.as_path());
-        // Each machine may have its own secrets, and the hash of a password can be guessed.
-        let filter = Filter::new(self, system);
-        let is_secret = |name: &PathBuf| {
-            matches!(filter.omission(folder, name), Some(Omission::Secret | Omission::PrivateKey))
-        };
-        let own = self.companions(system, "", folder).into_iter().filter(|it| !is_secret(it));
-        let mut files = BTreeSet::from_iter(own.map(|name| folder.join(name)));
-        let suite = workload.workload.suite().map(|suite| suite.directory());
-        for base in suite.into_iter().chain([folder]) {
-            let named = self.companions(system, &workload.text, base).into_iter();
-            files.extend(named.map(|name| base.join(name)).filter(|file| is_program(file)));
-        }
+    /// Returns the files that the system file names by a relative path, and the programs and
+    /// scripts of its nodes. Other files with an absolute path may be logs, or belong to the host.
+    pub fn inputs(&self, system: &SystemSection) -> BTreeSet<PathBuf> {
+        let folder = self.folder.as_path();
+        let mut files = BTreeSet::new();
         let scopes = self.node_scopes(system);
         for (node, scope) in &scopes {
             let render = |template: &Template| template.render(scope).ok();
@@ -48,21 +37,36 @@ impl SystemFile {
         }
         let scopes = Vec::from_iter(scopes.into_iter().map(|(_, scope)| scope));
         let above = words(&self.text, &scopes).into_iter().filter(|it| it.starts_with("./.."));
-        files.extend(programs_among(above.map(|name| folder.join(name))));
+        let above = above.flat_map(|name| with_imports(&folder.join(name)));
+        // Each machine may have its own secrets, and the hash of a password can be guessed.
+        let filter = Filter::new(self, system);
+        let is_secret = |name: &PathBuf| {
+            matches!(filter.omission(folder, name), Some(Omission::Secret | Omission::PrivateKey))
+        };
+        let named = self.companions(system, "", folder).into_iter().chain(above);
+        files.extend(named.filter(|name| !is_secret(name)).map(|name| folder.join(name)));
         files.retain(|file| file.is_file());
         files
     }
+
+    /// Returns the programs and scripts that only a workload names, such as its tests. Its other
+    /// files may be the reports that those write.
+    pub fn inputs_of_workload(&self, workload: &Workload) -> BTreeSet<PathBuf> {
+        let suite = workload.workload.suite().map(|suite| suite.directory());
+        let named = suite.into_iter().chain([self.folder.as_path()]).flat_map(|base| {
+            let names = self.companions(&workload.system, &workload.text, base).into_iter();
+            names.map(move |name| base.join(name))
+        });
+        &BTreeSet::from_iter(named.filter(|file| is_program(file))) - &self.inputs(&workload.system)
+    }
 }
 
-/// Returns the program of a command, and the programs and scripts among its arguments.
+/// Returns the program of a command, the programs and scripts among its arguments, and what these
+/// import from beside them.
 pub fn command_inputs(program: &str, arguments: &[String], folder: &Path) -> BTreeSet<PathBuf> {
     let parts = arguments.iter().flat_map(|it| it.split([' ', '\n', '=', ':', '"', '\'', ';']));
     let named = arguments.iter().map(String::as_str).chain(parts).map(|it| folder.join(it));
-    programs_among(find_program(program, Some(folder)).into_iter().chain(named))
-}
-
-/// Keeps the programs and scripts, and adds what they import from beside them.
-fn programs_among(files: impl Iterator<Item = PathBuf>) -> BTreeSet<PathBuf> {
+    let files = find_program(program, Some(folder)).into_iter().chain(named);
     let programs = BTreeSet::from_iter(files.filter(|file| is_program(file)));
     programs.iter().flat_map(|program| with_imports(program)).collect()
 }

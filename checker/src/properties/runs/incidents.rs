@@ -65,7 +65,7 @@ pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
 }
 
 /// Returns the incidents with only their faults and times.
-pub(super) fn spans(history: &History, demands: &Demands) -> Vec<Incident> {
+fn spans(history: &History, demands: &Demands) -> Vec<Incident> {
     let plans = by_fault(history, Stage::Plan);
     if plans.is_empty() {
         return Vec::new();

@@ -1,8 +1,8 @@
 //! Decides who is to blame for the exit of a process, or for a forbidden line in its log.
 
-use super::super::incidents::{self, Incident};
 use super::super::timeline::conditions::has_one_voter;
 use super::super::timeline::demands::Demands;
+use super::super::timeline::faults::faults;
 use super::super::timeline::service::completed_between;
 use super::super::timeline::symptoms::{Processes, Symptom};
 use super::disks::{Disks, Disturbance, Trouble};
@@ -37,7 +37,8 @@ pub(crate) struct Excuses<'a> {
     history: &'a History,
     disks: Disks<'a>,
     demands: &'a Demands,
-    incidents: Vec<Incident>,
+    /// When each fault was injected, in order.
+    fault_starts: Vec<u64>,
     contract: Contract,
 }
 
@@ -45,8 +46,9 @@ impl<'a> Excuses<'a> {
     pub(crate) fn of(history: &'a History, demands: &'a Demands, contract: Contract) -> Self {
         let processes = Processes::of(history);
         let disks = Disks::of(history, &processes);
-        let incidents = incidents::spans(history, demands);
-        Self { processes, history, disks, demands, incidents, contract }
+        let mut fault_starts = Vec::from_iter(faults(history).iter().filter_map(|it| it.began));
+        fault_starts.sort_unstable();
+        Self { processes, history, disks, demands, fault_starts, contract }
     }
 
     pub(crate) fn blame(&self, symptom: &Symptom<'_>) -> Blame {
@@ -121,16 +123,11 @@ impl<'a> Excuses<'a> {
     }
 
     /// Whether a disturbance still excuses a node. A follower may never acknowledge a write, so the
-    /// next incident also ends its excuse.
+    /// first fault after the heal also ends its excuse.
     fn is_current(&self, disturbance: &Disturbance<'_>, symptom: &Symptom<'_>) -> bool {
-        let is_same_incident =
-            self.incidents_until(symptom.time) == self.incidents_until(disturbance.began);
-        is_same_incident && !self.has_written(symptom, disturbance.healed)
-    }
-
-    /// Counts the incidents that have begun by a time.
-    fn incidents_until(&self, time: u64) -> usize {
-        self.incidents.partition_point(|incident| incident.began <= time)
+        let until = |time| self.fault_starts.partition_point(|start| *start <= time);
+        until(symptom.time) <= until(disturbance.healed)
+            && !self.has_written(symptom, disturbance.healed)
     }
 
     /// Whether the node acknowledged a write between a heal and its symptom.
@@ -246,6 +243,25 @@ mod tests {
         let plan = |time| Event { value: Value::Null, ..line(Stage::Plan, time) };
         assert!(explained(&[plan(8), line(Stage::Done, 11)])[0]);
         assert!(!explained(&[plan(10), line(Stage::Done, 11)])[0]);
+    }
+
+    #[test]
+    fn next_fault_ends_the_excuse_also_beside_a_permanent_one() {
+        let fault = |id, f, times: &[u64]| {
+            let line = |(stage, time): (Stage, &u64)| Event {
+                time: *time,
+                ..fault_line(id, f, stage, r#""pid":7"#)
+            };
+            Vec::from_iter([Stage::Plan, Stage::Done, Stage::End].into_iter().zip(times).map(line))
+        };
+        let verdict = |next: u64| {
+            let (delay, disk) =
+                (fault("f1", "delay", &[0, 0]), fault("f2", "start-disk", &[1, 1, 3]));
+            let mut events = [delay, disk, fault("f3", "pause", &[next, next, next])].concat();
+            events.sort_by_key(|event| event.time);
+            judged(events, r#"{"incarnation":1}"#)
+        };
+        assert_eq!([verdict(2), verdict(4)], [Verdict::Valid, Verdict::Unknown]);
     }
 
     #[test]

@@ -32,7 +32,8 @@ pub(crate) fn excuse(
     }
     // A slow host may have made the violation unknown already.
     let saw_violation = report.verdict == Verdict::Invalid || report.is_excused();
-    let Some(cause) = cause(shown, saw_violation, history, demands) else { return };
+    let until = first_violation(report, history);
+    let Some(cause) = cause(shown, (saw_violation, until), history, demands) else { return };
 
     report.detail = format!("{}, but {cause}", report.summary());
     report.verdict = Verdict::Unknown;
@@ -42,20 +43,31 @@ pub(crate) fn excuse(
     report.excused_ns = None;
 }
 
+/// Returns the time by which a report's first violation had happened. No later event has caused it.
+fn first_violation(report: &Report, history: &History) -> u64 {
+    let heal = history.phase("heal").map(|phase| phase.time);
+    // An outage that is dated at the heal only began there, and lasted while the clients asked.
+    let end = |time| match Some(time) == heal {
+        true => history.phase("final-reads").map(|phase| phase.time),
+        false => Some(time),
+    };
+    report.violations.iter().filter_map(|violation| end(violation.time?)).min().unwrap_or(u64::MAX)
+}
+
 fn cause(
     shown: Unavailability,
-    saw_violation: bool,
+    (saw_violation, until): (bool, u64),
     history: &History,
     demands: &Demands,
 ) -> Option<String> {
     let refused = match shown {
-        Unavailability::Outage { .. } => refusals::cause_of_outage(history, demands),
-        Unavailability::Lag => refusals::open_at(history, u64::MAX, |_| true),
+        Unavailability::Outage { .. } => refusals::cause_of_outage(history, demands, until),
+        Unavailability::Lag => refusals::open_at(history, u64::MAX, |it| it.time <= until),
     };
     if refused.is_some() {
         return refused;
     }
-    if let Some(shared_disk) = shared_disks::cause_of_outage(history) {
+    if let Some(shared_disk) = shared_disks::cause_of_outage(history, until) {
         return Some(shared_disk);
     }
     match shown {

@@ -18,11 +18,11 @@ use crate::text::escaped;
 /// A process needs a moment to exit, in which its other threads still serve. In nanoseconds.
 const TIME_TO_EXIT: u64 = 100_000_000;
 
-/// Names the refusals that can explain an outage. Only writes may need a refused call, so later
-/// reads do not show that it was harmless.
-pub(super) fn cause_of_outage(history: &History, demands: &Demands) -> Option<String> {
+/// Names the refusals that can explain an outage before a time. Only writes may need a refused
+/// call, so later reads do not show that it was harmless.
+pub(super) fn cause_of_outage(history: &History, demands: &Demands, until: u64) -> Option<String> {
     let mut open = Vec::new();
-    for refusal in Note::Unsupported.lines(history) {
+    for refusal in Note::Unsupported.lines(history).filter(|refusal| refusal.time <= until) {
         let mut later = completed_between(history, refusal.time, u64::MAX);
         if is_lasting(refusal) || !later.any(|it| demands.is_write(&it) && is_served(&it)) {
             open.push(refusal);

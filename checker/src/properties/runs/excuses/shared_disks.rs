@@ -22,14 +22,13 @@ pub(crate) fn lost_between(
     None
 }
 
-/// Says so if a node whose errors can cause an outage lost a shared disk. The times of the outage
-/// and the loss are not compared.
-pub(super) fn cause_of_outage(history: &History) -> Option<String> {
+/// Says so if a node whose errors can cause an outage lost a shared disk before a time.
+pub(super) fn cause_of_outage(history: &History, until: u64) -> Option<String> {
     for loss in Note::SharedDiskLost.lines(history) {
         // A test client that survives starts new commands, which see a working disk.
         let is_surviving_client = loss.value["is_client"] == true && !has_died(history, loss);
         if !is_surviving_client {
-            return lost_between(history, loss.node.as_deref(), 0, u64::MAX);
+            return lost_between(history, loss.node.as_deref(), 0, until);
         }
     }
     None
@@ -51,12 +50,13 @@ mod tests {
     use crate::properties::runs::faults_effective::tests::nemesis;
 
     #[test]
-    fn disk_that_only_a_test_client_shares_explains_no_outage() {
+    fn disk_that_only_a_test_client_shares_or_that_is_lost_later_explains_no_outage() {
         let cause = |value| {
             let loss = nemesis(Note::SharedDiskLost.f(), value);
-            cause_of_outage(&of_nemesis(vec![Event { node: Some("n1".into()), ..loss }]))
+            cause_of_outage(&of_nemesis(vec![Event { node: Some("n1".into()), ..loss }]), 5)
         };
         assert!(cause(r#"{"owner":"db","since":0,"is_client":false}"#).is_some());
         assert!(cause(r#"{"owner":"db","since":0,"is_client":true}"#).is_none());
+        assert!(cause(r#"{"owner":"db","since":6,"is_client":false}"#).is_none(), "it came later");
     }
 }

@@ -58,6 +58,12 @@ pub struct Counts {
     pub lost: u64,
     #[serde(skip)]
     pub not_lost: u64,
+    /// How many writes it should have shortened, but had to execute in full. They are not counted
+    /// as disturbed.
+    #[serde(skip)]
+    pub not_shortened: u64,
+    #[serde(skip)]
+    last_file: String,
 }
 
 fn is_zero(count: &u64) -> bool {
@@ -150,6 +156,23 @@ impl Rules {
         *if is_lost { &mut rule.counts.lost } else { &mut rule.counts.not_lost } += 1;
     }
 
+    /// Takes back the last disturbance of a fault, because its write could not be shortened.
+    pub(super) fn note_whole_write(&mut self, id: &str) {
+        let Some(rule) = self.active.iter_mut().find(|rule| rule.id == id) else { return };
+        let counts = &mut rule.counts;
+        counts.not_shortened += 1;
+        let of_file = counts.files.get_mut(&counts.last_file);
+        for count in
+            of_file.into_iter().chain([&mut counts.disturbed, &mut counts.disturbed_since_start])
+        {
+            *count = count.saturating_sub(1);
+        }
+        counts.files.retain(|_, count| *count > 0);
+        if counts.disturbed_since_start == 0 {
+            counts.incarnations.retain(|it| Some(*it) != self.incarnation);
+        }
+    }
+
     /// Whether a failed fsync of this file loses what was written to it.
     pub(super) fn loses(&self, file: &str) -> bool {
         self.in_force().any(|rule| rule.fault.lose && rule.matches(file))
@@ -211,6 +234,7 @@ impl Rule {
 
 impl Counts {
     fn note(&mut self, file: &str) {
+        file.clone_into(&mut self.last_file);
         self.disturbed += 1;
         self.disturbed_since_start += 1;
         if self.files.len() < FILES_TOLD_MAX || self.files.contains_key(file) {

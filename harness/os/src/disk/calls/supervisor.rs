@@ -148,7 +148,7 @@ impl Supervisor {
             Disturbance::Fail(error) => {
                 return self.answer(&held, Answer::Fail(errno(error).raw_os_error()));
             }
-            Disturbance::Shorten => return self.shorten(&held),
+            Disturbance::Shorten => return self.shorten(&held, &fault),
             Disturbance::Delay(delay) => Some(Instant::now() + delay),
             Disturbance::Stall => None,
         };
@@ -172,15 +172,16 @@ impl Supervisor {
     }
 
     /// Writes the first half of a write. What cannot be shortened is written as a whole.
-    fn shorten(&self, held: &Notification) -> io::Result<()> {
+    fn shorten(&self, held: &Notification, fault: &str) -> io::Result<()> {
         let written = Write::of(held).and_then(Write::first_half).and_then(|half| {
             self.calls.follow(held, Some(&half));
             half.execute(held).ok()
         });
-        match written {
-            Some(bytes) => self.answer(held, Answer::Return(bytes)),
-            None => self.carry_out(held),
-        }
+        let Some(bytes) = written else {
+            self.calls.rules().note_whole_write(fault);
+            return self.carry_out(held);
+        };
+        self.answer(held, Answer::Return(bytes))
     }
 
     /// Whether a call makes all files of the data directory durable.

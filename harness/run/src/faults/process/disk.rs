@@ -18,6 +18,10 @@ use crate::faults::system::TestedSystem;
 
 const NOTHING_LOST: &str = ", but no write could be discarded (without FUSE, `lose` only follows \
      plain writes through one descriptor; it never follows syncfs and sync_file_range)";
+const NO_SPACE_NEEDED: &str =
+    ", because it needed no new space (with `files: '**/*'`, overwrites fail too)";
+const NOT_SHORTENED: &str = ", because no write could be shortened (that needs `pidfd_getfd`, \
+     which Docker's default seccomp profile denies)";
 
 /// Nodes with a bad disk.
 struct DisturbedNodes {
@@ -133,12 +137,7 @@ impl Injected for DisturbedNodes {
         let ended: Vec<_> = self.nodes.iter().map(end).collect();
         // Where a node gave up, the others may have had nothing to write.
         let gave_up = self.nodes.iter().any(|node| node.gave_up.is_some());
-        // A node that only overwrites has shown that it works on a full disk.
-        let overwrote = |counts: &Counts| self.fault.is_full_disk() && counts.matched > 0;
-        let is_hit = |counts: &Counts| {
-            counts.disturbed > 0 && !has_lost_nothing(counts) || overwrote(counts)
-        };
-        let mut warnings = Vec::new();
+        let is_hit = |counts: &Counts| counts.disturbed > 0 && !has_lost_nothing(counts);
         report.effective = gave_up || ended.iter().all(|(counts, _)| is_hit(counts));
         for (node, (counts, mapped)) in self.nodes.iter().zip(ended) {
             let mut line = node.line();
@@ -156,12 +155,11 @@ impl Injected for DisturbedNodes {
             if counts.asynchronous_refused > 0 {
                 done += ", with asynchronous I/O turned off";
             }
-            if counts.disturbed == 0 && overwrote(&counts) {
-                warnings.push(format!(
-                    "{} needed no new space on its full disk, so nothing failed \
-                     (with `files: '**/*'`, overwrites fail too)",
-                    node.name
-                ));
+            if counts.disturbed == 0 && counts.matched > 0 && self.fault.is_full_disk() {
+                done += NO_SPACE_NEEDED;
+            }
+            if counts.disturbed == 0 && counts.not_shortened > 0 {
+                done += NOT_SHORTENED;
             }
             if has_lost_nothing(&counts) {
                 done += NOTHING_LOST;
@@ -176,7 +174,7 @@ impl Injected for DisturbedNodes {
             };
             report.bring_back_after(cluster, exit, &done, line).await;
         }
-        report.effect().with_warnings(warnings)
+        report.effect()
     }
 }
 

@@ -66,6 +66,20 @@ fn disk_error_excuses_no_segmentation_fault() {
 }
 
 #[test]
+fn node_that_exits_during_the_setup_is_named_with_its_log() {
+    let place = Place::new();
+    let system = "node: { program: sh, arguments: [-c, 'echo up; {{ \"exec sleep 99\" if node.number == 1 \
+         else \"until [ -e ready ]; do sleep 0.1; done; echo bad configuration; exit 12\" }}'], \
+         working_directory: '{{ here }}' }\nready: { log: up }\nleader: none\n\
+         setup: [{ on: n1, command: [sh, -c, 'touch {{ here }}/ready; false'], within: 10s }]\n\
+         clients: { register: { redis: { port: 8000 } } }\n";
+    place.file("system.yaml", system);
+    place.file("w.yaml", &WARNED.replace("kind: raft, nodes: 3", "file: system.yaml, nodes: 2"));
+    let words = ["n2 exited (exit status: 12) during the setup", "bad configuration"];
+    check(&place, &["run", "w.yaml", "--set=faults=none"], 4, &words);
+}
+
+#[test]
 fn pass_after_a_retry_is_flaky_and_keeps_the_first_attempt() {
     let Some(place) = server("sluggish", None) else { return };
     let output = place.output(&[

@@ -17,7 +17,7 @@ pub struct SetupFailure {
 }
 
 impl SetupFailure {
-    /// Quotes the log of the node on which a step failed.
+    /// Quotes the log of the node that exited, or on which a step failed.
     pub fn explanation(&self) -> Option<String> {
         self.output.as_ref().map(ToString::to_string)
     }
@@ -35,8 +35,24 @@ impl Cluster {
             self.up(&name, process);
         }
         self.system.all_ready().await.map_err(|SetupError { why, node }| {
+            if let Some(failure) = self.exit_during_setup(&why) {
+                return failure.into();
+            }
             let log = node.map(|node| self.directory.log(&node, self.nodes[&node].incarnation));
             SetupFailure { why, output: log.as_deref().map(LastOutput::read) }.into()
+        })
+    }
+
+    /// Blames a node that has exited, because a step that waits for it cannot say why it failed.
+    fn exit_during_setup(&self, why: &str) -> Option<SetupFailure> {
+        self.nodes.iter().find_map(|(name, node)| {
+            let status = node.state.process()?.status().borrow().clone()?;
+            let log = self.directory.log(name, node.incarnation);
+            let output = Some(LastOutput::after_end(&log, self.epoch, &status));
+            Some(SetupFailure {
+                why: format!("{name} exited ({status}) during the setup: {why}"),
+                output,
+            })
         })
     }
 

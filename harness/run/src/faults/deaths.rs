@@ -3,6 +3,8 @@
 //! A fault of the disk may end a node on purpose, at once or later. While the fault is in force, it
 //! tells of that and starts the node again when it ends. Nodes that end later are started here.
 
+use std::pin::pin;
+
 use checker::nemesis::{FaultLine, NodeLine, Note, ProcessEnd};
 use faultline_base::recorder::Line;
 
@@ -24,6 +26,40 @@ impl FaultInjector {
         self.restart_ended_late().await;
     }
 
+    /// Does something, and meanwhile records each death when it happens.
+    pub(crate) async fn noting_deaths<T>(&mut self, work: impl Future<Output = T>) -> T {
+        let mut work = pin!(work);
+        loop {
+            if let Some(done) = self.until_death(&mut work).await {
+                return done;
+            }
+        }
+    }
+
+    /// Waits for something unless the cluster dies. Meanwhile it records deaths, and restarts the
+    /// nodes that ended of a fault that was over.
+    pub(crate) async fn while_alive(&mut self, wait: impl Future) {
+        let mut wait = pin!(wait);
+        while !self.is_dead() && self.until_death(&mut wait).await.is_none() {
+            self.restart_ended_late().await;
+        }
+    }
+
+    /// Whether the last node has died, and nobody will start one again.
+    pub(crate) fn is_dead(&self) -> bool {
+        let may_return = !self.ended_late.is_empty() || self.has_operator();
+        self.has_death && !may_return && self.system.cluster.running().is_empty()
+    }
+
+    async fn until_death<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
+        tokio::select! {
+            biased; // A simulation has to repeat itself.
+            Some(exit) = self.exits.recv() => self.note_death(&exit),
+            done = work => return Some(done),
+        }
+        None
+    }
+
     /// Records the death of a node, unless a fault in force explains it: that tells of it when it
     /// ends.
     pub(super) fn note_death(&mut self, exit: &Exit) {
@@ -40,6 +76,7 @@ impl FaultInjector {
             let value = NodeLine::default().pid(exit.pid).incarnation(exit.incarnation);
             let value = exit.add_to(value);
             let note = if self.leave_to_operator(exit) { Note::NodeExited } else { Note::NodeDied };
+            self.has_death = true;
             let line = Line::note(note, value);
             self.system.recorder.record(Line { node: Some(exit.node.clone()), ..line });
             let is_late = was_up

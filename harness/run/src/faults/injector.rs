@@ -47,6 +47,8 @@ pub(crate) struct FaultInjector {
     pub(super) exits: mpsc::UnboundedReceiver<Exit>,
     /// Nodes that ended because of a fault that was over, and are still down.
     pub(super) ended_late: Vec<Exit>,
+    /// Whether any process has exited unexpectedly.
+    pub(super) has_death: bool,
     pub(super) active: Vec<ActiveFault>,
     /// Damage of faults that are being injected or ended, by their ids.
     pub(super) under_way: BTreeMap<String, Damage>,
@@ -135,6 +137,7 @@ impl FaultInjector {
             budget,
             exits,
             ended_late: Vec::new(),
+            has_death: false,
             active: Vec::new(),
             under_way: BTreeMap::new(),
             followed: 0,

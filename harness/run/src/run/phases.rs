@@ -175,7 +175,8 @@ impl TestBed {
         self.verify_links(&passed, interrupt).await;
         if let Some(suite) = &self.suite {
             let (nodes, has_leader) = (self.injector.expected_nodes(), self.system.has_leaders());
-            suite.await_work(nodes, has_leader, recovery_limit(workload)).await;
+            let work = suite.await_work(nodes, has_leader, recovery_limit(workload));
+            self.injector.noting_deaths(work).await;
             driving.stop.cancel();
             return suite.stop_drivers(driving.clients).await.context("a client panicked");
         }
@@ -216,8 +217,9 @@ impl TestBed {
         match &self.suite {
             Some(suite) => {
                 phase(&self.recorder, "final-reads");
-                suite.run_final().await;
+                self.injector.noting_deaths(suite.run_final()).await;
             }
+            None if self.injector.is_dead() => phase(&self.recorder, "final-reads"),
             None if workload.workload.is_eventual() => self.read_every_node(workload, stop).await,
             None => self.read_every_object(workload, stop).await,
         }
@@ -241,11 +243,11 @@ impl TestBed {
         }
     }
 
-    async fn read_every_object(&self, workload: &Workload, stop: &CancellationToken) {
+    async fn read_every_object(&mut self, workload: &Workload, stop: &CancellationToken) {
         phase(&self.recorder, "final-reads");
         let leader = self.observer.leader().map(|leader| leader.node);
         let finished = self.clients.finish(workload, leader.as_deref(), FINAL_READS_LIMIT, stop);
-        let left = finished.await;
+        let left = self.injector.noting_deaths(finished).await;
         if !left.is_empty() && !stop.is_cancelled() {
             self.recorder.record_problem(&not_drained(workload, &left));
         }
@@ -253,13 +255,14 @@ impl TestBed {
 
     /// Reads every object on all nodes that no fault touches. The check `final-reads` requires an
     /// answer of each.
-    async fn read_every_node(&self, workload: &Workload, stop: &CancellationToken) {
+    async fn read_every_node(&mut self, workload: &Workload, stop: &CancellationToken) {
         let mut nodes = self.injector.untouched_majority();
         nodes.retain(|node| self.clients.names.contains(node));
         let phase = json!({ "phase": "final-reads", "nodes": nodes });
         self.recorder.record(Line::nemesis("phase", phase));
         let limit = final_reads_limit(workload);
-        self.clients.read_every_node(workload, &nodes, limit, stop).await;
+        let reads = self.clients.read_every_node(workload, &nodes, limit, stop);
+        self.injector.noting_deaths(reads).await;
     }
 
     /// Ends the commands and the nodes.
@@ -297,20 +300,25 @@ impl TestBed {
     /// it served before or that must succeed in this run. Clients continue meanwhile. The wait for
     /// agreement ends after `RECOVERY_LIMIT` at most, so a cluster that serves but never agrees
     /// holds up no run.
-    async fn recover(&self, workload: &Workload, interrupt: &CancellationToken) {
+    async fn recover(&mut self, workload: &Workload, interrupt: &CancellationToken) {
         let limit =
             if interrupt.is_cancelled() { INTERRUPTED_LIMIT } else { recovery_wait(workload) };
         let (began, deadline) = (self.recorder.now(), self.recorder.slow.deadline(limit));
         // The check counts the limit from the first request of each kind.
         let is_over =
             || deadline.has_passed_by(self.recorder.all_requested().saturating_sub(began));
-        let alive = self.injector.connected_majority();
-        self.settled(&alive, limit.min(RECOVERY_LIMIT)).await;
+        if self.system.has_leaders() {
+            let alive = self.injector.connected_majority();
+            self.injector
+                .while_alive(self.observer.settled(&alive, limit.min(RECOVERY_LIMIT)))
+                .await;
+        }
         if workload.clients.rate == 0.0 {
             return; // Nobody asks for anything.
         }
-        while !self.serves_again(workload) && !is_over() && !interrupt.is_cancelled() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
+        let is_stopped = |bed: &Self| interrupt.is_cancelled() || bed.injector.is_dead();
+        while !self.serves_again(workload) && !is_over() && !is_stopped(self) {
+            self.injector.while_alive(tokio::time::sleep(Duration::from_millis(20))).await;
         }
     }
 

@@ -26,7 +26,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 impl TestBed {
     /// Lets the clients go on until every node that they ask serves as it should. A process that
     /// hangs may still look ready: the kernel accepts connections for it.
-    pub(super) async fn await_responses(&self, workload: &Workload, stop: &CancellationToken) {
+    pub(super) async fn await_responses(&mut self, workload: &Workload, stop: &CancellationToken) {
         let limit = self.readiness_limit(workload).max(catch_up_limit(workload));
         let limit = limit.min(workload.expect.stall_limit.unwrap_or(limit));
         let leaders = match SystemFile::of(&workload.system) {
@@ -34,12 +34,13 @@ impl TestBed {
             Some(file) if file.has_no_leaders() => Leaders::None,
             _ => Leaders::One,
         };
-        let shortfall = |node: &String| self.recorder.shortfall(node, leaders, IDLE_MAX);
+        let recorder = self.recorder.clone();
+        let shortfall = |node: &String| recorder.shortfall(node, leaders, IDLE_MAX);
         let (mut silent, began) = (self.injector.expected_nodes(), Instant::now());
-        let running = self.injector.cluster().running();
-        silent.retain(|node| running.contains(node));
         while !silent.is_empty() && began.elapsed() < limit {
-            tokio::time::sleep(PAUSE).await;
+            self.injector.while_alive(tokio::time::sleep(PAUSE)).await;
+            let running = self.injector.cluster().running();
+            silent.retain(|node| running.contains(node));
             silent.retain(|node| !stop.is_cancelled() && shortfall(node).is_some());
         }
         for node in &silent {

@@ -57,8 +57,8 @@ pub struct LoggedCrash {
     pub exit: String,
     /// The fingerprint of the line.
     pub line: String,
-    /// Whether no process survives that message. Otherwise it may have been handled, and the exit
-    /// may have another cause.
+    /// Whether that message has certainly ended the process. Otherwise the exit may have another
+    /// cause.
     pub fatal: bool,
 }
 

@@ -289,7 +289,8 @@ mod tests {
         assert_eq!(verdicts(abort, "==7==ERROR: AddressSanitizer: heap"), [Invalid; 3]);
         assert_eq!(verdicts(exit, "[signal SIGSEGV: segmentation violation]"), [Invalid; 3]);
         assert_eq!(verdicts("exit status: 66", "Found 1 data race(s)"), [Invalid; 3]);
-        for banner in ["plugins: html-sanitizer", "handles SIGSEGV", "data race detector: off"] {
+        assert_eq!(verdicts(exit, "==6==ERROR: ThreadSanitizer: SEGV"), [Invalid; 3]);
+        for banner in ["plugins: html-sanitizer", "handles SIGSEGV", "0 data race(s) seen"] {
             assert_eq!(verdicts(exit, banner), [Valid, Invalid, Invalid], "{banner}");
         }
     }

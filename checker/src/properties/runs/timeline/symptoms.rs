@@ -8,21 +8,14 @@ use crate::history::{Event, History, Stage};
 use crate::nemesis::Effect::DisturbsCalls;
 use crate::nemesis::{FaultLine, NodeLine, Note};
 
-/// The headers with which sanitizers, runtimes and glibc report a memory error or a data race. They
-/// are matched exactly as printed, because a healthy server may log the same words.
-const MEMORY_ERRORS: [&str; 21] = [
-    "==ERROR: AddressSanitizer: ",
-    "==ERROR: HWAddressSanitizer: ",
-    "==ERROR: LeakSanitizer: ",
-    "==WARNING: MemorySanitizer: ",
-    "WARNING: ThreadSanitizer: ",
-    // These end a report, or follow those that came long before the exit.
-    "SUMMARY: AddressSanitizer: ",
-    "SUMMARY: MemorySanitizer: ",
-    "SUMMARY: ThreadSanitizer: ",
-    "SUMMARY: UndefinedBehaviorSanitizer: ",
+/// What precedes the name of a sanitizer in its report, and these names.
+const SANITIZER_PREFIXES: [&str; 3] = ["==ERROR: ", "WARNING: ", "SUMMARY: "];
+const SANITIZERS: [&str; 6] =
+    ["Address", "HWAddress", "Leak", "Memory", "Thread", "UndefinedBehavior"];
+/// The headers with which runtimes and glibc report a memory error or a data race.
+const MEMORY_ERRORS: [&str; 11] = [
+    // It follows reports that may have come long before the exit.
     "ThreadSanitizer: reported ",
-    " data race(s)",
     // Go and the JVM catch the signal, and print its name.
     "SIGSEGV: segmentation violation",
     "#  SIGSEGV (0xb)",
@@ -69,8 +62,7 @@ impl<'a> Symptom<'a> {
     /// Whether no program does this on purpose: a segmentation fault, or a sanitizer's report.
     pub(crate) fn is_never_deliberate(&self) -> bool {
         let mut lines = self.lines().chain(self.crash_lines());
-        self.has_fatal_signal()
-            || lines.any(|line| MEMORY_ERRORS.iter().any(|header| line.contains(header)))
+        self.has_fatal_signal() || lines.any(reports_memory_error)
     }
 
     pub(crate) fn has_fatal_signal(&self) -> bool {
@@ -96,6 +88,15 @@ impl<'a> Symptom<'a> {
     fn lines(&self) -> impl DoubleEndedIterator<Item = &'a str> {
         self.evidence.log().chain(self.evidence.line())
     }
+}
+
+/// Headers are matched exactly as printed, because a healthy server may log the same words.
+fn reports_memory_error(line: &str) -> bool {
+    let sanitizer = |prefix| Some(line.split_once(prefix)?.1.split_once("Sanitizer: ")?.0);
+    let counts_races = line.starts_with("Found ") && line.ends_with(" data race(s)");
+    counts_races
+        || SANITIZER_PREFIXES.into_iter().filter_map(sanitizer).any(|it| SANITIZERS.contains(&it))
+        || MEMORY_ERRORS.iter().any(|header| line.contains(header))
 }
 
 /// A node that did not start at the end of a fault.

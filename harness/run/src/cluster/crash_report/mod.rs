@@ -21,8 +21,6 @@ const SHUTDOWN_MAX: Duration = Duration::from_secs(10);
 /// How soon a process must end after an exception that it may have handled. Servers log those all
 /// the time while their peers are gone.
 const EXIT_AFTER_EXCEPTION_MAX: Duration = Duration::from_secs(2);
-/// How much of the end of a log is searched. The exit of a node is noted only afterwards.
-const SEARCHED_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// How many of the first and of the last headers of a format are tried, and how much is read after
 /// each.
 const CANDIDATES_MAX: usize = 100;
@@ -40,7 +38,8 @@ pub(super) struct CrashReport {
     pub(super) what: String,
     /// The log from the crash message on, safe to show.
     pub(super) lines: Vec<String>,
-    /// Whether no process survives it. Otherwise it may have nothing to do with the end.
+    /// Whether no process survives it, and this one has ended at once. Otherwise it may be that of
+    /// a child, or have been handled.
     pub(super) is_fatal: bool,
 }
 
@@ -52,12 +51,9 @@ impl CrashReport {
         end: &ProcessEnd,
         age: &dyn Fn(usize) -> Duration,
     ) -> Option<Self> {
-        let (older, log) =
-            log.split_at(log.floor_char_boundary(log.len().saturating_sub(SEARCHED_BYTES_MAX)));
-        let (first_line, log) = (older.matches('\n').count() + 1, &log.replace("\r\n", "\n"));
+        let log = &log.replace("\r\n", "\n");
         let since = |limit| {
-            let older =
-                log.split_inclusive('\n').zip(first_line..).take_while(|it| age(it.1) > limit);
+            let older = log.split_inclusive('\n').zip(1..).take_while(|it| age(it.1) > limit);
             &log[older.map(|(line, _)| line.len()).sum::<usize>()..]
         };
         // After a failure that it could survive, a process ends itself. Any other signal has a
@@ -65,14 +61,15 @@ impl CrashReport {
         let has_given_up = end.signal().is_none() || end.is_abort();
         let [shutdown, last_moment] = [SHUTDOWN_MAX, EXIT_AFTER_EXCEPTION_MAX].map(since);
         FORMATS.iter().find_map(|format| match format.severity {
-            Severity::Fatal => Self::read(format, log),
+            Severity::Fatal => Self::read(format, log, last_moment.len()),
             _ if !has_given_up => None,
-            Severity::Failure => Self::read(format, shutdown),
-            Severity::Exception => Self::read(format, last_moment),
+            Severity::Failure => Self::read(format, shutdown, 0),
+            Severity::Exception => Self::read(format, last_moment, 0),
         })
     }
 
-    fn read(format: &Format, log: &str) -> Option<Self> {
+    /// A report is fatal only if it begins in the last `fatal_bytes` of the log.
+    fn read(format: &Format, log: &str, fatal_bytes: usize) -> Option<Self> {
         let mut headers = Vec::from_iter(format.headers(log));
         if headers.len() > 2 * CANDIDATES_MAX {
             headers.drain(CANDIDATES_MAX..headers.len() - CANDIDATES_MAX);
@@ -83,7 +80,7 @@ impl CrashReport {
         headers.into_iter().find_map(|start| {
             let what = format.read(first_lines(&log[start..], REPORT_LINES_MAX))?;
             let lines = excerpt(&log[log[..start].rfind('\n').map_or(0, |end| end + 1)..]);
-            let is_fatal = format.severity == Severity::Fatal;
+            let is_fatal = log.len() - start <= fatal_bytes;
             Some(Self { what: shortened(&what, CHARS_MAX), lines, is_fatal })
         })
     }

@@ -61,6 +61,15 @@ fn report_that_a_process_can_survive_names_only_an_exit_soon_after_it() {
 }
 
 #[test]
+fn assertion_is_fatal_only_if_the_process_ends_at_once() {
+    let is_fatal = |name: &str, seconds| {
+        let age = |_| Duration::from_secs(seconds);
+        CrashReport::find(&samples()[name], &EXIT, &age).unwrap().is_fatal
+    };
+    assert!(is_fatal("c-append", 0) && !is_fatal("c-append", 3) && !is_fatal("python-key", 0));
+}
+
+#[test]
 fn words_of_a_crash_in_ordinary_lines_are_no_report() {
     let log = "plugins: html-sanitizer\nhandling SIGSEGV\nfatal error: cannot open the log\n\
                panic: giving up\nError: no licence\njava.io.IOException: reset\nassertions: on\n";

@@ -49,7 +49,9 @@ fn resumed_campaign_counts_only_the_runs_of_its_build() {
     assert_eq!(runs(), 3);
     place.file("system.yaml", "nodde: {}");
     faultline(&place, resume, 2, &[]);
-    faultline(&place, "merge c --out=whole", 2, &["its last --resume did not start"]);
+    for merge in ["merge c --out=c", "merge c --out=whole"] {
+        faultline(&place, merge, 2, &["c: its last --resume did not start"]);
+    }
     faultline(&place, "report whole", 0, &[]);
     assert_reports(&place, "whole", 2, "ERROR");
 }

@@ -85,8 +85,10 @@ impl Archive {
         for part in parts {
             match Results::read(part) {
                 Ok(results) => {
-                    let own = results.errors.iter().filter(|_| !is_same(part, self.folder()));
-                    errors.extend(own.map(|error| format!("{}: {error}", part.display())));
+                    let name = format!("{}: ", part.display());
+                    // A directory that is merged into itself has its name there already.
+                    let own = results.errors.iter().map(|it| it.trim_start_matches(&name));
+                    errors.extend(own.map(|error| format!("{name}{error}")));
                     shards.push(results);
                 }
                 Err(error) => errors.push(format!("{error:#}")),
@@ -158,10 +160,6 @@ impl Archive {
             .retain(|it| named.contains(&it.workload) || before.contains(it) || is_other_build(it));
         self.append(&Line::Replaced(earlier.into_iter().cloned().collect()))
     }
-}
-
-fn is_same(folder: &Path, other: &Path) -> bool {
-    folder.canonicalize().ok() == other.canonicalize().ok()
 }
 
 /// Whether a folder is the directory of a campaign.

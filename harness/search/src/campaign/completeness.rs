@@ -143,7 +143,7 @@ fn other_builds(results: &Results, plans: &[&CampaignPlan]) -> Option<String> {
 
 fn notes(results: &Results, plans: &[&CampaignPlan]) -> Vec<String> {
     let mut notes = Vec::new();
-    if !results.replaced.is_empty() {
+    if results.trials.values().any(|it| results.replaced.contains(&Case::of(&it.plan))) {
         let runs = runs_of(results, &results.replaced);
         notes.push(format!("Not counted: {runs} that this directory has of other builds."));
     }

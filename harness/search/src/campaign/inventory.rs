@@ -98,8 +98,10 @@ fn identity(system: &SystemSection, variant: &Variant) -> String {
     let here = std::env::current_dir().unwrap_or_default();
     let relative = |path: &Path| path.strip_prefix(&here).unwrap_or(path).display().to_string();
     let file = SystemFile::of(system).map(|file| match &system.file {
-        Some(path) => relative(&file.folder.join(path.file_name().unwrap_or_default())),
-        None => file.name.clone(),
+        Some(path) => {
+            (&file.name, relative(&file.folder.join(path.file_name().unwrap_or_default())))
+        }
+        None => (&file.name, String::new()),
     });
     let command = system.maelstrom.as_ref();
     let command = command.map(|it| (relative(&it.folder), &it.program, &it.arguments));

@@ -23,7 +23,7 @@ pub(super) struct Workload {
     is_simulated: bool,
 }
 
-/// Runs, each as a hash. A resumed campaign has the same run on several nights, and it counts once.
+/// Runs, each as a hash. A seed counts once for each build, however many nights have it.
 pub(super) type RunSet = BTreeSet<u64>;
 
 /// The count of a finding is untrusted.
@@ -90,7 +90,7 @@ impl Night {
     pub fn of_campaign(folder: &Path, results: &Results, known: &Known) -> Self {
         let mut night = Self::new(folder, &results.origins());
         for record in results.trials() {
-            let (workload, id) = (Workload::of(record), id((record.plan.id(), record.took_ms)));
+            let (workload, id) = (Workload::of(record), id(record.plan.id()));
             let runs = night.runs.entry(workload.clone()).or_default();
             let has_passed = record.outcome == RunOutcome::Valid;
             runs.passed.extend(has_passed.then_some(id));

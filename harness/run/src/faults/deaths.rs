@@ -51,7 +51,8 @@ impl FaultInjector {
         self.has_death && !may_return && self.system.cluster.running().is_empty()
     }
 
-    async fn until_death<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
+    /// Waits for something, or records the next death and returns None.
+    pub(crate) async fn until_death<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
             biased; // A simulation has to repeat itself.
             Some(exit) = self.exits.recv() => self.note_death(&exit),

@@ -11,7 +11,7 @@ use checker::nemesis::{NodeLine, Note};
 use faultline_base::recorder::{Leaders, Line, Shortfall};
 use faultline_spec::workload::{Workload, duration_words};
 use faultline_systems::system_file::file::SystemFile;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::limits::catch_up_limit;
@@ -61,36 +61,48 @@ impl TestBed {
             }
             let one_probe = self.system.probe_timeout(&node).max(PROBE_LIMIT);
             let left = limit.saturating_sub(began.elapsed()).max(one_probe);
-            let what = tokio::select! {
-                biased;
-                () = stop.cancelled() => return,
-                what = self.why_not_ready(&node, left, limit) => what,
+            let deadline = Instant::now() + left;
+            let readiness = loop {
+                tokio::select! {
+                    biased;
+                    () = stop.cancelled() => return,
+                    waited = self.wait_for(&node, deadline, limit) => match waited {
+                        Some(readiness) => break readiness,
+                        None => self.injector.restart_late_deaths().await,
+                    },
+                }
             };
-            if let Some(what) = what {
+            if let Err(what) = readiness {
                 self.record_not_ready(&node, &what, began.elapsed());
             }
         }
     }
 
-    /// Waits for a node during the time that is `left` of a limit.
-    async fn why_not_ready(&self, node: &str, left: Duration, limit: Duration) -> Option<String> {
+    /// Waits for a node until a deadline within a limit, and says why it is not ready, if so.
+    /// Returns None if a process died meanwhile, which may change the answer.
+    async fn wait_for(
+        &mut self,
+        node: &str,
+        deadline: Instant,
+        limit: Duration,
+    ) -> Option<Result<(), String>> {
         let cluster = self.injector.cluster();
         let running = cluster.running();
         if !running.iter().any(|name| name == node) {
-            return Some("was down at the end of the run".into());
+            return Some(Err("was down at the end of the run".into()));
         }
         let serves = self.recorder.has_served_since_heal(node) && !self.system.awaits_setup(node);
         if serves || cluster.was_ready(node) && !self.is_whole() {
-            return None;
+            return Some(Ok(()));
         }
         let ready = self.system.ready(node, cluster.incarnation(node));
-        if let Ok(ready) = tokio::time::timeout(left, ready).await {
-            return ready.err();
+        if let Ok(ready) = self.injector.until_death(timeout_at(deadline, ready)).await? {
+            return Some(ready);
         }
         let response = self.system.unready_answer(Some(node)).unwrap_or_default();
         let response = response.strip_prefix(&format!("{node}, ")).map(|text| format!(" ({text})"));
         let (limit, response) = (duration_words(limit), response.unwrap_or_default());
-        Some(format!("was not ready {limit} after the heal{response}"))
+        Some(Err(format!("was not ready {limit} after the heal{response}")))
     }
 
     /// Records the nodes that fail their probe, although they serve clients, perhaps by forwarding.

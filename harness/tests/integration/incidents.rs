@@ -66,6 +66,19 @@ fn disk_error_excuses_no_segmentation_fault() {
 }
 
 #[test]
+fn exit_after_the_heal_is_recorded_before_the_final_reads() {
+    let place = Place::new();
+    let system = "node: { program: sh, arguments: [-c, 'echo up; until grep -qs heal \
+         {{ here }}/runs/latest/history.jsonl; do sleep 0.1; done; exit 3'] }\n\
+         ready: { log: up }\nleader: none\nclients: { register: { redis: { port: 8000 } } }\n";
+    place.file("system.yaml", system);
+    place.file("w.yaml", &WARNED.replace("kind: raft, nodes: 3", "file: system.yaml, nodes: 1"));
+    check(&place, &["run", "w.yaml", "--set=faults=none"], 1, &["n1 terminated unexpectedly"]);
+    let history = place.history();
+    assert!(history.find("node-died").unwrap() < history.find("final-reads").unwrap(), "{history}");
+}
+
+#[test]
 fn node_that_exits_during_the_setup_is_named_with_its_log() {
     let place = Place::new();
     let system = "node: { program: sh, arguments: [-c, 'echo up; {{ \"exec sleep 99\" if node.number == 1 \

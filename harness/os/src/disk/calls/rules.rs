@@ -252,6 +252,19 @@ mod tests {
     }
 
     #[test]
+    fn write_that_was_executed_in_full_is_not_disturbed() {
+        let mut rules = Rules::default();
+        let fault = serde_json::from_str(r#"{"node":"n1","on":"write","short":true}"#).unwrap();
+        rules.begin("f1", &fault, 0);
+        rules.resume(1);
+        rules.decide(FileOperation::Write, "log").unwrap();
+        rules.note_whole_write("f1");
+        let counts = rules.end("f1").unwrap();
+        assert_eq!((counts.matched, counts.disturbed, counts.not_shortened), (1, 0, 1));
+        assert!(counts.files.is_empty() && counts.incarnations.is_empty(), "{counts:?}");
+    }
+
+    #[test]
     fn only_the_operations_and_files_of_a_fault_are_disturbed() {
         let mut rules = Rules::default();
         let eio = fault(r#"{"node":"n1","files":"*.wal","on":"fsync","error":"EIO"}"#);

@@ -41,7 +41,8 @@ pub fn campaign_summary(summary: &Summary, screen: &Screen) -> String {
     for (title, groups) in summary.sections() {
         // No table, which would break long lines: users copy both fingerprints and commands.
         let row = |group: &Group| {
-            format!(" {:<5} {}\n", group.trials, causes(group, |it| line(&it)).join("\n       "))
+            let also = group.also.iter().map(|also| format!("       also: {}\n", line(also)));
+            format!(" {:<5} {}\n{}", group.trials, line(&group.cause), String::from_iter(also))
         };
         let commands = groups.iter().map(|group| format!("  {}\n", line(&group.command)));
         let (rows, commands) =
@@ -86,12 +87,6 @@ pub fn write_campaign(
     Ok(())
 }
 
-/// Returns the cause of a group, and what else its runs have violated.
-fn causes(group: &Group, escape: fn(&str) -> String) -> Vec<String> {
-    let also = group.also.iter().map(|also| format!("also: {}", escape(also)));
-    [escape(&group.cause)].into_iter().chain(also).collect()
-}
-
 fn tested(summary: &Summary) -> impl Iterator<Item = String> {
     Origin::describe(&summary.origins).into_iter().chain(summary.notes.iter().cloned())
 }
@@ -106,9 +101,11 @@ fn overview(compared: &Compared<'_, Summary>) -> String {
     for (title, groups) in summary.sections() {
         let _ = write!(text, "\n| {title} | runs | again |\n|---|---|---|\n");
         for group in groups {
-            let cause = causes(group, markdown).join("<br>");
-            let command = markdown_code(&group.command);
+            let (cause, command) = (markdown(&group.cause), markdown_code(&group.command));
             let _ = writeln!(text, "| {cause} | {} | {command} |", group.trials);
+            text.extend(
+                group.also.iter().map(|also| format!("| also: {} | | |\n", markdown(also))),
+            );
         }
     }
     if !summary.never.is_empty() {
@@ -214,6 +211,7 @@ mod tests {
             summary.contains("| linearizable: stale read | 2 | `faultline run w.yaml"),
             "{summary}"
         );
+        assert!(summary.contains("| also: recovery | | |"), "{summary}");
         let json: serde_json::Value = serde_json::from_str(&read("campaign.json")).unwrap();
         assert_eq!(json["failures"][0]["trials"], 2);
         let page = read("report.html");

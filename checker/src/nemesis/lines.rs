@@ -162,6 +162,7 @@ lines! {
         line: text,
         matched_ns: nanoseconds,
         started_ns: nanoseconds,
+        ended_ns: nanoseconds,
     }
 }
 

@@ -33,11 +33,13 @@ pub(crate) struct LastOutput {
     pub(super) log: PathBuf,
     pub(crate) lines: Vec<String>,
     pub(super) crash: Option<CrashReport>,
+    /// When the process ended, on the clock of the run.
+    pub(super) ended: Option<Duration>,
 }
 
 impl LastOutput {
     pub(super) fn read(log: &Path) -> Self {
-        Self { log: log.into(), lines: tail(log, LAST_LINES), crash: None }
+        Self { log: log.into(), lines: tail(log, LAST_LINES), ..Self::default() }
     }
 
     /// Reads the output of a process that has just ended, in a run that began at `epoch`.
@@ -46,12 +48,15 @@ impl LastOutput {
         let printed = |line| times.as_ref().map_or(now, |times| times.of(line));
         let age = |line| Duration::from_nanos(now.saturating_sub(printed(line)));
         let crash = logs::read(log).ok().and_then(|text| CrashReport::find(&text, end, &age));
-        Self { crash, ..Self::read(log) }
+        Self { crash, ended: Some(Duration::from_nanos(now)), ..Self::read(log) }
     }
 
     /// Adds it to the evidence about a process.
     pub(crate) fn add_to(&self, line: NodeLine) -> NodeLine {
-        let line = line.log(&self.lines);
+        let mut line = line.log(&self.lines);
+        if let Some(ended) = self.ended {
+            line = line.ended_ns(ended);
+        }
         let Some(CrashReport { what, lines, is_fatal }) = &self.crash else { return line };
         line.crash(NodeLine::default().what(what).log(lines).fatal(*is_fatal))
     }

@@ -48,7 +48,9 @@ impl FaultInjector {
     /// Whether the last node has died, and nobody will start one again.
     pub(crate) fn is_dead(&self) -> bool {
         let may_return = !self.ended_late.is_empty() || self.has_operator();
-        self.has_death && !may_return && self.system.cluster.running().is_empty()
+        let cluster = &self.system.cluster;
+        let has_process = self.system.layout.nodes.iter().any(|node| cluster.pid(node).is_ok());
+        self.has_death && !may_return && !has_process && cluster.running().is_empty()
     }
 
     /// Waits for something, or records the next death and returns None.

@@ -88,9 +88,10 @@ impl<'a> Excuses<'a> {
         {
             return Some(Blame::Fault);
         }
-        // A slow disk loses nothing. It can explain only that a program ran out of patience.
+        // A slow disk loses nothing. It can explain only that a program ran out of patience. A
+        // stalled call returns at the heal, so the next fault may come before that exit.
         if let Some(delays) = self.disks.last_disturbance(symptom, Trouble::Delays)
-            && self.is_current(delays, symptom)
+            && !self.has_written(symptom, delays.healed)
             && symptom.is_timeout()
         {
             let cause = "it reported a timeout on a disk that a fault had made slow";
@@ -126,8 +127,9 @@ impl<'a> Excuses<'a> {
     /// first fault after the heal also ends its excuse.
     fn is_current(&self, disturbance: &Disturbance<'_>, symptom: &Symptom<'_>) -> bool {
         let until = |time| self.fault_starts.partition_point(|start| *start <= time);
-        until(symptom.time) <= until(disturbance.healed)
-            && !self.has_written(symptom, disturbance.healed)
+        // An exit may be recorded much later than it happened, such as at the end of another fault.
+        let exited = symptom.evidence.ended_ns().unwrap_or(symptom.time);
+        until(exited) <= until(disturbance.healed) && !self.has_written(symptom, disturbance.healed)
     }
 
     /// Whether the node acknowledged a write between a heal and its symptom.
@@ -254,14 +256,15 @@ mod tests {
             };
             Vec::from_iter([Stage::Plan, Stage::Done, Stage::End].into_iter().zip(times).map(line))
         };
-        let verdict = |next: u64| {
+        let verdict = |next: u64, exit: &str| {
             let (delay, disk) =
                 (fault("f1", "delay", &[0, 0]), fault("f2", "start-disk", &[1, 1, 3]));
             let mut events = [delay, disk, fault("f3", "pause", &[next, next, next])].concat();
             events.sort_by_key(|event| event.time);
-            judged(events, r#"{"incarnation":1}"#)
+            judged(events, &format!(r#"{{"incarnation":1{exit}}}"#))
         };
-        assert_eq!([verdict(2), verdict(4)], [Verdict::Valid, Verdict::Unknown]);
+        assert_eq!([verdict(2, ""), verdict(4, "")], [Verdict::Valid, Verdict::Unknown]);
+        assert_eq!(verdict(4, r#","ended_ns":2"#), Verdict::Valid, "it was only recorded late");
     }
 
     #[test]

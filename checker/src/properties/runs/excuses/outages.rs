@@ -46,9 +46,10 @@ pub(crate) fn excuse(
 /// Returns the time by which a report's first violation had happened. No later event has caused it.
 fn first_violation(report: &Report, history: &History) -> u64 {
     let heal = history.phase("heal").map(|phase| phase.time);
+    let shutdown = history.phase("end").and_then(|end| end.value["shutdown_ns"].as_u64());
     // An outage that is dated at the heal only began there, and lasted while the clients asked.
     let end = |time| match Some(time) == heal {
-        true => history.phase("final-reads").map(|phase| phase.time),
+        true => history.phase("final-reads").map(|phase| phase.time).or(shutdown),
         false => Some(time),
     };
     report.violations.iter().filter_map(|violation| end(violation.time?)).min().unwrap_or(u64::MAX)

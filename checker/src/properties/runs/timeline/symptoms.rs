@@ -93,7 +93,7 @@ impl<'a> Symptom<'a> {
 /// Headers are matched exactly as printed, because a healthy server may log the same words.
 fn reports_memory_error(line: &str) -> bool {
     let sanitizer = |prefix| Some(line.split_once(prefix)?.1.split_once("Sanitizer: ")?.0);
-    let counts_races = line.starts_with("Found ") && line.ends_with(" data race(s)");
+    let counts_races = line.contains("Found ") && line.ends_with(" data race(s)");
     counts_races
         || SANITIZER_PREFIXES.into_iter().filter_map(sanitizer).any(|it| SANITIZERS.contains(&it))
         || MEMORY_ERRORS.iter().any(|header| line.contains(header))

@@ -142,7 +142,7 @@ fn trials_do_not_outlast_the_time_of_the_campaign() {
     place.file("short.yaml", WORKLOAD);
     let files = ["campaign", "never-ready.yaml", "long.yaml", "short.yaml"];
     let arguments = [files, ["--jobs", "3", "--time", "3s"]].concat();
-    let words = ["no run of never-ready finished within --time", "no run of long", " missing"];
+    let words = ["Within --time, no run of", "never-ready finished", "no run of long", " missing"];
     check(&place, &arguments, 3, &words);
 }
 

@@ -2,7 +2,7 @@
 
 shards=2
 seeds=8
-night=20270104 # what `date` prints in the image, so that midnight changes nothing
+night=20270104 # `date` gets it as its format, so that midnight changes nothing
 
 test_campaign() {
   mkdir -m 777 results
@@ -26,7 +26,7 @@ test_campaign() {
 }
 
 manifest() {
-  sed -e "s/\b50\b/$shards/; s/}999/}00$((seeds - 1))/; s/--jobs 2/--jobs 1/" \
+  sed -e "s/\b50\b/$shards/; s/}999/}00$((seeds - 1))/; s/--jobs 2/--jobs 1/; s/%Y%m%d/$night/" \
     -e 's/^  schedule:/  suspend: true\n&/; s/Policy: Always/Policy: Never/' \
     -e 's/cpu: "2"/cpu: 500m/' "$repository/docs/scale/kubernetes.yaml"
 }

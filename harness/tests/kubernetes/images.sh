@@ -20,7 +20,6 @@ import_images() {
   mkdir images/faultline/workloads
   cp "$here/short.yaml" images/faultline/workloads
   touch images/faultline/known.txt
-  printf '#!/bin/sh\necho %s\n' "$night" | install /dev/stdin images/faultline/bin/date
   import_image faultline '["faultline"]'
 }
 

@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use checker::report::without_signature;
+use checker::report::{as_released, without_signature};
 use serde_json::Value;
 
 use super::data_loss::{DATA_LOSS, of_checker};
@@ -199,7 +199,7 @@ impl Findings {
             let is_alike = |it: &Group| {
                 let kind = |it: &Group| (it.is_timeout, it.stall(), it.is_known(known));
                 let would_hide_loss = group.fingerprint == DATA_LOSS && it.fingerprint != DATA_LOSS;
-                kind(it) == kind(&group) && !would_hide_loss
+                kind(it) == kind(&group) && !would_hide_loss && !it.has_other_crash_than(&group)
             };
             let has_it = |it: &Group| {
                 it.fingerprint == group.fingerprint || it.also.contains(&group.fingerprint)
@@ -359,6 +359,13 @@ impl Group {
             || self.alias.as_deref().is_some_and(|alias| known.names(alias))
             || self.is_shrunk
                 && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
+    }
+
+    /// Two signatures are two bugs, even if the same faults cause both.
+    fn has_other_crash_than(&self, other: &Self) -> bool {
+        let is_crash = |fingerprint: &String| as_released(fingerprint) != fingerprint;
+        let mut own = self.also.iter().chain([&self.fingerprint]);
+        is_crash(&other.fingerprint) && own.any(|it| is_crash(it) && *it != other.fingerprint)
     }
 
     /// Returns the next run that measures how often it reproduces, if one is needed.

@@ -84,6 +84,14 @@ fn known_violation_can_be_accepted_for_certain_faults_only() {
 }
 
 #[test]
+fn crashes_with_two_signatures_are_two_findings() {
+    let segv = "nodes-alive: … terminated unexpectedly with SIGSEGV";
+    let abort = "nodes-alive: … terminated unexpectedly with SIGABRT";
+    let state = search(&[workload(&[&["kill"]])], |_| vec![segv, abort]);
+    assert_eq!(state.findings.merged(&Known::default()).len(), 2);
+}
+
+#[test]
 fn violations_of_one_cause_are_one_finding_and_others_are_not() {
     let state = search(&[workload(&[&["kill", "pause"]])], |needs| {
         let of_kill = [LOST, "state-digests"].into_iter().filter(|_| needs.contains("kill"));

@@ -10,6 +10,7 @@ use crate::nemesis::Note;
 use crate::properties::Writes;
 use crate::properties::consensus::{follower_reads, split_votes};
 use crate::properties::runs::excuses::crashes::Contract;
+use crate::properties::runs::throughput::Comparison;
 use crate::properties::runs::{
     availability, commands, durable_copies, evidence, faults_effective, final_reads,
     messages_per_operation, node_logs, nodes_alive, operations, progress, recovery, run_complete,
@@ -54,6 +55,26 @@ impl Check for Progress {
     }
 }
 
+/// Whether the healed system serves as it did before. Without a limit for that, the comparison with
+/// the baseline stands beside the longest time without a success.
+pub(super) struct Recovery;
+
+impl Check for Recovery {
+    fn check(&self, input: &Input<'_>) -> Result<Output, Error> {
+        let Some(run) = input.run else { return Ok(Output::default()) };
+        let comparison = Comparison::of(input.history, &run.demands, &run.host);
+        let Some(within) = run.plan.expect.recovers_within.map(Duration::from_nanos) else {
+            let remark = comparison.map(|it| (availability::NAME, it.text));
+            return Ok(Output { remark, ..Output::default() });
+        };
+        let served = served_in_time(input, run, within);
+        Ok(match comparison.filter(|_| served.verdict == Verdict::Valid) {
+            Some(comparison) => comparison.add_to(served, &run.demands, within).into(),
+            None => served.into(),
+        })
+    }
+}
+
 /// The harness does not see the processes of an existing cluster, only whether they are ready.
 pub(super) fn nodes_alive(input: &Input<'_>, run: &Run) -> Option<Report> {
     let has_line = |f: &str| input.history.nemesis().iter().any(|event| event.f == f);
@@ -78,16 +99,15 @@ pub(super) fn availability(input: &Input<'_>, run: &Run) -> Option<Report> {
     (report.verdict != Verdict::Unknown || run.plan.options.limits_availability()).then_some(report)
 }
 
-pub(super) fn recovery(input: &Input<'_>, run: &Run) -> Option<Report> {
-    let within = Duration::from_nanos(run.plan.expect.recovers_within?);
+fn served_in_time(input: &Input<'_>, run: &Run, within: Duration) -> Report {
     let report = recovery::check(input.history, within, &run.host);
     let heal = input.history.phase("heal").map_or(0, |heal| heal.time);
     let limit = heal.saturating_add(within.as_nanos() as u64);
     if report.verdict == Verdict::Invalid && commands::is_busy_at(input.history, limit) {
         let detail = format!("{}, but a command was still running at that limit", report.detail);
-        return Some(Report::new(recovery::NAME, Verdict::Unknown, detail));
+        return Report::new(recovery::NAME, Verdict::Unknown, detail);
     }
-    Some(report)
+    report
 }
 
 pub(super) fn operations(input: &Input<'_>) -> Option<Report> {

@@ -4,7 +4,7 @@ use super::Check;
 use super::class::Class;
 use super::models::{Custom, Linearizable, Property, Transactions};
 use super::notices::Notices;
-use super::runs::{self, Always, OfRun, Progress};
+use super::runs::{self, Always, OfRun, Progress, Recovery};
 use super::traces::{OptionalRule, Rule, StateDigests, WireRule};
 use crate::models::{Family, Model};
 use crate::properties::consensus::{disk_repairs, follower_reads, raft, split_votes, wire_leaders};
@@ -88,7 +88,7 @@ pub(super) static CHECKS: &[Row] = &[
         Class::Safety, LOOK_UP),
     row(When::Run(&[availability::NAME]), &OfRun(runs::availability), Class::Outage, LOOK_UP),
     row(When::Run(&[progress::NAME]), &Progress, Class::Outage, LOOK_UP),
-    row(When::Run(&[recovery::NAME]), &OfRun(runs::recovery), Class::Outage,
+    row(When::Run(&[recovery::NAME]), &Recovery, Class::Outage,
         "read the logs of the nodes, and let the last faults leave a healthy majority")
         .cause(3),
     row(When::Run(&[convergence::NAME]), &OfRun(|i, run| convergence::check(i.history, &run.host)),

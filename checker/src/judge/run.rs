@@ -60,7 +60,10 @@ pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Analysis, Error> 
     let mut checked = evaluate(&history, &path, model, settings, Some(&run))?;
     let outage_limit = outage_limit(&run.plan, &checked.verdict);
     checked.verdict.incidents = incidents(&history, &run.demands);
-    checked.verdict.warnings = warnings(&history, &run.demands, outage_limit);
+    let found =
+        warnings(&history, &run.demands, &run.host, &checked.verdict.incidents, outage_limit);
+    (checked.verdict.allowed_warnings, checked.verdict.warnings) =
+        found.into_iter().partition(|it| run.demands.allowed_warnings.contains(&it.kind));
     checked.coverage = coverage::reached(&history, &run.traces);
     Ok(Analysis::new(checked, Vec::new(), Vec::new()))
 }

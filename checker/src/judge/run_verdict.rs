@@ -28,6 +28,9 @@ pub struct RunVerdict {
     /// What makes a pass worth less.
     #[serde(default)]
     pub warnings: Vec<Warning>,
+    /// The warnings that the workload accepts. `--deny-warnings` ignores them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub allowed_warnings: Vec<Warning>,
 }
 
 impl RunVerdict {
@@ -42,6 +45,7 @@ impl RunVerdict {
             failures: Vec::new(),
             incidents: Vec::new(),
             warnings: Vec::new(),
+            allowed_warnings: Vec::new(),
         }
     }
 

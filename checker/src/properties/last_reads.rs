@@ -71,9 +71,11 @@ impl QuietTime {
     pub(super) fn of(history: &History, slow_host: Option<u64>) -> Self {
         let (operations, host) = (history.operations(), Host::of(history, slow_host));
         if let Some(phase) = history.phase("final-reads") {
-            let first = before_final_reads(history).len();
+            // A run that found a node behind after the heal has not written since.
+            let begin = phase.value["quiet_since"].as_u64().unwrap_or(phase.time);
+            let first = begun_before(history, begin).len();
             let since = operations.get(first).map_or(NEVER, |operation| operation.invoked);
-            return Self { since, begin: phase.time, host, marks: None };
+            return Self { since, begin, host, marks: None };
         }
         if history.phase("drive").is_some() {
             return Self { since: NEVER, begin: 0, host, marks: None };
@@ -175,11 +177,15 @@ impl QuietTime {
 /// Returns the operations of the workload. A run repeats its final reads as often as it must, so
 /// these would flatter every figure that is divided by the number of operations.
 pub(super) fn before_final_reads(history: &History) -> &[Operation] {
-    let (operations, phase) = (history.operations(), history.phase("final-reads"));
-    let is_before = |operation: &Operation| {
-        phase.is_none_or(|phase| history.time(operation.invoked as usize) < phase.time)
-    };
-    &operations[..operations.partition_point(is_before)]
+    match history.phase("final-reads") {
+        Some(phase) => begun_before(history, phase.time),
+        None => history.operations(),
+    }
+}
+
+fn begun_before(history: &History, time: u64) -> &[Operation] {
+    let operations = history.operations();
+    &operations[..operations.partition_point(|it| history.time(it.invoked as usize) < time)]
 }
 
 fn marks(history: &History) -> Option<Field> {

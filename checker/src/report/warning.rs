@@ -41,14 +41,18 @@ pub enum WarningKind {
     /// A healthy majority accepted no write for over 5 s. Say how long an outage may be with
     /// `expect.progress`, or set that to `off`.
     WriteOutage,
+    /// After the heal, operations succeeded at less than half the rate before the first fault.
+    /// `expect.recovers_to` makes that a failure.
+    Degraded,
     /// No write was acknowledged before the last fault began, so there was no data to lose.
     NoWriteBeforeFaults,
-    /// The clients began less than half of the operations that `clients.rate` asks for.
+    /// The run tested little: operations succeeded at less than a tenth of `clients.rate`, and
+    /// fewer than ten per second.
     LowRate,
     /// A client read no value after a write of 0. Say with `workload.zero` whether the system
     /// stores 0 as a value.
     ZeroAsMissing,
-    /// A fault tested less than it could: for example, a torn power loss found nothing to tear.
+    /// A fault tested less than it could: for example, no client sent anything while it lasted.
     WeakFault,
     /// `info_exits` or `info_output` excused a failure of a test command that no fault explains.
     FailureOutsideIncident,
@@ -61,6 +65,9 @@ pub enum WarningKind {
     NoControl,
     /// In a system without a leader, one node gave only errors to a kind of request after the heal.
     RejectingNode,
+    /// A kind of request that test commands sent only at their start got another status after the
+    /// heal. That is harmless if it creates something, such as a table.
+    ChangedStatus,
     /// A search saw something in this run for which no check fails, such as a panic in a log.
     Suspicion,
     /// A warning of a later version of Faultline.
@@ -102,7 +109,7 @@ impl Warning {
 
     /// Whether it is about the system, and not about the workload.
     pub fn is_outage(&self) -> bool {
-        self.kind == WarningKind::WriteOutage
+        matches!(self.kind, WarningKind::WriteOutage | WarningKind::Degraded)
     }
 }
 

@@ -2,6 +2,7 @@
 //! happens.
 
 mod feed;
+mod rates;
 mod service;
 mod slow_time;
 mod writes;
@@ -24,6 +25,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 pub use self::feed::Feed;
+use self::rates::Rates;
 use self::service::Nodes;
 pub use self::service::{Leaders, Service, Shortfall};
 pub use self::slow_time::{Deadline, SlowTime};
@@ -65,6 +67,7 @@ struct State {
     counts: BTreeMap<String, OutcomeCounts>,
     /// What nodes did for clients.
     nodes: Nodes,
+    rates: Rates,
     /// The current phase of the run.
     phase: String,
     /// The open operation of each process.
@@ -160,6 +163,7 @@ impl Recorder {
             next_index: 0,
             counts: BTreeMap::new(),
             nodes: Nodes::default(),
+            rates: Rates::default(),
             open: BTreeMap::new(),
             served: BTreeMap::new(),
             requested: BTreeMap::new(),
@@ -370,12 +374,16 @@ impl State {
             if let Some(node) = &event.node {
                 self.nodes.note_invocation(node);
             }
+            self.rates.note_invocation(&self.phase, event.time);
             let open = Open { phase: self.phase.clone(), at: event.time, node: event.node.clone() };
             self.open.insert(event.process, open);
             return;
         }
         let is_served = event.event_type == EventType::Ok
             || event.event_type == EventType::Fail && cause == Some(Cause::State);
+        if is_served {
+            self.rates.note_success(event.time, self.nodes.had_fault());
+        }
         if let Some(open) = self.open.remove(&event.process) {
             if is_served && open.phase == self.phase {
                 self.served.entry(self.phase.clone()).or_default().insert(kind.into());

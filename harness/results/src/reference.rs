@@ -202,7 +202,10 @@ const STANDING_CHECKS: &[(&str, &str)] = &[
         "How many disks held each write when it was acknowledged (`expect: { copies: majority \
          }`).",
     ),
-    (recovery::NAME, "The cluster recovered soon after the last fault (`recovers_within`)."),
+    (
+        recovery::NAME,
+        "The cluster recovered soon after the last fault (`recovers_within`, `recovers_to`).",
+    ),
     (convergence::NAME, "In the end, every member has the whole log."),
     (progress::NAME, "Operations succeeded while a majority was healthy."),
     (host::NAME, "The host was fast enough that delays can be attributed to the system."),

@@ -8,6 +8,8 @@ use faultline_base::console::counted;
 
 /// The most faults of one incident that are named.
 const FAULTS_MAX: usize = 4;
+/// The most leaders that are named between the first and the last of an incident.
+const LEADERS_BETWEEN_MAX: usize = 1;
 
 pub(crate) struct Story<'a> {
     pub(crate) incidents: Vec<IncidentRow<'a>>,
@@ -146,19 +148,30 @@ impl IncidentRow<'_> {
         ["#", "at", "fault", "leader", "writes stopped", ""];
 
     pub(crate) fn cells(&self) -> [String; 6] {
-        let Incident { began, leader_before, leader_after, write_gap_ns, .. } = self.incident;
+        let Incident { began, write_gap_ns, .. } = self.incident;
         // The time at which the table of faults and the logs have it.
         let at = self.faults.first().and_then(|fault| fault.began).unwrap_or(*began);
-        let [before, after] = [leader_before, leader_after].map(|it| it.as_deref().unwrap_or("–"));
-        let leader = if before == after { before.into() } else { format!("{before} → {after}") };
         [
             self.number.to_string(),
             tenths(at),
             self.faults(),
-            leader,
+            self.leaders(),
             gap(*write_gap_ns),
             self.remarks(),
         ]
+    }
+
+    /// `n1 → n3 → n1`, or `n1 → … → n2, 104 elections`.
+    fn leaders(&self) -> String {
+        let Incident { leader_before, leaders_between, leader_after, .. } = self.incident;
+        let [before, after] = [leader_before, leader_after].map(|it| it.as_deref().unwrap_or("–"));
+        if leaders_between.len() > LEADERS_BETWEEN_MAX {
+            return format!("{before} → … → {after}, {} elections", leaders_between.len() + 1);
+        }
+        let between = leaders_between.iter().map(String::as_str);
+        let mut all = Vec::from_iter([before].into_iter().chain(between).chain([after]));
+        all.dedup();
+        all.join(" → ")
     }
 
     fn faults(&self) -> String {
@@ -171,13 +184,16 @@ impl IncidentRow<'_> {
         let mut all = Vec::from_iter(self.faults.iter().take(FAULTS_MAX).map(named));
         all.extend((self.faults.len() > FAULTS_MAX).then(|| "…".into()));
         match self.faults.len() {
+            0 => "no fault".into(),
             1 => all.concat(),
             count => format!("{count} faults: {}", all.join("; ")),
         }
     }
 
     pub(crate) fn remarks(&self) -> String {
-        let Incident { exited, healed, recovered, .. } = self.incident;
+        let Incident { exited, healed, recovered, degraded, permanent, .. } = self.incident;
+        let has_faults = !self.faults.is_empty();
+        let could_recover = !has_faults || healed.is_some() && !permanent;
         let exited = Vec::from_iter(exited.iter().cloned()).join(", ");
         let remarks = [
             (
@@ -185,8 +201,10 @@ impl IncidentRow<'_> {
                 if self.may_be_later { "← lost here or later" } else { "← violations begin" },
             ),
             (!exited.is_empty(), &format!("{exited} exited")),
-            (healed.is_some() && recovered.is_none(), "no recovery"),
-            (self.faults.iter().all(|fault| !fault.effective), "no effect"),
+            (*permanent, "never healed"),
+            (*degraded, "below the baseline"),
+            (could_recover && recovered.is_none() && !degraded, "no recovery"),
+            (has_faults && self.faults.iter().all(|fault| !fault.effective), "no effect"),
         ];
         Vec::from_iter(remarks.iter().filter(|(applies, _)| *applies).map(|(_, it)| *it)).join("; ")
     }

@@ -308,6 +308,8 @@ impl Poll {
                     Some(status) => (status.leads_since.or(before).or(Some(asked)), Some(asked)),
                     None => (before, claimed),
                 };
+                let has_returned = self.is_back_in_office(board, status.as_ref());
+                let leads_since = if has_returned { Some(asked) } else { leads_since };
                 let earlier = self.bulletin.shard_leaders(board);
                 board.insert(self.node.clone(), Seen { asked, leads_since, claimed, status });
                 if let Some(nodes) = self.bulletin.shard_leaders(board)
@@ -319,6 +321,18 @@ impl Poll {
             });
             let _ = tokio::time::timeout(POLL_PAUSE, wanted).await;
         }
+    }
+
+    /// Whether a node without terms claims to lead, and its successor has stepped down. It may
+    /// never have denied its own claim, for example because it was dead meanwhile.
+    fn is_back_in_office(&self, board: &Board, status: Option<&Status>) -> bool {
+        let claims = |status: &Status| status.leads && status.term.is_none();
+        let has_stepped_down = |node: String| {
+            node != self.node && board.get(&node).is_some_and(|seen| seen.claimed.is_none())
+        };
+        !self.bulletin.is_sharded
+            && status.is_some_and(|it| claims(it) && it.leads_since.is_none())
+            && self.elections.newest_node().is_some_and(has_stepped_down)
     }
 
     /// Records a leader that was not seen before in the history, or whose term has decreased.
@@ -360,6 +374,11 @@ impl Elections {
         let since = if leader.term.is_some() { Duration::ZERO } else { leader.since };
         let mut seen = self.seen.lock().expect("no thread panics while it holds the leaders");
         seen.insert((leader.term, since, leader.node.clone()))
+    }
+
+    fn newest_node(&self) -> Option<String> {
+        let newest = self.newest.lock().expect("no thread panics while it holds the leaders");
+        newest.as_ref().map(|leader| leader.node.clone())
     }
 
     /// Counts a leader that succeeds all before it.

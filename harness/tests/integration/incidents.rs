@@ -99,7 +99,7 @@ fn pass_after_a_retry_is_flaky_and_keeps_the_first_attempt() {
         "run",
         "w.yaml",
         "--retries=3",
-        "--seed=1", // Another may keep adding after the heal, until it reads.
+        "--seed=1",
         "--set=expect.ok.add=15",
         "--json",
         "--summary=summary.md",
@@ -132,9 +132,15 @@ fn warning_is_in_every_report_and_changes_the_exit_code_only_if_denied() {
     check(&place, &["campaign", "w.yaml", "--simulate", "--seeds=1..2"], 0, &[WARNING]);
     check(&place, &["merge", "campaign", "--out=all", "--deny-warnings"], 3, &[WARNING]);
     assert!(place.read("all/junit.xml").contains("<error"));
-    // Three clients cannot reach this rate.
-    let mut run =
-        place.faultline(&["run", "w.yaml", "--deny-warnings", "--set=clients.rate=50000/s"]);
+    let allowed = "--set=expect.allow_warnings=[no-write-before-faults]";
+    check(&place, &["simulate", "w.yaml", "--seed=1", "--deny-warnings", allowed], 0, &[WARNING]);
+    check(
+        &place,
+        &["simulate", "w.yaml", "--set=expect.allow_warnings=[lowrate]"],
+        2,
+        &["low-rate"],
+    );
+    let mut run = place.faultline(&["run", "w.yaml", "--deny-warnings"]);
     let output = run.env("GITHUB_ACTIONS", "true").output().unwrap();
     assert_eq!(output.status.code(), Some(3), "{}", text(&output));
     assert!(text(&output).contains("::warning file="), "{}", text(&output));

@@ -124,3 +124,19 @@ fn violation_names_the_node_that_served() {
     place.file("history.jsonl", history);
     check(&place, &["check", "history.jsonl", "--model", "register"], 1, &["n5"]);
 }
+
+#[test]
+fn leader_that_returns_after_a_kill_is_recorded_again() {
+    let hook = "  resign: { command: [mv, n1.leads, n1.led] }\n  promote:";
+    let Some(place) = cluster(PROBE) else { return };
+    place.file("system.yaml", &place.read("system.yaml").replace("  promote:", hook));
+    let faults = "[{ at: 500ms, for: 1s, all_of: [kill: { node: n2 }] }, \
+        { at: 700ms, all_of: [command: { hook: promote, node: n1 }] }, \
+        { at: 2500ms, all_of: [command: { hook: resign, node: n1 }] }]";
+    place.file("w.yaml", &workload("leader", "write: 1", faults));
+    place.output(&["run", "w.yaml"]);
+    let history = place.history();
+    let lines = history.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+    let leaders = lines.filter(|line| line["f"] == "leader").map(|line| line["node"].clone());
+    assert_eq!(Vec::from_iter(leaders), ["n2", "n1", "n2"], "{history}");
+}

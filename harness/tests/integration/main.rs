@@ -1,5 +1,6 @@
 //! The binary as a user runs it, on real processes. `acceptance` has the basic subjects.
 
+mod aftermath;
 mod brokers;
 mod bundle;
 mod campaigns;

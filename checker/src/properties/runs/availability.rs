@@ -7,12 +7,14 @@
 //! succeed, which a slow host lowers too.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use serde_json::{Map, Value, json};
 
 use super::timeline::faults::until_healed;
 use super::timeline::gaps::{Gap, GapTracker, steps};
-use crate::history::{History, NEVER, Outcome, View};
+use super::timeline::pauses::writes_held;
+use crate::history::{Access, History, NEVER, Outcome, View};
 use crate::properties::Options;
 use crate::properties::findings::{Findings, evidence};
 use crate::properties::host::{Excuse, Host};
@@ -227,12 +229,13 @@ struct Gaps<'a> {
     all: GapTracker,
     by_function: Vec<(&'a str, GapTracker)>,
     by_node: Vec<(&'a str, GapTracker)>,
+    writes_held: Range<u64>,
 }
 
 impl<'a> Gaps<'a> {
     fn of(history: &'a History, options: &Options) -> Self {
-        let all = GapTracker::new(options.gap_max);
-        let mut gaps = Self { all, by_function: Vec::new(), by_node: Vec::new() };
+        let (all, writes_held) = (GapTracker::new(options.gap_max), writes_held(history));
+        let mut gaps = Self { all, by_function: Vec::new(), by_node: Vec::new(), writes_held };
         let ends = history.ends();
         for (event, place) in steps(history, &ends) {
             let operation = &history.operations()[place as usize];
@@ -246,7 +249,7 @@ impl<'a> Gaps<'a> {
             }
         }
         let end = end_time(history);
-        let Self { all, by_function, by_node } = &mut gaps;
+        let Self { all, by_function, by_node, .. } = &mut gaps;
         let grouped = by_function.iter_mut().chain(by_node).map(|(_, tracker)| tracker);
         grouped.chain([all]).for_each(|tracker| tracker.close(end, None));
         gaps.by_node.sort_by_key(|(node, _)| *node);
@@ -267,9 +270,14 @@ impl<'a> Gaps<'a> {
         let kind = operation.kind();
         // The limit of `txn` also holds for read-only transactions, whose kind is `read`.
         let limits = &options.gap_max_by_operation;
-        let limit = || limits.get(kind).or_else(|| limits.get(operation.f())).copied();
-        let by_node = operation.node().map(|node| tracker(&mut self.by_node, node, || None));
-        [&mut self.all, tracker(&mut self.by_function, kind, limit)].into_iter().chain(by_node)
+        let of_kind = || {
+            let limit = limits.get(kind).or_else(|| limits.get(operation.f())).copied();
+            let pause = Access::of(kind).may_write().then(|| self.writes_held.clone());
+            GapTracker::new(limit).without(pause.unwrap_or_default())
+        };
+        let by_node =
+            operation.node().map(|node| tracker(&mut self.by_node, node, GapTracker::default));
+        [&mut self.all, tracker(&mut self.by_function, kind, of_kind)].into_iter().chain(by_node)
     }
 
     fn describe(&self) -> String {
@@ -306,10 +314,10 @@ impl<'a> Gaps<'a> {
 fn tracker<'a, 'b>(
     all: &'b mut Vec<(&'a str, GapTracker)>,
     name: &'a str,
-    limit: impl FnOnce() -> Option<u64>,
+    new: impl FnOnce() -> GapTracker,
 ) -> &'b mut GapTracker {
     let place = all.iter().position(|(known, _)| *known == name).unwrap_or_else(|| {
-        all.push((name, GapTracker::new(limit())));
+        all.push((name, new()));
         all.len() - 1
     });
     &mut all[place].1

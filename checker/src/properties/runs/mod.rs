@@ -6,7 +6,7 @@
 //! 1. `warnings`: what makes a pass worth less.
 //! 2. The checks, one module each.
 //! 3. `excuses`: which failures are not the system's fault.
-//! 4. `incidents`: from a fault until the system serves again.
+//! 4. `incidents`: from a fault until the system serves as it did before.
 //! 5. `timeline`: what the history says about faults, nodes and clients.
 
 pub(crate) mod warnings;
@@ -28,6 +28,7 @@ pub mod recovery;
 pub(crate) mod run_complete;
 pub(crate) mod skipped_checks;
 pub(crate) mod state_digests;
+pub(crate) mod throughput;
 pub(super) mod writes;
 
 pub(crate) mod excuses;

@@ -20,9 +20,10 @@ use super::timeline::conditions::{HealthyStretch, Period, Premise, healthy_stret
 use super::timeline::demands::{Demands, ProgressOf};
 use super::timeline::leaders::Leaders;
 use super::timeline::operator;
+use super::timeline::pauses::writes_held;
+use super::timeline::service::success_times;
 use super::timeline::shard_leaders::ShardLeaders;
 use crate::history::{History, View};
-use crate::properties::answers::is_served;
 use crate::properties::findings::evidence;
 use crate::properties::host::Host;
 use crate::properties::quantiles::duration;
@@ -157,9 +158,12 @@ fn stalls<'a>(
     stretches: &'a [HealthyStretch],
     within: u64,
 ) -> Vec<Stall<'a>> {
-    let served = history.views().filter(|it| goal.includes(it) && is_served(it));
-    let mut times: Vec<_> = served.filter_map(|operation| operation.completed_time()).collect();
+    let mut times = success_times(history, |operation| goal.includes(operation));
     times.extend([0, u64::MAX]);
+    if goal.needs_writes() {
+        let held = writes_held(history);
+        times.extend([held.start, held.end]);
+    }
     times.sort_unstable();
     times.dedup();
     let overlap = |pair: &[u64], stretch: &'a HealthyStretch| Stall {

@@ -6,7 +6,8 @@ use std::time::Duration;
 use super::timeline::conditions::conditions_at;
 use super::timeline::faults::by_fault;
 use super::timeline::operator;
-use crate::history::{History, Stage, View};
+use super::timeline::pauses::writes_held;
+use crate::history::{Access, History, Stage, View};
 use crate::nemesis::FaultLine;
 use crate::properties::answers::is_served;
 use crate::properties::host::Host;
@@ -132,7 +133,10 @@ impl<'a> Wait<'a> {
             operation.invoked_time() < heal
                 && operation.completed_time().is_none_or(|end| end > heal)
         };
-        let asked = match of_kind().any(waits) {
+        // If the harness held back writes at the heal, their time begins with the next one.
+        let was_held = writes_held(history).contains(&heal)
+            && kind.is_some_and(|kind| Access::of(kind).may_write());
+        let asked = match !was_held && of_kind().any(waits) {
             true => Some(heal),
             false => after().map(|operation| operation.invoked_time()).min(),
         };

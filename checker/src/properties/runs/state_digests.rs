@@ -6,6 +6,9 @@
 //! all times. For a system that does not tell its index the last digest of each node must be equal,
 //! so it has to be taken when the system is quiet.
 //!
+//! Samples from during the run (`digest-sample`) show a divergence that is repaired before the end.
+//! They never stand in for the last digests: a pass needs those.
+//!
 //! A node that was removed, cut off for good or dead may share no index with the others. Without an
 //! index, one that a fault still touches may be behind. The report names such nodes, and the
 //! verdict rests on the others.
@@ -26,6 +29,9 @@ use crate::trace::{self, Trace};
 
 /// Name of the check.
 pub const NAME: &str = "state-digests";
+
+/// The name of the lines with a digest from during the run.
+pub const SAMPLE: &str = "digest-sample";
 
 /// A digest of the state of a node.
 struct Digest<'a> {
@@ -56,13 +62,15 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
     // A node that is not ready lags. `nodes-alive` keeps the run from passing.
     let lagging: BTreeSet<_> = NotReady::all(history).map(|line| line.node()).collect();
     digests.retain(|digest| digest.applied.is_some() || !lagging.contains(digest.node));
-    let groups = comparable(&digests);
-    for group in &groups {
+    let samples = samples(history);
+    let with_samples = comparable(samples.iter().chain(&digests));
+    for group in &with_samples {
         let first = group[0];
         for other in group.iter().filter(|other| other.digest != first.digest) {
             findings.add("unequal", || unequal(first, other));
         }
     }
+    let groups = comparable(&digests);
     let nodes: BTreeSet<_> = digests.iter().map(|digest| digest.node).collect();
     let compared = compared(&groups);
     let alone: Vec<_> = nodes.difference(&compared).copied().collect();
@@ -77,6 +85,10 @@ fn compare(history: &History, traces: &[Trace], had_time: bool) -> Report {
         counted(nodes.len(), "node"),
         counted(groups.iter().filter(|group| has_two_nodes(group)).count(), "state")
     );
+    if !samples.is_empty() {
+        let during = comparable(&samples).iter().filter(|group| has_two_nodes(group)).count();
+        scope += &format!(", and {during} during the run");
+    }
     if !compared.is_empty() && !alone.is_empty() {
         scope += &format!("; not compared, for lack of a common index: {}", alone.join(", "));
     }
@@ -112,6 +124,11 @@ fn collect<'a>(history: &'a History, traces: &'a [Trace]) -> (Vec<Digest<'a>>, V
         }
     }
     (digests, doubts)
+}
+
+fn samples(history: &History) -> Vec<Digest<'_>> {
+    let lines = history.nemesis().iter().filter(|event| event.f == SAMPLE);
+    lines.filter_map(read).filter(|digest| digest.applied.is_some()).collect()
 }
 
 /// Whether the history has digests, and none has an index.
@@ -185,7 +202,7 @@ fn traced(trace: &Trace) -> impl Iterator<Item = Digest<'_>> {
 
 /// Groups digests that must be equal: those of one applied index, and the last of each node without
 /// an index.
-fn comparable<'a>(digests: &'a [Digest<'a>]) -> Vec<Vec<&'a Digest<'a>>> {
+fn comparable<'a>(digests: impl IntoIterator<Item = &'a Digest<'a>>) -> Vec<Vec<&'a Digest<'a>>> {
     let mut by_index: BTreeMap<u64, Vec<_>> = BTreeMap::new();
     let mut last: BTreeMap<&str, _> = BTreeMap::new();
     for digest in digests {

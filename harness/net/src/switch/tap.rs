@@ -13,6 +13,7 @@ use super::cabling::is_private;
 const PACKETS_MAX: usize = 1_000;
 const PENDING_MAX: usize = 10_000;
 const TCP: u8 = 6;
+const UDP: u8 = 17;
 const SYN: u8 = 0x02;
 const ACK: u8 = 0x10;
 
@@ -88,15 +89,24 @@ impl Tap {
         done.map(|(_, it)| it.exchange).filter(|it| !it.response.is_empty()).collect()
     }
 
+    /// Discards the packets since the last call, and returns whether any had data or opened a
+    /// connection. Does not wait.
+    pub fn has_traffic(&self) -> bool {
+        let (mut start, mut has_traffic) = ([0; 128], false);
+        for socket in &self.sockets {
+            for _ in 0..PACKETS_MAX {
+                let Ok((length, _)) = recv(socket, &mut start[..], RecvFlags::DONTWAIT) else {
+                    break;
+                };
+                has_traffic |= is_traffic(&start[..length]);
+            }
+        }
+        has_traffic
+    }
+
     /// Adds a packet to its exchange. None if it belongs to none.
     fn read(&mut self, packet: &[u8]) -> Option<()> {
-        let tcp = match *packet {
-            [first @ 0x45..=0x4f, _, _, _, _, _, _, 0, _, TCP, ..] => {
-                packet.get(4 * usize::from(first & 0x0f)..)?
-            }
-            [0x60..=0x6f, _, _, _, _, _, TCP, ..] => packet.get(40..)?,
-            _ => return None,
-        };
+        let (TCP, tcp) = transport(packet)? else { return None };
         let header: &[u8; 20] = tcp.first_chunk()?;
         let [from, to] = [0, 2].map(|at| u16::from_be_bytes([header[at], header[at + 1]]));
         let number = |at: usize| header[at..].first_chunk().copied().map(u32::from_be_bytes);
@@ -123,6 +133,27 @@ impl Tap {
         it.has_grown |=
             append(&mut it.exchange.response, sequence - start, data, Self::RESPONSE_BYTES);
         Some(())
+    }
+}
+
+/// Returns the protocol of an IP packet, and its content.
+fn transport(packet: &[u8]) -> Option<(u8, &[u8])> {
+    match *packet {
+        [first @ 0x45..=0x4f, _, _, _, _, _, _, 0, _, protocol, ..] => {
+            Some((protocol, packet.get(4 * usize::from(first & 0x0f)..)?))
+        }
+        [0x60..=0x6f, _, _, _, _, _, protocol, ..] => Some((protocol, packet.get(40..)?)),
+        _ => None,
+    }
+}
+
+/// Keep-alives, and the packets that end a connection, come without a program that asks.
+fn is_traffic(packet: &[u8]) -> bool {
+    match transport(packet) {
+        Some((TCP, tcp)) if tcp.len() >= 20 => {
+            tcp[13] & SYN != 0 || tcp.len() > 4 * usize::from(tcp[12] >> 4)
+        }
+        other => matches!(other, Some((UDP, _))),
     }
 }
 

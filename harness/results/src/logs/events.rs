@@ -20,13 +20,11 @@ pub(super) fn of_run(history: &History, verdict: &RunVerdict) -> Vec<Line> {
     };
     for (number, incident) in (1..).zip(&verdict.incidents) {
         // A fault is recorded once it is in force, which nodes may notice sooner.
-        let first = incident.faults.first().map_or("a fault", String::as_str);
-        add(
-            Some(incident.began),
-            "incident",
-            None,
-            format!("incident {number} begins: injecting {first}"),
-        );
+        let cause = match incident.faults.first() {
+            Some(fault) => format!(": injecting {fault}"),
+            None => " without a fault".into(),
+        };
+        add(Some(incident.began), "incident", None, format!("incident {number} begins{cause}"));
         add(
             incident.recovered,
             "incident",

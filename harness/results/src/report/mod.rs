@@ -191,7 +191,10 @@ fn next_step(judgement: &RunVerdict) -> Option<&'static str> {
 /// Returns what every report shows beside the verdict, each with a label.
 fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)> {
     let next = next_step(verdict).map(|step| ("next", step.to_string()));
-    next.into_iter().chain(verdict.warnings.iter().map(|it| ("warning", it.to_string())))
+    let warnings =
+        verdict.warnings.iter().map(|it| ("warning", format!("{it} [{}]", it.kind.name())));
+    let allowed = verdict.allowed_warnings.iter().map(|it| ("allowed", it.message.clone()));
+    next.into_iter().chain(warnings).chain(allowed)
 }
 
 /// Returns the command that shows what led to the violation of a run, if it has one.
@@ -367,6 +370,7 @@ mod tests {
                 operations: BTreeMap::from([("read".to_string(), 2)]),
             }],
             incidents: Vec::new(),
+            allowed_warnings: Vec::new(),
             warnings: Vec::new(),
         }
     }

@@ -26,6 +26,8 @@ struct Content {
     uncertain: Vec<i128>,
     /// The greatest offset of a stream that was acknowledged or polled.
     last_offset: Option<Offset>,
+    /// The greatest value that was sent to it, whatever the outcome.
+    greatest_sent: i64,
 }
 
 impl Acknowledged {
@@ -34,6 +36,9 @@ impl Acknowledged {
         let Some(key) = operation.key.clone() else { return };
         let mut contents = self.0.lock().expect("no client panics");
         let content = contents.entry(key).or_default();
+        if let Action::Send(value) = operation.action {
+            content.greatest_sent = content.greatest_sent.max(value);
+        }
         match (&operation.action, outcome.event_type) {
             (Action::Insert { element, .. }, EventType::Ok) => {
                 content.elements.insert(*element);
@@ -57,6 +62,12 @@ impl Acknowledged {
     /// Returns the greatest offset of a stream that clients were told.
     pub(super) fn last_offset(&self, key: &str) -> Option<Offset> {
         self.0.lock().expect("no client panics").get(key)?.last_offset
+    }
+
+    /// Returns a value that no client has sent to any stream.
+    pub(super) fn unsent_value(&self) -> i64 {
+        let contents = self.0.lock().expect("no client panics");
+        1 + contents.values().map(|content| content.greatest_sent).max().unwrap_or_default()
     }
 
     /// Whether nodes agree on an object, and none lacks anything that clients were told.

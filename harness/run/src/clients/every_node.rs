@@ -19,6 +19,8 @@ use super::runner::ClientProcess;
 
 /// The pause before a read that got no response is sent again.
 const PAUSE: Duration = Duration::from_millis(100);
+/// The longest pause between two rounds of reads while writes are held back.
+const CATCH_UP_PAUSE_MAX: Duration = Duration::from_secs(1);
 /// How long the last round of reads may take.
 const LAST_ROUND_LIMIT: Duration = Duration::from_secs(10);
 /// The time between the last two rounds. A node has lost a change only if it has learned nothing
@@ -35,17 +37,7 @@ impl ClientPool {
         limit: Duration,
         stop: &CancellationToken,
     ) {
-        let reader = |(index, node): (usize, &String)| {
-            let mut client = ClientProcess::new(self, index, workload, 0);
-            client.routing = Routing::Pinned;
-            // A retry asks another node, whose answer says nothing about this one.
-            client.retry_for = None;
-            client.turn_to(Some(node));
-            client
-        };
-        let mut readers: Vec<_> = nodes.iter().enumerate().map(reader).collect();
-        let mut reads: Vec<_> =
-            final_steps(workload).into_iter().map(|step| step.operation).collect();
+        let (mut readers, mut reads) = (self.readers(workload, nodes), final_reads(workload));
         if let Some(first) = readers.first_mut().filter(|_| self.has_succeeded("add")) {
             change_last(first, workload).await;
         }
@@ -59,20 +51,70 @@ impl ClientPool {
             }
             let answers;
             (readers, answers) = read_all(readers, &reads, start + end, stop).await;
-            let mut place = 0..;
-            reads.retain(|read| {
-                let place = place.next().expect("there is no end");
-                let of_each: Vec<_> =
-                    answers.iter().map(|of_node| of_node[place].as_ref()).collect();
-                !self
-                    .acknowledged
-                    .is_known_to_all(read.key.as_deref().unwrap_or_default(), &of_each)
-            });
+            self.keep_lagging(&mut reads, &answers);
             if reads.is_empty() {
                 return;
             }
         }
     }
+
+    /// Reads every object on each of these nodes until all know every change, while no client
+    /// writes. Nodes have `start_limit` to respond, and then `limit`, or until `faults_end` if that
+    /// is later. If one is still behind then, returns since when all have responded.
+    pub(crate) async fn await_catch_up(
+        &self,
+        workload: &Workload,
+        nodes: &[String],
+        (start_limit, limit): (Duration, Duration),
+        (faults_end, stop): (&CancellationToken, &CancellationToken),
+    ) -> Option<Duration> {
+        let (mut readers, mut reads) = (self.readers(workload, nodes), final_reads(workload));
+        let (mut responding, mut pause) = (None, PAUSE);
+        loop {
+            let answers;
+            (readers, answers) =
+                read_all(readers, &reads, Instant::now() + start_limit, stop).await;
+            // A node without a response is not behind, and the later phases report it.
+            let have_responded = answers.iter().flatten().all(Option::is_some);
+            self.keep_lagging(&mut reads, &answers);
+            if reads.is_empty() || !have_responded {
+                return None;
+            }
+            let since = *responding.get_or_insert_with(|| self.recorder.now());
+            if self.recorder.now() >= since + limit && faults_end.is_cancelled() {
+                return Some(since);
+            }
+            tokio::time::sleep(pause).await;
+            pause = (2 * pause).min(CATCH_UP_PAUSE_MAX);
+        }
+    }
+
+    /// Returns a client for each node that asks only that one.
+    fn readers(&self, workload: &Workload, nodes: &[String]) -> Vec<ClientProcess> {
+        let reader = |(index, node): (usize, &String)| {
+            let mut client = ClientProcess::new(self, index, workload, 0);
+            client.routing = Routing::Pinned;
+            // A retry asks another node, whose answer says nothing about this one.
+            client.retry_for = None;
+            client.turn_to(Some(node));
+            client
+        };
+        nodes.iter().enumerate().map(reader).collect()
+    }
+
+    /// Removes the reads of the objects that all nodes know.
+    fn keep_lagging(&self, reads: &mut Vec<Operation>, answers: &[Answers]) {
+        let mut place = 0..;
+        reads.retain(|read| {
+            let place = place.next().expect("there is no end");
+            let of_each: Vec<_> = answers.iter().map(|of_node| of_node[place].as_ref()).collect();
+            !self.acknowledged.is_known_to_all(read.key.as_deref().unwrap_or_default(), &of_each)
+        });
+    }
+}
+
+fn final_reads(workload: &Workload) -> Vec<Operation> {
+    final_steps(workload).into_iter().map(|step| step.operation).collect()
 }
 
 /// Performs the last changes, until one does not succeed.
@@ -87,7 +129,7 @@ async fn change_last(client: &mut ClientProcess, workload: &Workload) {
 /// Returns when the rounds of reads begin. Programs for Maelstrom are read once, as there. Other
 /// systems may have a long limit, and a run with a quick one should not last so long.
 fn rounds(workload: &Workload, limit: Duration) -> Vec<Duration> {
-    if workload.system.maelstrom.is_some() {
+    if workload.system.maelstrom.is_some() || limit.is_zero() {
         return vec![limit];
     }
     let last_but_one = limit.saturating_sub(LAST_GAP);

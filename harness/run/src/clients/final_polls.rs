@@ -1,11 +1,12 @@
 //! Polls every stream from its beginning to its end, after the heal.
 //!
 //! An entry may become visible some time after its acknowledgement. So an empty poll is the end
-//! only behind the last entry that clients know of.
+//! only behind the last entry that clients know of. If a stream never gets there, it is late or has
+//! lost entries. One more send tells which: a stream that has lost them uses their offsets again.
 
 use std::time::Duration;
 
-use faultline_spec::plan::Operation;
+use faultline_spec::plan::{Action, Operation};
 use faultline_systems::Ending;
 use serde_json::json;
 use tokio::time::Instant;
@@ -17,12 +18,16 @@ use super::runner::ClientProcess;
 
 /// The pause before a stream is polled again.
 const PAUSE: Duration = Duration::from_millis(100);
+/// How long the extra sends may take, and then the polls for them.
+const EXTRA_LIMIT: Duration = Duration::from_secs(2);
 
 /// A stream whose end was not reached yet.
 struct Unfinished {
     poll: Operation,
     /// The offset of the last entry that was polled.
     reached: Option<Offset>,
+    /// Whether a poll has found no further entry.
+    has_ended: bool,
 }
 
 impl ClientProcess {
@@ -35,15 +40,50 @@ impl ClientProcess {
         deadline: Instant,
         stop: &CancellationToken,
     ) {
-        let mut streams: Vec<_> = polls.map(|poll| Unfinished { poll, reached: None }).collect();
+        let mut streams: Vec<_> =
+            polls.map(|poll| Unfinished { poll, reached: None, has_ended: false }).collect();
+        self.poll_all(&mut streams, acknowledged, deadline, stop).await;
+        let deadline = Instant::now() + EXTRA_LIMIT;
+        // Without a response to its polls, it is unknown where a stream ends.
+        streams.retain(|stream| stream.has_ended && !stop.is_cancelled());
+        for stream in &streams {
+            self.send_one_more(stream.poll.key.clone(), acknowledged, deadline).await;
+        }
+        self.poll_all(&mut streams, acknowledged, Instant::now() + EXTRA_LIMIT, stop).await;
+    }
+
+    /// Leaves the streams that are behind when the time is over.
+    async fn poll_all(
+        &mut self,
+        streams: &mut Vec<Unfinished>,
+        acknowledged: &Acknowledged,
+        deadline: Instant,
+        stop: &CancellationToken,
+    ) {
         loop {
-            for stream in &mut streams {
+            for stream in streams.iter_mut() {
                 self.poll_until_empty(stream, deadline).await;
             }
-            streams.retain(|Unfinished { poll, reached }| {
+            streams.retain(|Unfinished { poll, reached, .. }| {
                 *reached < acknowledged.last_offset(poll.key.as_deref().unwrap_or_default())
             });
             if streams.is_empty() || Instant::now() + PAUSE >= deadline || stop.is_cancelled() {
+                return;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    async fn send_one_more(
+        &mut self,
+        key: Option<String>,
+        acknowledged: &Acknowledged,
+        deadline: Instant,
+    ) {
+        while Instant::now() < deadline {
+            let send =
+                Operation { key: key.clone(), action: Action::Send(acknowledged.unsent_value()) };
+            if self.perform(send).await.ending == Ending::Answered {
                 return;
             }
             tokio::time::sleep(PAUSE).await;
@@ -54,7 +94,10 @@ impl ClientProcess {
         while Instant::now() < deadline {
             let outcome = self.perform_as_consumer(stream.poll.clone()).await;
             match (outcome.ending, last_offset(&outcome.value)) {
-                (Ending::Answered, _) if outcome.value == json!([]) => return,
+                (Ending::Answered, _) if outcome.value == json!([]) => {
+                    stream.has_ended = true;
+                    return;
+                }
                 (Ending::Answered, last) if last > stream.reached => stream.reached = last,
                 // No response, a refusal, or the same entries again.
                 _ => tokio::time::sleep(PAUSE).await,

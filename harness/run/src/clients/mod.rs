@@ -15,11 +15,13 @@ mod pool;
 mod recent_writes;
 mod router;
 mod runner;
+mod steering;
 mod worker;
 mod zeros;
 
 pub use pool::{ClientPool, Connect};
 pub(crate) use router::Router;
+pub(crate) use steering::Steering;
 
 #[cfg(test)]
 mod tests;

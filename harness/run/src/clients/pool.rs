@@ -10,6 +10,7 @@ use super::acknowledged::Acknowledged;
 use super::drain_progress::DrainProgress;
 use super::recent_writes::RecentWrites;
 use super::router::Router;
+use super::steering::Steering;
 
 /// Opens the connections of a client process, given its number.
 pub type Connect = Box<dyn Fn(usize) -> Box<dyn Client> + Send + Sync>;
@@ -31,6 +32,7 @@ pub struct ClientPool {
     pub drain_progress: Arc<Mutex<DrainProgress>>,
     /// Missing if clients look for the leader themselves.
     pub(crate) router: Option<Router>,
+    pub(crate) steering: Arc<Steering>,
 }
 
 impl ClientPool {
@@ -45,6 +47,7 @@ impl ClientPool {
             acknowledged,
             drain_progress,
             router: None,
+            steering: Arc::default(),
         }
     }
 

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use checker::history::EventType;
+use faultline_base::recorder::Recorder;
 use faultline_spec::plan::{Action, Operation, OperationStream, WrongCas};
 use faultline_spec::workload::Workload;
 use serde_json::Value;
@@ -11,18 +12,27 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::active_keys::ActiveKeys;
+use super::pool::ClientPool;
 use super::runner::ClientProcess;
+use super::steering::{Steering, is_among};
 use super::zeros::Zeros;
 
 /// What the workers of a run decide together.
 pub(super) struct Shared {
     pub(super) active_keys: ActiveKeys,
     zeros: Zeros,
+    steering: Arc<Steering>,
+    recorder: Arc<Recorder>,
 }
 
 impl Shared {
-    pub(super) fn new(workload: &Workload) -> Self {
-        Self { active_keys: ActiveKeys::new(&workload.workload), zeros: Zeros::new(workload) }
+    pub(super) fn new(pool: &ClientPool, workload: &Workload) -> Self {
+        Self {
+            active_keys: ActiveKeys::new(&workload.workload),
+            zeros: Zeros::new(workload),
+            steering: pool.steering.clone(),
+            recorder: pool.recorder.clone(),
+        }
     }
 }
 
@@ -33,6 +43,8 @@ pub(super) struct Worker {
     shared: Arc<Shared>,
     /// Whether its next write is likely to succeed. Only then it may take the one 0.
     can_write: bool,
+    /// Whether it has skipped planned operations to get to its last one.
+    has_skipped: bool,
 }
 
 impl Worker {
@@ -43,12 +55,18 @@ impl Worker {
         workload: &Workload,
     ) -> Self {
         // Every node takes changes of eventually consistent objects.
-        Self { runner, plan, shared, can_write: workload.workload.is_eventual() }
+        Self {
+            runner,
+            plan,
+            shared,
+            can_write: workload.workload.is_eventual(),
+            has_skipped: false,
+        }
     }
 
     /// Works from `start` until `stop`.
     pub(super) async fn work(mut self, start: Instant, stop: CancellationToken) {
-        let mut pace = self.plan.pace();
+        let (mut pace, steering) = (self.plan.pace(), self.shared.steering.clone());
         while let Some(operation) = self.plan.next() {
             let due = start + pace.due();
             // Timers have a resolution of a millisecond, so an operation that is due uses none.
@@ -62,8 +80,23 @@ impl Worker {
                 return;
             }
             pace.begin(start.elapsed());
-            self.perform(operation).await;
+            let operation = self.wanted_instead_of(&operation).unwrap_or(operation);
+            steering.unless_held(operation.f(), self.perform(operation)).await;
         }
+    }
+
+    /// Skips to an operation that the verdict still needs. Every second operation stays as planned,
+    /// because one kind may need another to succeed.
+    fn wanted_instead_of(&mut self, planned: &Operation) -> Option<Operation> {
+        let missing = self.shared.steering.missing(&self.shared.recorder);
+        if std::mem::take(&mut self.has_skipped)
+            || missing.is_empty()
+            || is_among(planned, &missing)
+        {
+            return None;
+        }
+        self.has_skipped = true;
+        self.plan.skip_to(|operation| is_among(operation, &missing))
     }
 
     async fn perform(&mut self, planned: Operation) {

@@ -151,6 +151,7 @@ pub struct Cluster {
     disks: LossyDisks,
     exits: mpsc::UnboundedSender<Exit>,
     starting: StartingNodes,
+    starting_after_heal: StartingNodes,
     /// The processes with a changed limit.
     limited: BTreeSet<u32>,
     /// The processes that had errors because of a fault, and may end of them yet.
@@ -194,6 +195,7 @@ impl Cluster {
             disks: LossyDisks::default(),
             exits,
             starting: StartingNodes::default(),
+            starting_after_heal: StartingNodes::default(),
             limited: BTreeSet::new(),
             had_errors: BTreeSet::new(),
             clocks: BTreeMap::new(),
@@ -410,6 +412,7 @@ impl Cluster {
     fn set_down(&mut self, name: &str) {
         self.node_mut(name).state = State::Down;
         self.starting.remove(name);
+        self.starting_after_heal.remove(name);
         self.system.stopped(name);
     }
 

@@ -61,6 +61,10 @@ impl StartingNodes {
         self.lock().remove(node);
     }
 
+    pub(crate) fn clear(&self) {
+        self.lock().clear();
+    }
+
     fn lock(&self) -> MutexGuard<'_, Starts> {
         self.0.lock().expect("no thread panics while it holds the nodes")
     }
@@ -117,12 +121,18 @@ impl Cluster {
         self.nodes[node].incarnation
     }
 
-    /// Treats nodes that still start like all others: from now on they have to serve.
+    /// Returns the nodes that were still starting at the heal, as far as they still are.
+    pub(crate) fn starting_after_heal(&self) -> &StartingNodes {
+        &self.starting_after_heal
+    }
+
+    /// From now on, clients and checks ask the nodes that still start like all others.
     pub(crate) fn expect_all_ready(&mut self) {
         // For the reference node, the task also connects its links.
         let connects = self.system.restart_limit().is_none();
-        self.starting
-            .lock()
-            .retain(|_, start| connects && start.as_ref().is_some_and(|it| !it.task.is_finished()));
+        let is_connecting = |start: &Start| connects && !start.task.is_finished();
+        let mut starts = self.starting.lock();
+        let others = starts.extract_if(.., |_, start| !start.as_ref().is_some_and(is_connecting));
+        self.starting_after_heal.lock().extend(others.filter(|(_, start)| start.is_some()));
     }
 }

@@ -2,6 +2,7 @@
 //! whether another fault would exceed the fault budget.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use faultline_base::recorder::Line;
 use faultline_spec::plan::{CLIENTS, Damage};
@@ -45,6 +46,13 @@ impl FaultInjector {
         let to_clients = damage.impaired.iter().filter(|(a, b)| a == CLIENTS || b == CLIENTS);
         nodes.retain(|node| !to_clients.clone().any(|(from, to)| from == node || to == node));
         nodes
+    }
+
+    /// Returns when a fault last ended, or a node came back.
+    pub(crate) fn unchanged_since(&mut self) -> Duration {
+        self.note_conditions();
+        let last_fault = self.system.recorder.last_fault().unwrap_or_default();
+        self.conditions_since.max(Duration::from_nanos(last_fault))
     }
 
     /// The processes of the nodes.
@@ -130,8 +138,13 @@ impl FaultInjector {
         if self.system.system.is_sharded() {
             value["sharded"] = true.into();
         }
+        let starting = self.system.cluster.starting_after_heal().names();
+        if !starting.is_empty() {
+            value["starting"] = json!(starting);
+        }
         if value != self.conditions {
-            self.system.recorder.record(Line::nemesis("conditions", value.clone()));
+            let line = Line::nemesis("conditions", value.clone());
+            self.conditions_since = self.system.recorder.record(line);
             self.conditions = value;
         }
     }

@@ -4,6 +4,7 @@
 //! tells of that and starts the node again when it ends. Nodes that end later are started here.
 
 use std::pin::pin;
+use std::time::Duration;
 
 use checker::nemesis::{FaultLine, NodeLine, Note, ProcessEnd};
 use faultline_base::recorder::Line;
@@ -11,6 +12,9 @@ use faultline_base::recorder::Line;
 use super::injection::Threat;
 use super::injector::FaultInjector;
 use crate::cluster::Exit;
+
+/// How often to look whether a starting node is ready. It is shorter than the pauses of callers.
+const START_LOOK: Duration = Duration::from_millis(10);
 
 impl FaultInjector {
     /// Records all deaths so far.
@@ -38,11 +42,15 @@ impl FaultInjector {
 
     /// Waits for something unless the cluster dies. Meanwhile it records deaths, and restarts the
     /// nodes that ended of a fault that was over.
-    pub(crate) async fn while_alive(&mut self, wait: impl Future) {
+    pub(crate) async fn while_alive<T>(&mut self, wait: impl Future<Output = T>) -> Option<T> {
         let mut wait = pin!(wait);
-        while !self.is_dead() && self.until_death(&mut wait).await.is_none() {
+        while !self.is_dead() {
+            if let Some(done) = self.until_death(&mut wait).await {
+                return Some(done);
+            }
             self.restart_ended_late().await;
         }
+        None
     }
 
     /// Whether the last node has died, and nobody will start one again.
@@ -53,14 +61,22 @@ impl FaultInjector {
         self.has_death && !may_return && !has_process && cluster.running().is_empty()
     }
 
-    /// Waits for something, or records the next death and returns None.
+    /// Waits for something, or records the next death and returns None. Meanwhile it records when
+    /// the nodes that were starting at the heal are ready.
     pub(crate) async fn until_death<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
-        tokio::select! {
-            biased; // A simulation has to repeat itself.
-            Some(exit) = self.exits.recv() => self.note_death(&exit),
-            done = work => return Some(done),
+        let mut work = pin!(work);
+        loop {
+            let is_starting = self.conditions.get("starting").is_some();
+            tokio::select! {
+                biased; // A simulation has to repeat itself.
+                Some(exit) = self.exits.recv() => {
+                    self.note_death(&exit);
+                    return None;
+                }
+                () = tokio::time::sleep(START_LOOK), if is_starting => self.note_conditions(),
+                done = &mut work => return Some(done),
+            }
         }
-        None
     }
 
     /// Records the death of a node, unless a fault in force explains it: that tells of it when it

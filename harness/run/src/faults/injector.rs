@@ -22,6 +22,7 @@ use super::disk_use::DiskUse;
 use super::dispatch::{self, Method};
 use super::effect::Effect;
 use super::injection::{Inject, Injected, Injection, InjectionContext, Threat};
+use super::last_heal::LastHeal;
 use super::lines::{self, note_late, plan};
 use super::outage::OutageMonitor;
 use super::requests::{FaultSummary, Inbox};
@@ -62,6 +63,9 @@ pub(crate) struct FaultInjector {
     pub(super) last_members: Option<Members>,
     /// The conditions that were recorded last.
     pub(super) conditions: Value,
+    pub(super) conditions_since: Duration,
+    /// Set until the last heal, if no write may come right after that.
+    pub(super) last_heal: Option<LastHeal>,
     /// Tells when the cluster needs an operator, if the system has one.
     pub(super) outages: Option<OutageMonitor>,
     pub(super) disk_use: DiskUse,
@@ -81,7 +85,7 @@ pub(crate) struct FaultInjector {
 pub(super) struct ActiveFault {
     pub(super) planned: PlannedFault,
     /// Whether it stays active to the end of the run.
-    forever: bool,
+    pub(super) forever: bool,
     is_requested: bool,
     /// What was done, in words.
     pub(super) action: String,
@@ -145,6 +149,8 @@ impl FaultInjector {
             last_operation: None,
             last_members: None,
             conditions: Value::Null,
+            conditions_since: Duration::ZERO,
+            last_heal: None,
             outages: None,
             disk_use: DiskUse::default(),
             writes_without_nodes: None,
@@ -170,6 +176,7 @@ impl FaultInjector {
     /// Ends every fault that is active and is to end, the latest first.
     pub(crate) async fn heal_all(&mut self) {
         self.inbox.close();
+        self.last_heal.iter_mut().for_each(|heal| heal.faults_to_come.clear());
         loop {
             while let Some(index) = self.active.iter().rposition(|active| !active.forever) {
                 self.end(index, Ending::now()).await;
@@ -183,6 +190,8 @@ impl FaultInjector {
         self.restart_ended_late().await;
         self.disk_use.finish(&self.system);
         self.system.cluster.expect_all_ready();
+        self.announce_last_heal();
+        self.last_heal = None;
         self.note_conditions();
     }
 
@@ -192,6 +201,7 @@ impl FaultInjector {
         self.inbox.close();
         self.finish_operations().await;
         self.outages = None;
+        self.system.cluster.starting_after_heal().clear();
         self.disk_use.record(&self.system);
         self.system.cluster.end();
         while !self.active.is_empty() {
@@ -227,6 +237,7 @@ impl FaultInjector {
 
     pub(super) async fn begin(&mut self, due: DueFault, done: oneshot::Sender<Begun>) {
         let late = due.at.elapsed();
+        self.last_heal.iter_mut().for_each(|heal| _ = heal.faults_to_come.remove(&due.planned.id));
         let roles = Roles { running: self.running(&due.planned.fault), ..due.roles.clone() };
         let planned = &due.planned;
         let damage = Damage::of(&planned.fault, &roles.view(&self.system.layout, planned.seed));
@@ -363,6 +374,7 @@ impl FaultInjector {
 
     pub(super) async fn end(&mut self, index: usize, ending: Ending) {
         let (late, progress) = (ending.at.elapsed(), self.schedule_log.progress());
+        self.hold_writes_before_last_heal().await;
         self.note_deaths();
         // An end that comes just now is still what the fault did, and no death.
         let healing = Instant::now();
@@ -423,6 +435,7 @@ impl FaultInjector {
         }
         lines::record(&self.system.recorder, planned, Stage::End, value, None);
         self.changed();
+        self.announce_last_heal();
         let _ = ended.healed.map(|healed| healed.send(effect));
     }
 

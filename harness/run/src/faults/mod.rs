@@ -20,6 +20,7 @@ mod events;
 mod hook;
 mod injection;
 mod injector;
+mod last_heal;
 mod lines;
 mod members;
 mod messages;

@@ -20,7 +20,7 @@ use faultline_systems::system_file::{image_digests, program_of};
 use serde_json::json;
 
 use super::Options;
-use super::limits::{election_timeout, slow_host_limit};
+use super::limits::{election_timeout, recovery_limit, slow_host_limit};
 
 /// Builds the content of `run.json`.
 pub(super) fn describe(
@@ -116,6 +116,8 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
         gap_max.by_operation.iter().map(|(f, limit)| (f.clone(), nanoseconds(*limit)));
     let staleness = workload.expect.staleness;
     let stable_latency = workload.expect.stable_latency.iter().flat_map(StableLatency::limits);
+    let must_recover =
+        workload.expect.recovers_within.is_some() || workload.expect.recovers_to.is_some();
     JudgePlan {
         nodes: workload.system.node_names(),
         model: work.model().to_string(),
@@ -131,7 +133,7 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
                 true => rule_expectations(workload),
                 false => Vec::new(),
             },
-            recovers_within: workload.expect.recovers_within.map(nanoseconds),
+            recovers_within: must_recover.then(|| nanoseconds(recovery_limit(workload))),
             split_votes: workload.expect.split_votes,
             follower_reads: workload.expect.follower_reads,
             copies: workload
@@ -163,6 +165,8 @@ pub(super) fn demands(workload: &Workload) -> Demands {
     // Every key is listed, so that a new one does not compile until some check gets it.
     let workload::Expectations {
         progress,
+        recovers_to,
+        allow_warnings,
         // These are in the released plan.
         ok: _,
         faults: _,
@@ -187,8 +191,14 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         Progress::On { .. } => ProgressOf::Operations,
     };
     let reads = workload.workload.custom.iter().flat_map(|object| object.reads());
-    let (reads, routed) = (reads.map(String::from).collect(), is_routed(workload));
-    Demands { rate: workload.clients.rate, progress, reads, routed }
+    Demands {
+        rate: workload.clients.rate,
+        progress,
+        reads: reads.map(String::from).collect(),
+        routed: is_routed(workload),
+        recovers_to: recovers_to.map(|share| share.0),
+        allowed_warnings: allow_warnings.iter().map(|name| name.0).collect(),
+    }
 }
 
 /// Whether clients go to the leader that the system file identifies. Behind a proxy they cannot.

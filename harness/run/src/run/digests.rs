@@ -15,7 +15,7 @@ use super::limits::catch_up_limit;
 use super::test_bed::TestBed;
 
 /// How long a node may take to respond, and the pause between two requests.
-const LIMIT: Duration = Duration::from_secs(2);
+pub(super) const LIMIT: Duration = Duration::from_secs(2);
 const PAUSE: Duration = Duration::from_millis(200);
 /// The most characters of an error that are recorded.
 const ERROR_CHARS_MAX: usize = 200;
@@ -37,7 +37,7 @@ impl TestBed {
     /// Waits until all nodes have the same digest, because replicas may be a little behind, and
     /// records the last ones.
     pub(super) async fn record_digests(
-        &self,
+        &mut self,
         workload: &Workload,
         file: &SystemFile,
         first: Option<&StateDigest>,
@@ -64,7 +64,9 @@ impl TestBed {
                 self.record_lagging_nodes().await;
                 break;
             }
-            tokio::time::sleep(PAUSE).await;
+            if self.injector.while_alive(tokio::time::sleep(PAUSE)).await.is_none() {
+                break;
+            }
             digests = self.digests(file).await;
         }
         let doubt = self.why_no_digests(&digests, first);

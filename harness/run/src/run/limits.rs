@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use checker::properties::baseline::Baseline;
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::file::SystemFile;
 
@@ -29,12 +30,12 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
             let faults = workload.faults.len() as u32 + 1;
             let digests =
                 if file.tells_digests() { catch_up_limit(workload) } else { Duration::ZERO };
-            // At the end, nodes get the time of a start to respond, and as much to be ready.
+            // At the end, four waits may each take as long as a start.
             let start = file.start_limit(workload.system.nodes);
             // An operator may be at work when the faults end, and again after the heal.
             let nodes = workload.system.node_names().len() as u32;
             let operator = file.recover_limit(nodes).map(|it| 2 * (it + nodes * start) + recovery);
-            2 * (start + recovery)
+            4 * (start + recovery)
                 + operator.unwrap_or_default()
                 + file.setup_limit(&workload.system.layout())
                 + faults * file.hooks_limit()
@@ -43,8 +44,10 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + workload.duration
         // A rare kind of operation may first be requested near the end of the wait.
         + 4 * recovery
+        // The rate may stay below the baseline.
+        + 2 * (recovery + Baseline::WINDOW)
         + retrying
-        + final_reads_limit(workload)
+        + 2 * final_reads_limit(workload)
         + if workload.workload.has_queues() { 2 * workload.drains_within() } else { Duration::ZERO }
         + suite::time_limit(workload)
         + SLACK
@@ -106,4 +109,9 @@ mod tests {
         assert_eq!(limit("pn-counter", "recovers_within: 1s"), 10);
         assert_eq!(limit("counter", "recovers_within: 1m"), 10);
     }
+}
+
+/// Returns how long the run waits for the cluster to serve.
+pub(super) fn recovery_wait(workload: &Workload) -> Duration {
+    recovery_limit(workload).min(workload.expect.stall_limit.unwrap_or(Duration::MAX))
 }

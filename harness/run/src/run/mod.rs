@@ -1,6 +1,8 @@
 //! Performs one run in phases: prepare, start, settle, drive, heal, final reads, stop, judge.
 
+mod catch_up;
 mod description;
+mod digest_samples;
 mod digests;
 mod hold;
 mod inputs;
@@ -14,6 +16,7 @@ mod requests;
 mod secrets;
 mod simulate;
 mod test_bed;
+mod throughput;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -345,7 +348,7 @@ async fn run_phases(
     }
     // After the sync, which would hide bugs in the creation of files.
     if let Some(suite) = &bed.suite
-        && !suite.run_first().await
+        && !bed.injector.noting_deaths(suite.run_first()).await
     {
         return Ok(());
     }

@@ -1,6 +1,6 @@
 //! The phases of a run after its nodes have started, in their order.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -13,15 +13,17 @@ use faultline_spec::workload::{When, Workload, duration_words};
 use faultline_systems::StateDigest;
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::json;
-use tokio::time::Instant;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::Options;
+use super::catch_up::CatchUp;
 use super::description::{demands, required_successes};
 use super::limits::{
     FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, final_reads_limit, recovery_limit,
-    settle_limit,
+    recovery_wait, settle_limit,
 };
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
@@ -36,24 +38,35 @@ const LINKS_LIMIT: Duration = Duration::from_secs(5);
 /// How long to wait for recovery after an interruption. The limit is short because the user is
 /// waiting, and the run only checks that the cluster is whole again.
 const INTERRUPTED_LIMIT: Duration = Duration::from_secs(2);
+const PAUSE: Duration = Duration::from_millis(20);
 
 /// The clients that are at work.
 pub(super) struct Driving {
     clients: AbortOnDropHandle<()>,
     stop: CancellationToken,
+    catch_up: Option<CatchUp>,
+    _digest_samples: JoinSet<()>,
 }
 
 impl TestBed {
     /// Waits for the first leader, and returns whether the run can go on. Without a leader there is
     /// nothing to drive, and the recording shows that the run proved nothing.
-    pub(super) async fn settle(&self, workload: &Workload, interrupt: &CancellationToken) -> bool {
+    pub(super) async fn settle(
+        &mut self,
+        workload: &Workload,
+        interrupt: &CancellationToken,
+    ) -> bool {
         // With a fixed first election timeout, the first election is part of the test.
         if workload.system.first_election_timeout.is_some() {
             return true;
         }
+        if !self.system.has_leaders() {
+            return true;
+        }
+        let agreement = self.observer.settled(&self.names, settle_limit(workload));
         let settled = tokio::select! {
             biased; // A simulation has to repeat itself.
-            settled = self.settled(&self.names, settle_limit(workload)) => settled,
+            leader = self.injector.while_alive(agreement) => leader.flatten().is_some(),
             () = interrupt.cancelled() => false,
         };
         if !settled
@@ -69,11 +82,12 @@ impl TestBed {
 
     /// Creates the objects that clients will use, where the system needs that. Returns whether the
     /// run can go on.
-    pub(super) async fn prepare(&self, workload: &Workload) -> bool {
+    pub(super) async fn prepare(&mut self, workload: &Workload) -> bool {
         if let Some(suite) = &self.suite {
-            return suite.await_setup().await;
+            return self.injector.while_alive(suite.await_setup()).await == Some(true);
         }
-        let prepared = self.clients.prepare(workload, PREPARE_LIMIT).await;
+        let prepared = self.injector.while_alive(self.clients.prepare(workload, PREPARE_LIMIT));
+        let Some(prepared) = prepared.await else { return false };
         if let Err(error) = &prepared {
             self.recorder.record_problem(&format!("the objects could not be prepared: {error}"));
         }
@@ -121,9 +135,11 @@ impl TestBed {
             limit: recovery_wait(workload),
             is_strict: workload.expect.stall_limit.is_some(),
         };
+        let catch_up = self.start_catch_up(workload, &schedule, interrupt);
+        let _digest_samples = self.sample_digests(workload);
         self.injector.run(schedule, end, recovery, &faults_end).await;
         self.await_requesters(workload, interrupt).await;
-        Driving { clients, stop }
+        Driving { clients, stop, catch_up, _digest_samples }
     }
 
     /// Stops a run with `after` rules once most nodes have crashed, until the task is dropped.
@@ -146,16 +162,37 @@ impl TestBed {
         })
     }
 
-    /// Waits until the healed cluster serves again, and stops the clients.
+    /// Waits until the healed cluster serves as it did before, and stops the clients.
     pub(super) async fn heal(
         &mut self,
         workload: &Workload,
-        driving: Driving,
+        mut driving: Driving,
         interrupt: &CancellationToken,
     ) -> anyhow::Result<()> {
         let passed = self.injector.network().passed();
         self.suite.iter().for_each(|suite| suite.note_heal());
         phase(&self.recorder, "heal");
+        self.behind_since = self.finish_catch_up(driving.catch_up.take()).await;
+        if self.behind_since.is_none() {
+            self.await_service(workload, &passed, interrupt).await;
+        }
+        driving.stop.cancel();
+        let ended = match &self.suite {
+            Some(suite) => self.injector.noting_deaths(suite.stop_drivers(driving.clients)).await,
+            None => self.injector.noting_deaths(driving.clients).await,
+        };
+        ended.context("a client panicked")
+    }
+
+    /// Lets the clients go on until the healed cluster has shown all that a pass needs, or has had
+    /// its time. `passed` has the packets of each link until the heal.
+    async fn await_service(
+        &mut self,
+        workload: &Workload,
+        passed: &BTreeMap<LinkName, u64>,
+        interrupt: &CancellationToken,
+    ) {
+        self.clients.steering.want(self.generated_kinds(workload));
         if let Some(suite) = &self.suite {
             let is_starting = |node: &&String| !self.injector.cluster().was_ready(node);
             suite.avoid(self.names.iter().filter(is_starting).cloned().collect());
@@ -168,23 +205,17 @@ impl TestBed {
         }
         self.recover(workload, interrupt).await;
         if self.has_stalled(workload) {
-            self.give_up(workload, interrupt);
-            driving.stop.cancel();
-            return driving.clients.await.context("a client panicked");
+            return self.give_up(workload, interrupt);
         }
-        self.verify_links(&passed, interrupt).await;
+        self.verify_links(passed, interrupt).await;
         if let Some(suite) = &self.suite {
             let (nodes, has_leader) = (self.injector.expected_nodes(), self.system.has_leaders());
             let work = suite.await_work(nodes, has_leader, recovery_limit(workload));
-            self.injector.noting_deaths(work).await;
-            driving.stop.cancel();
-            return suite.stop_drivers(driving.clients).await.context("a client panicked");
-        }
-        if !workload.system.is_reference() {
+            self.injector.while_alive(work).await;
+        } else if !workload.system.is_reference() {
             self.await_responses(workload, interrupt).await;
         }
-        driving.stop.cancel();
-        driving.clients.await.context("a client panicked")
+        self.await_baseline(workload, interrupt).await;
     }
 
     /// Whether the healed cluster has used up `stall_limit` without serving. The final command of
@@ -192,6 +223,7 @@ impl TestBed {
     pub(super) fn has_stalled(&self, workload: &Workload) -> bool {
         workload.expect.stall_limit.is_some()
             && self.suite.is_none()
+            && self.behind_since.is_none()
             && workload.clients.rate > 0.0
             && !self.serves_again(workload)
     }
@@ -258,9 +290,13 @@ impl TestBed {
     async fn read_every_node(&mut self, workload: &Workload, stop: &CancellationToken) {
         let mut nodes = self.injector.untouched_majority();
         nodes.retain(|node| self.clients.names.contains(node));
-        let phase = json!({ "phase": "final-reads", "nodes": nodes });
+        let mut phase = json!({ "phase": "final-reads", "nodes": nodes });
+        let mut limit = final_reads_limit(workload);
+        if let Some(since) = self.behind_since {
+            // The nodes have had their time already.
+            (phase["quiet_since"], limit) = (json!(since.as_nanos() as u64), Duration::ZERO);
+        }
         self.recorder.record(Line::nemesis("phase", phase));
-        let limit = final_reads_limit(workload);
         let reads = self.clients.read_every_node(workload, &nodes, limit, stop);
         self.injector.noting_deaths(reads).await;
     }
@@ -291,11 +327,6 @@ impl TestBed {
         })))
     }
 
-    /// Waits until nodes agree on a leader, where they tell of one.
-    async fn settled(&self, nodes: &[String], limit: Duration) -> bool {
-        !self.system.has_leaders() || self.observer.settled(nodes, limit).await.is_some()
-    }
-
     /// Waits until the healed cluster agrees on a leader, and serves every kind of operation that
     /// it served before or that must succeed in this run. Clients continue meanwhile. The wait for
     /// agreement ends after `RECOVERY_LIMIT` at most, so a cluster that serves but never agrees
@@ -318,18 +349,30 @@ impl TestBed {
         }
         let is_stopped = |bed: &Self| interrupt.is_cancelled() || bed.injector.is_dead();
         while !self.serves_again(workload) && !is_over() && !is_stopped(self) {
-            self.injector.while_alive(tokio::time::sleep(Duration::from_millis(20))).await;
+            self.injector.while_alive(sleep(PAUSE)).await;
         }
     }
 
-    fn serves_again(&self, workload: &Workload) -> bool {
+    pub(super) fn serves_again(&self, workload: &Workload) -> bool {
         if self.suite.as_ref().is_some_and(|suite| !suite.awaits_drivers()) {
             return true;
         }
-        let mut wanted = self.recorder.served("drive");
-        wanted.extend(required_successes(workload).into_keys());
         let served = self.recorder.served("heal");
-        !served.is_empty() && served.is_superset(&wanted)
+        !served.is_empty() && served.is_superset(&self.needed_kinds(workload))
+    }
+
+    /// Returns the kinds of operations that must be served after the heal.
+    fn needed_kinds(&self, workload: &Workload) -> BTreeSet<String> {
+        let mut kinds = self.recorder.served("drive");
+        kinds.extend(required_successes(workload).into_keys());
+        kinds
+    }
+
+    /// Returns those of them that clients draw from the mix. Others follow from a response.
+    fn generated_kinds(&self, workload: &Workload) -> BTreeSet<String> {
+        let (mut kinds, mix) = (self.needed_kinds(workload), workload.workload.weights());
+        kinds.retain(|kind| mix.iter().any(|(name, weight)| name == kind && *weight > 0));
+        kinds
     }
 
     /// Waits until the healed cluster serves or an operator has bootstrapped it, if the system has
@@ -346,7 +389,7 @@ impl TestBed {
             if !self.injector.awaits_bootstrap() && (is_done || Instant::now() >= deadline) {
                 return;
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            self.injector.noting_deaths(sleep(PAUSE)).await;
         }
     }
 
@@ -370,33 +413,30 @@ impl TestBed {
     ///
     /// Nodes send keep-alives several times a second, and the observer polls every node. So a link
     /// that stays silent was not healed.
-    async fn verify_links(&self, before: &BTreeMap<LinkName, u64>, interrupt: &CancellationToken) {
-        let mut running = self.injector.connected_majority();
-        running.push(CLIENTS.to_string());
-        let network = self.injector.network();
-        let silent = || -> Vec<String> {
-            let passed = network.passed();
-            let between = |(from, to): &&LinkName| running.contains(from) && running.contains(to);
-            let links = before.keys().filter(between).filter(|link| passed[*link] == before[*link]);
-            links.map(|(from, to)| format!("{from}->{to}")).collect()
-        };
+    async fn verify_links(&mut self, before: &BTreeMap<LinkName, u64>, stop: &CancellationToken) {
         let deadline = Instant::now() + LINKS_LIMIT;
-        network.probe();
-        while !silent().is_empty() && Instant::now() < deadline && !interrupt.is_cancelled() {
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-        if !silent().is_empty() && !interrupt.is_cancelled() {
-            self.recorder.record_problem(&format!(
-                "after the heal no packet passed on {}",
-                silent().join(", ")
-            ));
+        self.injector.network().probe();
+        while !stop.is_cancelled() {
+            let silent = self.silent_links(before);
+            if silent.is_empty() {
+                return;
+            }
+            if Instant::now() >= deadline {
+                let what = format!("after the heal no packet passed on {}", silent.join(", "));
+                return self.recorder.record_problem(&what);
+            }
+            self.injector.noting_deaths(sleep(PAUSE)).await;
         }
     }
-}
 
-/// Returns how long the run waits for the cluster to serve.
-fn recovery_wait(workload: &Workload) -> Duration {
-    recovery_limit(workload).min(workload.expect.stall_limit.unwrap_or(Duration::MAX))
+    fn silent_links(&self, before: &BTreeMap<LinkName, u64>) -> Vec<String> {
+        let (mut running, passed) =
+            (self.injector.connected_majority(), self.injector.network().passed());
+        running.push(CLIENTS.to_string());
+        let between = |(from, to): &&LinkName| running.contains(from) && running.contains(to);
+        let links = before.keys().filter(between).filter(|link| passed[*link] == before[*link]);
+        links.map(|(from, to)| format!("{from}->{to}")).collect()
+    }
 }
 
 /// Says that queues had elements left, and what to do.

@@ -123,7 +123,7 @@ impl TestBed {
         running.len().min(self.injector.expected_nodes().len()) == self.names.len()
     }
 
-    fn readiness_limit(&self, workload: &Workload) -> Duration {
+    pub(super) fn readiness_limit(&self, workload: &Workload) -> Duration {
         let limit =
             self.system.ready_limit().max(workload.expect.recovers_within.unwrap_or_default());
         limit.min(workload.expect.stall_limit.unwrap_or(limit))

@@ -58,6 +58,8 @@ pub(super) struct TestBed {
     pub(super) knows_timeouts: bool,
     /// Whether some node was recorded as not ready.
     pub(super) has_unready_node: AtomicBool,
+    /// Since when a node has lacked an update after the heal, if it has never caught up.
+    pub(super) behind_since: Option<Duration>,
     /// Takes requests, if the run has commands or may be held.
     pub(super) server: Option<Server>,
 }
@@ -137,6 +139,7 @@ impl TestBed {
             names,
             knows_timeouts,
             has_unready_node,
+            behind_since: None,
             server: None,
         };
         if let Some(spawner) = spawner.filter(|_| bed.suite.is_some() || options.hold) {

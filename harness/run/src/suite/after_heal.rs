@@ -85,8 +85,11 @@ impl SuiteRunner {
     pub(super) fn record_responses(&self) {
         (0..2).for_each(|_| self.sample_responses());
         let responses = lock(&self.responses);
-        let value =
-            json!({ "readable": responses.are_readable(), "rejected": responses.rejecting_node() });
+        let value = json!({
+            "readable": responses.are_readable(),
+            "rejected": responses.rejecting_node(),
+            "changed": responses.changed_setup(),
+        });
         self.recorder.record(Line::nemesis(RESPONSES, value));
         responses.veto().into_iter().for_each(|why| self.prevent_pass(&why));
     }

@@ -33,6 +33,7 @@ impl SuiteRunner {
     pub(crate) async fn drive(self: Arc<Self>, seed: u64, stop: CancellationToken) {
         lock(&self.responses).listen(&self.suite, false);
         let _sampling = AbortOnDropHandle::new(tokio::spawn(self.clone().keep_sampling()));
+        let _idle = AbortOnDropHandle::new(tokio::spawn(self.clone().record_idle_times()));
         let mut clients = JoinSet::new();
         for prefixes in [&[Prefix::Parallel, Prefix::Serial][..], &[Prefix::Anytime]] {
             let Some(pool) = self.pool(prefixes, seed) else { continue };

@@ -6,6 +6,7 @@ mod drivers;
 mod execution;
 mod foreground;
 mod grace_period;
+mod idle;
 mod journal;
 mod outcome;
 mod output;
@@ -248,6 +249,12 @@ impl SuiteRunner {
         self.repeated().next().is_some()
             && !self.outline.is_singleton
             && !self.violated().is_cancelled()
+    }
+
+    /// Whether the commands after the heal are those from before the faults.
+    pub(crate) fn repeats_all_drivers(&self) -> bool {
+        let all = self.suite.commands.iter().filter(|command| command.prefix.meets_faults());
+        self.awaits_drivers() && self.repeated().count() == all.count()
     }
 
     /// A template gets only one, because each may destroy the data.

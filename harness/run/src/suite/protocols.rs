@@ -2,21 +2,6 @@
 
 use std::collections::BTreeMap;
 
-/// The codes for "it exists already" of HTTP, Redis, PostgreSQL and MySQL. They are no errors,
-/// because many drivers try to create their tables at each start.
-const EXISTS: [&str; 11] = [
-    "409",
-    "BUSYGROUP",
-    "23505",
-    "42710",
-    "42P04",
-    "42P06",
-    "42P07",
-    "1007",
-    "1050",
-    "1061",
-    "1062",
-];
 /// The kind of a request that has only the number of a statement and its data.
 const PREPARED: &str = "EXECUTE";
 
@@ -27,13 +12,8 @@ pub(super) type Statements = BTreeMap<Vec<u8>, String>;
 #[derive(Debug)]
 pub(super) struct Status {
     pub(super) kind: String,
-    pub(super) error: Option<String>,
-}
-
-impl Status {
-    fn new(kind: impl Into<String>, error: Option<String>) -> Self {
-        Self { kind: kind.into(), error: error.filter(|code| !EXISTS.contains(&code.as_str())) }
-    }
+    /// None for a plain success: any 2xx of HTTP, or a response without an error code.
+    pub(super) code: Option<String>,
 }
 
 /// Reads the beginnings of a request and its response. None if the protocol is another one.
@@ -54,8 +34,8 @@ fn kinds_of_prepared(name: &[u8], prepared: &Statements) -> Vec<String> {
     prepared.get(name).cloned().into_iter().chain([PREPARED.into()]).collect()
 }
 
-fn with_error(kinds: Vec<String>, error: Option<&String>) -> Vec<Status> {
-    kinds.into_iter().map(|kind| Status::new(kind, error.cloned())).collect()
+fn with_code(kinds: Vec<String>, code: Option<&String>) -> Vec<Status> {
+    kinds.into_iter().map(|kind| Status { kind, code: code.cloned() }).collect()
 }
 
 /// `PUT /keys/k7?a=b` counts as `PUT` and as `PUT /keys/*`: the path may name either the operation
@@ -69,9 +49,9 @@ fn http(request: &[u8], response: &[u8]) -> Option<Vec<Status>> {
     let segments = path.split('?').next()?.split('/');
     let path =
         Vec::from_iter(segments.map(|it| if it.contains(char::is_numeric) { "*" } else { it }));
-    let error = matches!(code[0], b'4' | b'5').then(|| String::from_utf8_lossy(code).into());
+    let code = (code[0] != b'2').then(|| String::from_utf8_lossy(code).into());
     let kinds = vec![method.into(), format!("{method} {}", path.join("/"))];
-    Some(with_error(kinds, error.as_ref()))
+    Some(with_code(kinds, code.as_ref()))
 }
 
 /// Pairs the commands of a pipeline with their replies, as far as both were sampled.
@@ -82,8 +62,8 @@ fn redis(mut request: &[u8], mut response: &[u8]) -> Option<Vec<Status>> {
     }
     let mut statuses = Vec::new();
     while !request.is_empty() && !response.is_empty() {
-        statuses
-            .push(Status::new(first_word(request), response.strip_prefix(b"-").map(first_word)));
+        let code = response.strip_prefix(b"-").map(first_word);
+        statuses.push(Status { kind: first_word(request), code });
         (request, response) = after_value(request).zip(after_value(response)).unwrap_or_default();
     }
     Some(statuses)
@@ -119,10 +99,10 @@ fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Optio
     let code = fields.find_map(|field| field.strip_prefix(b"C"));
     let code = code.map(|it| String::from_utf8_lossy(it).into_owned());
     let kinds = match request {
-        [b'Q', 0, _, _, _, query @ ..] => vec![first_word(query)],
+        [b'Q', 0, _, _, _, query @ ..] => vec![sql_verb(query)],
         [b'P', 0, _, _, _, named @ ..] => {
             let mut parts = named.split(is_nul);
-            let (name, word) = (parts.next()?, first_word(parts.next()?));
+            let (name, word) = (parts.next()?, sql_verb(parts.next()?));
             prepared.insert(name.into(), word.clone());
             // A read-only server still prepares an `INSERT`.
             let has_result = code.is_some() || postgres_message(response, b'2').is_some();
@@ -132,7 +112,7 @@ fn postgres(request: &[u8], response: &[u8], prepared: &mut Statements) -> Optio
         [0, 0, _, _, 0, 3, ..] => vec!["login".into()],
         _ => return None,
     };
-    Some(with_error(kinds, code.as_ref()))
+    Some(with_code(kinds, code.as_ref()))
 }
 
 /// Returns the bytes from the content of the first message with this letter on.
@@ -156,15 +136,26 @@ fn mysql(mut request: &[u8], response: &[u8], prepared: &mut Statements) -> Opti
     };
     let kinds = match (request, response.get(2..4)?) {
         ([_, _, _, 0, 0x16, query @ ..], [0, 1]) if code.is_none() => {
-            prepared.insert(response.get(5..9)?.into(), first_word(query));
+            prepared.insert(response.get(5..9)?.into(), sql_verb(query));
             Vec::new()
         }
-        ([_, _, _, 0, 0x03 | 0x16, query @ ..], [0, 1]) => vec![first_word(query)],
+        ([_, _, _, 0, 0x03 | 0x16, query @ ..], [0, 1]) => vec![sql_verb(query)],
         ([_, _, _, 0, 0x17, _, _, _, 0, ..], [0, 1]) => kinds_of_prepared(&request[5..9], prepared),
         ([_, _, 0, 1, ..], [0, 2]) => vec!["login".into()],
         _ => return None,
     };
-    Some(with_error(kinds, code.as_ref()))
+    Some(with_code(kinds, code.as_ref()))
+}
+
+/// Returns the first word of a statement. Frameworks put comments before it.
+fn sql_verb(query: &[u8]) -> String {
+    let query = String::from_utf8_lossy(query);
+    let mut rest = query.trim_start_matches(|it: char| it.is_whitespace() || it.is_control());
+    while let Some((_, end)) = [("/*", "*/"), ("--", "\n")].iter().find(|it| rest.starts_with(it.0))
+    {
+        rest = rest.split_once(end).map_or("", |(_, after)| after.trim_start());
+    }
+    first_word(rest.as_bytes())
 }
 
 fn first_word(text: &[u8]) -> String {
@@ -177,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_status_codes_are_errors() {
+    fn kinds_and_status_codes_are_read() {
         let pipeline = b"*2\r\n$3\r\nget\r\n$1\r\na\r\n*2\r\n$4\r\nincr\r\n$1\r\na\r\n";
         let cases: [(&[u8], &[u8], _); _] = [
             (b"PUT /kv/k7?a HTTP/1.1\r\n", b"HTTP/1.0 502 Bad", "PUT:502 PUT /kv/*:502"),
@@ -185,7 +176,9 @@ mod tests {
             (pipeline, b"$4\r\n-ERR\r\n-OOM command\r\n", "GET: INCR:OOM"),
             (pipeline, b"*2\r\n$-1\r\n:1\r\n:0\r\n", "GET: INCR:"),
             (b"Q\0\0\0\x0dupdate a\0", b"E\0\0\0\x13SERROR\0C25006\0\0", "UPDATE:25006"),
-            (b"Q\0\0\0\x0dCREATE a\0", b"E\0\0\0\x13SERROR\0C42P07\0\0", "CREATE:"),
+            (b"Q\0\0\0\x0dCREATE a\0", b"E\0\0\0\x13SERROR\0C42P07\0\0", "CREATE:42P07"),
+            (b"Q\0\0\0\x0d/* app */ -- a\n insert\0", b"C\0\0\0\x04", "INSERT:"),
+            (b"GET / HTTP/1.1\r\n", b"HTTP/1.1 302 Found", "GET:302 GET /:302"),
             (b"P\0\0\0\x0fs\0INSERT\0", b"1\0\0\0\x04E\0\0\0\x0cC53100\0\0", "INSERT:53100"),
             (b"P\0\0\0\x0ft\0COMMIT\0", b"1\0\0\0\x04", ""),
             (b"B\0\0\0\x0c\0t\0", b"2\0\0\0\x04C\0\0\0\x0bCOMMIT\0", "COMMIT: EXECUTE:"),
@@ -199,7 +192,7 @@ mod tests {
             |request: &[u8], response: &[u8]| statuses(request, response, &mut prepared);
         for (request, response, expected) in cases {
             let all = statuses(request, response).unwrap().into_iter();
-            let all = all.map(|it| format!("{}:{}", it.kind, it.error.unwrap_or_default()));
+            let all = all.map(|it| format!("{}:{}", it.kind, it.code.unwrap_or_default()));
             assert_eq!(Vec::from_iter(all).join(" "), expected);
         }
         assert!(statuses(b"put a\n", b"ERR read only\n").is_none());

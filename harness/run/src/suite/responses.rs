@@ -1,7 +1,7 @@
-//! The veto for load generators that always exit with 0: a kind of request that succeeded before
-//! the first fault gets only error codes after the heal.
+//! The veto for load generators that always exit with 0: after the heal, a kind of request must get
+//! the status again that it got just before the first fault, or succeed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::Ipv4Addr;
 
 use faultline_base::sanitize::secrets::masked_bytes;
@@ -13,14 +13,21 @@ use super::protocols::{Statements, Status, statuses};
 /// The most kinds of request. Only paths with random keys are that many, and those also count
 /// under their method.
 const KINDS_MAX: usize = 10_000;
-/// A kind that succeeded so often is worth waiting for after the heal.
+/// A kind that was sent so often is worth waiting for after the heal.
 const USUAL: usize = 3;
+/// The status just before the first fault is the most frequent of so many. The last one alone may
+/// be chance, such as a 404 for a missing key.
+const RECENT: usize = 10;
+
+/// None is a success.
+type Code = Option<String>;
 
 #[derive(Default)]
 pub(super) struct Responses {
     tap: Tap,
-    /// Those that succeeded before the first fault.
+    /// Those that got a response before the first fault, and the number of those responses.
     kinds: BTreeMap<String, Kind>,
+    early_responses: usize,
     is_healed: bool,
     /// Whether any response on a connection could be read, by the port of its client.
     connections: BTreeMap<u16, bool>,
@@ -29,11 +36,53 @@ pub(super) struct Responses {
 
 #[derive(Default)]
 struct Kind {
-    early_successes: usize,
-    has_late_success: bool,
-    late_error: Option<String>,
+    /// Its last statuses before the first fault.
+    recent: VecDeque<Code>,
+    /// The number of the last of them among all responses.
+    last_seen: usize,
+    /// Whether it has got its status again since the heal.
+    is_back: bool,
+    /// The last other status since then.
+    other_code: Option<String>,
     /// Whether a node that served it before has succeeded since the heal. None without a response.
     nodes: BTreeMap<Ipv4Addr, Option<bool>>,
+}
+
+impl Kind {
+    /// Returns the most frequent of its recent statuses, and the later one of a tie.
+    fn usual(&self) -> Option<&str> {
+        let count = |code: &&Code| self.recent.iter().filter(|other| other == code).count();
+        self.recent.iter().max_by_key(count)?.as_deref()
+    }
+
+    /// Says so if it has got only other statuses since the heal.
+    fn change(&self, name: &str) -> Option<String> {
+        let code = self.other_code.as_ref().filter(|_| !self.is_back)?;
+        let before =
+            self.usual().map_or_else(|| "succeeded".into(), |code| format!("got the code {code}"));
+        Some(format!(
+            "`{name}` requests {before} before the first fault, but got only other responses \
+             after the heal, the last with the code {code}"
+        ))
+    }
+
+    fn add_early(&mut self, code: Code, server: Option<Ipv4Addr>, number: usize) {
+        self.nodes.extend(server.filter(|_| code.is_none()).map(|node| (node, None)));
+        if self.recent.len() == RECENT {
+            self.recent.pop_front();
+        }
+        self.recent.push_back(code);
+        self.last_seen = number;
+    }
+
+    fn add_late(&mut self, code: Code, server: Option<Ipv4Addr>) {
+        let is_back = code.is_none() || code.as_deref() == self.usual();
+        self.is_back |= is_back;
+        if let Some(node_is_back) = server.and_then(|node| self.nodes.get_mut(&node)) {
+            *node_is_back = (*node_is_back).max(Some(is_back));
+        }
+        self.other_code = code;
+    }
 }
 
 impl Responses {
@@ -65,20 +114,21 @@ impl Responses {
         self.tap.close();
     }
 
-    /// Names a kind of request that has got only errors since the heal.
+    /// Names a kind of request whose status has not come back since the heal.
     pub(super) fn veto(&self) -> Option<String> {
-        let mut open = self.kinds.iter().filter(|(_, kind)| !kind.has_late_success);
-        let (name, code) = open.find_map(|(name, kind)| Some((name, kind.late_error.as_ref()?)))?;
-        Some(format!(
-            "`{name}` requests succeeded before the first fault, but got only errors after the \
-             heal, the last with the code {code}"
-        ))
+        self.kinds(true).find_map(|(name, kind)| kind.change(name))
+    }
+
+    /// The same for one that was sent only at the start. That is no veto, because a request that
+    /// creates a table rightly succeeds only once.
+    pub(super) fn changed_setup(&self) -> Option<String> {
+        self.kinds(false).find_map(|(name, kind)| kind.change(name))
     }
 
     /// Names a node that alone rejects a kind of request since the heal. That is no veto, because
     /// the node may have become a replica.
     pub(super) fn rejecting_node(&self) -> Option<String> {
-        self.kinds.iter().find_map(|(name, kind)| {
+        self.kinds(true).find_map(|(name, kind)| {
             let (node, _) =
                 kind.nodes.iter().find(|(_, has_success)| **has_success == Some(false))?;
             Some(format!("since the heal, `{name}` requests to {node} got only errors"))
@@ -87,8 +137,8 @@ impl Responses {
 
     /// Whether further responses may raise or lift the veto.
     pub(super) fn are_incomplete(&self) -> bool {
-        let mut open = self.kinds.values().filter(|kind| !kind.has_late_success);
-        open.any(|kind| kind.early_successes >= USUAL || kind.late_error.is_some())
+        let mut open = self.kinds(true).filter(|(_, kind)| !kind.is_back);
+        open.any(|(_, kind)| kind.recent.len() >= USUAL || kind.other_code.is_some())
     }
 
     /// Whether the veto covers all connections, and there were some.
@@ -100,23 +150,25 @@ impl Responses {
         let prepared = self.prepared.entry(exchange.client).or_default();
         let statuses = statuses(&masked_bytes(&exchange.request), &exchange.response, prepared);
         *self.connections.entry(exchange.client).or_default() |= statuses.is_some();
-        for Status { kind, error } in statuses.into_iter().flatten() {
-            if !self.is_healed {
-                if error.is_none() && self.kinds.len() < KINDS_MAX {
-                    let kind = self.kinds.entry(kind).or_default();
-                    kind.early_successes += 1;
-                    kind.nodes.extend(exchange.server.map(|node| (node, None)));
-                }
-            } else if let Some(kind) = self.kinds.get_mut(&kind) {
-                kind.has_late_success |= error.is_none();
-                if let Some(has_success) =
-                    exchange.server.and_then(|node| kind.nodes.get_mut(&node))
-                {
-                    *has_success = (*has_success).max(Some(error.is_none()));
-                }
-                kind.late_error = error;
+        let statuses = statuses.unwrap_or_default();
+        self.early_responses += usize::from(!self.is_healed && !statuses.is_empty());
+        for Status { kind, code } in statuses {
+            if !self.is_healed && self.kinds.len() < KINDS_MAX {
+                self.kinds.entry(kind.clone()).or_default();
+            }
+            match self.kinds.get_mut(&kind) {
+                Some(kind) if self.is_healed => kind.add_late(code, exchange.server),
+                Some(kind) => kind.add_early(code, exchange.server, self.early_responses),
+                None => {}
             }
         }
+    }
+
+    /// Lists the kinds that were still sent in the second half of the responses before the first
+    /// fault, or the others.
+    fn kinds(&self, are_current: bool) -> impl Iterator<Item = (&String, &Kind)> {
+        let is_current = |kind: &Kind| 2 * kind.last_seen >= self.early_responses;
+        self.kinds.iter().filter(move |(_, kind)| is_current(kind) == are_current)
     }
 }
 
@@ -126,6 +178,10 @@ mod tests {
 
     /// Each exchange is a path and a status code.
     fn veto(early: &[(&str, u16)], late: &[(&str, u16)]) -> Option<String> {
+        responses(early, late).veto()
+    }
+
+    fn responses(early: &[(&str, u16)], late: &[(&str, u16)]) -> Responses {
         let mut responses = Responses::default();
         for (is_healed, exchanges) in [(false, early), (true, late)] {
             responses.is_healed = is_healed;
@@ -135,7 +191,26 @@ mod tests {
                 responses.add(&Exchange { client: 1, server: None, request, response });
             }
         }
-        responses.veto()
+        responses
+    }
+
+    #[test]
+    fn request_must_get_its_usual_status_again_whatever_the_code() {
+        for code in [409, 302] {
+            assert!(veto(&[("/a", 200)], &[("/a", code)]).is_some());
+        }
+        assert!(veto(&[("/a", 404)], &[("/a", 500)]).unwrap().contains("got the code 404"));
+        assert!(veto(&[("/a", 200), ("/a", 200), ("/a", 404)], &[("/a", 404)]).is_some());
+        assert_eq!(veto(&[("/table", 201), ("/table", 409)], &[("/table", 409)]), None);
+        assert_eq!(veto(&[("/a", 201), ("/b", 404)], &[("/a", 204), ("/b", 200)]), None);
+    }
+
+    #[test]
+    fn request_that_was_sent_only_at_the_start_is_no_veto() {
+        let early = [("/table", 201), ("/row", 201), ("/row", 201)];
+        let responses = responses(&early, &[("/table", 409), ("/row", 201)]);
+        assert_eq!(responses.veto(), None);
+        assert!(responses.changed_setup().unwrap().starts_with("`POST /table` requests"));
     }
 
     #[test]

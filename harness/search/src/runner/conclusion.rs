@@ -8,7 +8,8 @@ use checker::verdict::ExitCode;
 /// because a later pass would hide that.
 pub fn may_repeat(verdict: &RunVerdict) -> bool {
     let only_lacks_evidence = Unknown::of(verdict).is_some_and(|it| it.only_lacks_evidence());
-    let had_outage = verdict.warnings.iter().any(Warning::is_outage);
+    let had_outage =
+        verdict.warnings.iter().chain(&verdict.allowed_warnings).any(Warning::is_outage);
     only_lacks_evidence && !had_outage
 }
 

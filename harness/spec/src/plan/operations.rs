@@ -10,6 +10,9 @@ use super::pace::Pace;
 use crate::kind::{Extras, Generator, Operation, WrongCas};
 use crate::workload::Workload;
 
+/// How far a client looks ahead for a kind of operation.
+const SKIPPED_MAX: usize = 2_000;
+
 /// The operations of one client.
 #[derive(Clone, Debug)]
 pub struct OperationStream {
@@ -57,6 +60,14 @@ impl OperationStream {
     /// Returns the times of the operations.
     pub fn pace(&self) -> Pace {
         self.pace.clone()
+    }
+
+    /// Skips to the next operation that is wanted. Stays where it is if none comes soon.
+    pub fn skip_to(&mut self, is_wanted: impl Fn(&Operation) -> bool) -> Option<Operation> {
+        let mut ahead = self.clone();
+        let wanted = ahead.by_ref().take(SKIPPED_MAX).find(is_wanted)?;
+        *self = ahead;
+        Some(wanted)
     }
 
     /// Draws whether a `cas` is followed by a wrong one.

@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use checker::properties::Premise;
+use checker::report::WarningKind;
 use schemars::{JsonSchema, json_schema};
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, StrDeserializer};
@@ -12,7 +13,7 @@ use serde::de::{Deserializer, Error, MapAccess, Visitor};
 use serde_json::Value;
 
 use super::units::{self, Time};
-use crate::yaml::schema;
+use crate::yaml::{schema, suggest};
 
 /// The maximum time without a success while clients send operations: `2s`, or
 /// `{ read: 2s, write: 5s }`.
@@ -22,6 +23,29 @@ pub struct GapMax {
     pub all: Option<Duration>,
     /// The limits for single operations, by name.
     pub by_operation: BTreeMap<String, Duration>,
+}
+
+/// A warning that a workload names.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WarningName(pub WarningKind);
+
+schema!(WarningName, |_| json_schema!({ "enum": warning_names() }));
+
+impl<'de> Deserialize<'de> for WarningName {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let name = String::deserialize(deserializer)?;
+        let known = WarningKind::all().find(|kind| kind.name() == name);
+        known.map(Self).ok_or_else(|| {
+            D::Error::custom(format!(
+                "unknown warning `{name}`{}",
+                suggest(&name, &warning_names())
+            ))
+        })
+    }
+}
+
+fn warning_names() -> Vec<&'static str> {
+    WarningKind::all().map(WarningKind::name).collect()
 }
 
 /// Whether and how to check progress: `off`, or `{ within: 8s, premise: one_voter }`.

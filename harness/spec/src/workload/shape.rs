@@ -13,7 +13,7 @@ use serde::de::{self, SeqAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::clients::{Clients, Routing};
-use super::expect::{Copies, GapMax, Progress, StableLatency, Staleness};
+use super::expect::{Copies, GapMax, Progress, StableLatency, Staleness, WarningName};
 use super::fault::Fault;
 use super::rule::{FaultRule, RawRule};
 use super::selection::Selection;
@@ -320,6 +320,14 @@ pub struct Expectations {
     /// this long, and at least 10s, to learn of changes to eventually consistent objects.
     #[serde(default, with = "units::SomeDurationText")]
     pub recovers_within: Option<Duration>,
+    /// The share of the baseline that the healed system must reach within `recovers_within`, such
+    /// as `50%`. The baseline is the rate of successful operations before the first fault. Without
+    /// this key, less than 50% is only a warning.
+    #[serde(default)]
+    pub recovers_to: Option<units::Share>,
+    /// The warnings that `--deny-warnings` ignores for this workload, as in `[no-failover]`.
+    #[serde(default)]
+    pub allow_warnings: Vec<WarningName>,
     /// How long to wait for a stalled cluster or node, whatever the other limits allow. The run
     /// then ends early, and does not pass.
     #[serde(default, with = "units::SomeDurationText")]

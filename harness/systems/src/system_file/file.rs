@@ -354,6 +354,11 @@ impl SystemFile {
         !self.logs.convict.is_empty()
     }
 
+    /// Whether the digests of a node say which log entry they include.
+    pub fn has_digest_with_index(&self, node: &str) -> bool {
+        self.has_digest(node) && self.digest.as_ref().is_some_and(|it| it.rules.index.is_some())
+    }
+
     /// Whether nodes tell digests of their states.
     pub fn tells_digests(&self) -> bool {
         self.digest.is_some()

@@ -47,6 +47,11 @@ pub(crate) fn rejecting_node(suite: &Suite<'_>) -> Option<String> {
     Some(printable(responses(suite)?.value["rejected"].as_str()?))
 }
 
+/// Warns of a request that the commands sent only at their start, and whose status has changed.
+pub(crate) fn changed_status(suite: &Suite<'_>) -> Option<String> {
+    Some(printable(responses(suite)?.value["changed"].as_str()?))
+}
+
 /// Warns of a suite without controls, because all of its drivers request faults.
 pub(crate) fn only_requesters(suite: &Suite<'_>) -> Option<String> {
     let has_requester = suite.executions.iter().any(|it| it.requested_fault);

@@ -1,6 +1,6 @@
 //! Decides who is to blame for the exit of a process, or for a forbidden line in its log.
 
-use super::super::timeline::conditions::has_one_voter;
+use super::super::timeline::conditions::{Period, has_one_voter, periods};
 use super::super::timeline::demands::Demands;
 use super::super::timeline::faults::faults;
 use super::super::timeline::service::completed_between;
@@ -39,6 +39,7 @@ pub(crate) struct Excuses<'a> {
     demands: &'a Demands,
     /// When each fault was injected, in order.
     fault_starts: Vec<u64>,
+    periods: Vec<Period>,
     contract: Contract,
 }
 
@@ -48,7 +49,15 @@ impl<'a> Excuses<'a> {
         let disks = Disks::of(history, &processes);
         let mut fault_starts = Vec::from_iter(faults(history).iter().filter_map(|it| it.began));
         fault_starts.sort_unstable();
-        Self { processes, history, disks, demands, fault_starts, contract }
+        Self {
+            processes,
+            history,
+            disks,
+            demands,
+            fault_starts,
+            periods: periods(history),
+            contract,
+        }
     }
 
     pub(crate) fn blame(&self, symptom: &Symptom<'_>) -> Blame {
@@ -85,6 +94,7 @@ impl<'a> Excuses<'a> {
         let damage = self.disks.damage(symptom.process());
         if let Some(damage) = damage
             && !self.has_written(symptom, damage.healed)
+            && !self.came_up(symptom).is_some_and(|time| self.had_fault_since(time, symptom))
         {
             return Some(Blame::Fault);
         }
@@ -126,10 +136,23 @@ impl<'a> Excuses<'a> {
     /// Whether a disturbance still excuses a node. A follower may never acknowledge a write, so the
     /// first fault after the heal also ends its excuse.
     fn is_current(&self, disturbance: &Disturbance<'_>, symptom: &Symptom<'_>) -> bool {
+        !self.had_fault_since(disturbance.healed, symptom)
+            && !self.has_written(symptom, disturbance.healed)
+    }
+
+    /// Whether a fault began between a time and a symptom.
+    fn had_fault_since(&self, time: u64, symptom: &Symptom<'_>) -> bool {
         let until = |time| self.fault_starts.partition_point(|start| *start <= time);
         // An exit may be recorded much later than it happened, such as at the end of another fault.
-        let exited = symptom.evidence.ended_ns().unwrap_or(symptom.time);
-        until(exited) <= until(disturbance.healed) && !self.has_written(symptom, disturbance.healed)
+        until(time) < until(symptom.evidence.ended_ns().unwrap_or(symptom.time))
+    }
+
+    /// Returns when a restarted process became ready. Each process meets damaged files anew, and
+    /// has not finished reading them before that.
+    fn came_up(&self, symptom: &Symptom<'_>) -> Option<u64> {
+        let (node, start) = (symptom.process().0, self.processes.start(symptom.process())?);
+        let later = &self.periods[self.periods.partition_point(|period| period.from < start)..];
+        later.iter().find(|period| period.conditions.is_up(node)).map(|period| period.from)
     }
 
     /// Whether the node acknowledged a write between a heal and its symptom.

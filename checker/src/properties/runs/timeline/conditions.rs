@@ -48,6 +48,9 @@ pub(crate) struct Conditions {
     /// Nodes that a fault touches.
     #[serde(default)]
     down: BTreeSet<String>,
+    /// Nodes that are still starting after the heal.
+    #[serde(default)]
+    starting: BTreeSet<String>,
     /// Links between nodes that a fault touches.
     #[serde(default)]
     impaired: BTreeSet<Link>,
@@ -87,7 +90,17 @@ pub(crate) struct HealthyStretch {
 }
 
 /// Reads the conditions of a run. There are none before the first `conditions` line.
+/// A node that is still starting is not healthy.
 pub(crate) fn periods(history: &History) -> Vec<Period> {
+    let mut periods = periods_of_faults(history);
+    for Period { conditions, .. } in &mut periods {
+        conditions.down.append(&mut conditions.starting);
+    }
+    periods
+}
+
+/// The same without the starts after the heal, which end by themselves.
+fn periods_of_faults(history: &History) -> Vec<Period> {
     let plans = by_fault(history, Stage::Plan);
     let (mut stated, mut outages) = (None, BTreeMap::new());
     let mut periods: Vec<Period> = Vec::new();
@@ -137,7 +150,7 @@ pub(crate) fn running_nodes(history: &History) -> Vec<(u64, BTreeSet<String>)> {
 
 /// The conditions at a moment. Older recordings do not tell them.
 pub(crate) fn conditions_at(history: &History, time: u64) -> Option<Conditions> {
-    let before = periods(history).into_iter().take_while(|period| period.from <= time);
+    let before = periods_of_faults(history).into_iter().take_while(|period| period.from <= time);
     before.last().map(|period| period.conditions)
 }
 
@@ -205,6 +218,7 @@ impl LastTouched {
         Conditions {
             voters: period.voters.clone(),
             down: after(&self.down, first),
+            starting: BTreeSet::new(),
             impaired: after(&self.impaired, first),
             clients_impaired: after(&self.clients_impaired, first),
             roles: period.roles.clone(),
@@ -305,6 +319,11 @@ impl Conditions {
     /// The largest majority of voters that no fault touches. Nothing if there is none.
     pub(crate) fn untouched_majority(&self) -> Option<Vec<String>> {
         self.connected_majority()
+    }
+
+    /// Whether a node runs, is ready, and has no fault of its own.
+    pub(crate) fn is_up(&self, node: &str) -> bool {
+        !self.down.contains(node)
     }
 
     /// Whether a fault touches a node or its links with a leader, so that it may never catch up.

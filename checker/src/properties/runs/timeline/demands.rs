@@ -5,6 +5,10 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::history::{Access, Cause, History, View};
+use crate::report::WarningKind;
+
+/// The share of the baseline that counts as recovery, unless the workload sets another.
+const RECOVERS_TO: f64 = 0.5;
 
 /// The object `demands` of `run.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -20,6 +24,12 @@ pub struct Demands {
     /// Whether clients use only the leader that the harness sees, instead of trying every node.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub routed: bool,
+    /// The share of the baseline below which the run fails. Without it, there is only a warning.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub recovers_to: Option<f64>,
+    /// The warnings that the workload accepts.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub allowed_warnings: BTreeSet<WarningKind>,
 }
 
 /// What counts as progress.
@@ -43,6 +53,11 @@ impl Demands {
     pub fn of(history: &History) -> Self {
         let line = history.nemesis().iter().find(|line| line.f == Self::F);
         line.and_then(|line| Self::deserialize(&line.value).ok()).unwrap_or_default()
+    }
+
+    /// Returns the share of the baseline at which the system has recovered.
+    pub fn share_of_baseline(&self) -> f64 {
+        self.recovers_to.unwrap_or(RECOVERS_TO)
     }
 
     pub(crate) fn is_write(&self, operation: &View<'_>) -> bool {

@@ -6,6 +6,9 @@
 //! part of a gap. It is unknown when a client gave up an operation without a completion: such an
 //! operation keeps a gap open beyond the next success, and not beyond the one after.
 
+use std::ops::Range;
+
+use super::pauses::writes_held;
 use crate::history::{History, NEVER, View};
 
 /// A time in which clients waited and nothing succeeded. Numbers are positions of operations.
@@ -31,7 +34,25 @@ pub(crate) fn among(
     is_included: impl Fn(&View<'_>) -> bool,
     is_success: impl Fn(&View<'_>) -> bool,
 ) -> Vec<Gap> {
-    let (ends, mut tracker, mut time) = (history.ends(), GapTracker::new(Some(0)), 0);
+    track(history, GapTracker::new(Some(0)), is_included, is_success)
+}
+
+/// The same for writes, which the harness may have held back for a while.
+pub(crate) fn among_writes(
+    history: &History,
+    is_write: impl Fn(&View<'_>) -> bool,
+    is_success: impl Fn(&View<'_>) -> bool,
+) -> Vec<Gap> {
+    track(history, GapTracker::new(Some(0)).without(writes_held(history)), is_write, is_success)
+}
+
+fn track(
+    history: &History,
+    mut tracker: GapTracker,
+    is_included: impl Fn(&View<'_>) -> bool,
+    is_success: impl Fn(&View<'_>) -> bool,
+) -> Vec<Gap> {
+    let (ends, mut time) = (history.ends(), 0);
     for (event, place) in steps(history, &ends) {
         let operation = history.view(place as usize);
         if !is_included(&operation) {
@@ -63,6 +84,8 @@ pub(crate) struct GapTracker {
     hanging: Option<u32>,
     /// Whether the current gap lasts until a success: it has an attempt of its own.
     has_attempt: bool,
+    /// A time that is part of no gap.
+    pause: Range<u64>,
     pub(crate) last_success: Option<u32>,
     pub(crate) longest: Option<Gap>,
     pub(crate) limit: Option<u64>,
@@ -73,6 +96,11 @@ pub(crate) struct GapTracker {
 impl GapTracker {
     pub(crate) fn new(limit: Option<u64>) -> Self {
         Self { limit, ..Self::default() }
+    }
+
+    /// Leaves out a time in which no client was allowed to ask.
+    pub(crate) fn without(self, pause: Range<u64>) -> Self {
+        Self { pause, ..self }
     }
 
     pub(crate) fn begin(&mut self, time: u64, place: u32, end: u32) {
@@ -102,6 +130,7 @@ impl GapTracker {
 
     pub(crate) fn close(&mut self, to: u64, after: Option<u32>) {
         let Some((from, attempt)) = self.since.take() else { return };
+        let from = from + to.min(self.pause.end).saturating_sub(from.max(self.pause.start));
         let gap = Gap { from, to, before: self.last_success, attempt, after };
         if self.longest.is_none_or(|longest| gap.length() > longest.length()) {
             self.longest = Some(gap);

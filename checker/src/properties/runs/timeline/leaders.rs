@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::history::History;
+use crate::nemesis::FaultLine;
 
 /// When which node was first seen to lead.
 pub(crate) struct Leaders<'a>(Vec<(u64, &'a String)>);
@@ -10,15 +11,21 @@ pub(crate) struct Leaders<'a>(Vec<(u64, &'a String)>);
 impl<'a> Leaders<'a> {
     pub(crate) fn of(history: &'a History) -> Self {
         let mut leaders = Vec::new();
-        let (mut claims, mut current_term) = (BTreeSet::new(), None);
-        for line in history.nemesis().iter().filter(|line| line.f == "leader") {
-            let term = line.value["term"].as_u64();
-            let is_repeated = !claims.insert((&line.node, term));
-            // A deposed leader may claim its old term again after a pause.
-            let is_deposed = is_repeated && term.is_some() && term < current_term;
-            if is_deposed {
+        let (mut claims, mut current_term, mut has_restart) = (BTreeSet::new(), None, false);
+        for line in history.nemesis() {
+            has_restart |= FaultLine::of(line).nodes().any(|node| node.new_pid().is_some());
+            if line.f != "leader" {
                 continue;
             }
+            let term = line.value["term"].as_u64();
+            let is_repeated = !claims.insert((&line.node, term));
+            // The highest term wins: a deposed leader may be seen late, or claim its term again
+            // after a pause. Only nodes that restart can begin to count anew.
+            let may_count_anew = has_restart && !is_repeated;
+            if term.is_some() && term < current_term && !may_count_anew {
+                continue;
+            }
+            has_restart = false;
             current_term = term;
             if let Some(node) = &line.node {
                 leaders.push((line.time, node));
@@ -31,6 +38,11 @@ impl<'a> Leaders<'a> {
     pub(crate) fn at(&self, time: u64) -> Option<&'a String> {
         let (_, node) = self.0[..self.seen_until(time)].last()?;
         Some(node)
+    }
+
+    /// Returns the leaders that were first seen after one time and until another.
+    pub(crate) fn between(&self, from: u64, to: u64) -> &[(u64, &'a String)] {
+        &self.0[self.seen_until(from)..self.seen_until(to.max(from))]
     }
 
     /// Returns when the next leader after a time was seen.

@@ -47,6 +47,17 @@ impl Requests {
     }
 }
 
+/// Returns when some operations were served, in order.
+pub(crate) fn success_times(
+    history: &History,
+    is_included: impl Fn(&View<'_>) -> bool,
+) -> Vec<u64> {
+    let served = history.views().filter(|it| is_served(it) && is_included(it));
+    let mut times = Vec::from_iter(served.filter_map(|operation| operation.completed_time()));
+    times.sort_unstable();
+    times
+}
+
 /// Lists the operations that began and completed between two times.
 pub(crate) fn completed_between(
     history: &History,

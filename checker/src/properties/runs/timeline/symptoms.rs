@@ -107,26 +107,42 @@ pub(crate) struct FailedStart<'a> {
     pub(crate) symptom: Symptom<'a>,
 }
 
-/// The incarnation of each restarted process, by its node and its pid, which the kernel may reuse.
-pub(crate) struct Processes<'a>(BTreeMap<(&'a str, u64), u64>);
+/// The processes that were started again.
+#[derive(Default)]
+pub(crate) struct Processes<'a> {
+    /// By node and pid, which the kernel may reuse.
+    incarnations: BTreeMap<(&'a str, u64), u64>,
+    starts: BTreeMap<Process<'a>, u64>,
+}
 
 impl<'a> Processes<'a> {
     pub(crate) fn of(history: &'a History) -> Self {
-        let restarted = history.nemesis().iter().flat_map(|event| FaultLine::of(event).nodes());
-        let rounds = restarted.flat_map(|node| {
-            std::iter::once(node).chain(node.rounds()).map(move |round| (node, round))
-        });
-        let numbered = rounds.filter_map(|(node, round)| {
-            Some(((node.node()?, round.new_pid()?), round.incarnation()?))
-        });
-        Self(numbered.collect())
+        let mut processes = Self::default();
+        for event in history.nemesis() {
+            for line in FaultLine::of(event).nodes() {
+                let rounds = std::iter::once(line).chain(line.rounds());
+                let started =
+                    |it: NodeLine<&Value>| Some((line.node()?, it.new_pid()?, it.incarnation()?));
+                for (node, pid, incarnation) in rounds.filter_map(started) {
+                    processes.incarnations.insert((node, pid), incarnation);
+                    processes.starts.insert((node, incarnation), event.time);
+                }
+            }
+        }
+        processes
+    }
+
+    /// Returns when a process was started, unless it is the first of its node or failed to start.
+    pub(crate) fn start(&self, process: Process<'a>) -> Option<u64> {
+        self.starts.get(&process).copied()
     }
 
     /// Returns the incarnation of the process that a fault hit.
     pub(crate) fn incarnation(&self, line: NodeLine<&Value>) -> u64 {
         // A fault that restarts a node names its processes in the order of their ends.
         let last = line.rounds().next_back().unwrap_or(line);
-        line.node().zip(last.pid()).and_then(|process| self.0.get(&process)).copied().unwrap_or(1)
+        let process = line.node().zip(last.pid());
+        process.and_then(|process| self.incarnations.get(&process)).copied().unwrap_or(1)
     }
 
     /// Lists every exit that the harness did not cause itself.

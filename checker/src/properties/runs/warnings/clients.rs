@@ -1,6 +1,7 @@
 //! Warnings about the operations of clients.
 
 use super::super::evidence::ZERO_AS_MISSING;
+use super::super::throughput::Comparison;
 use super::super::timeline::conditions::{Premise, healthy_stretches};
 use super::super::timeline::demands::ProgressOf;
 use super::super::timeline::faults::faults;
@@ -14,6 +15,18 @@ use crate::text::seconds;
 /// How long a healthy majority may accept no write, in nanoseconds, unless the workload allows
 /// more. It is the reference node's default for `progress`.
 const OUTAGE_MAX: u64 = 5_000_000_000;
+
+/// A run tests too little if it reaches neither this share of the requested rate, nor so many
+/// successes per second. Outages, refusals of followers and a busy host explain a smaller deficit.
+const RATE_SHARE_MIN: f64 = 0.1;
+const RATE_ENOUGH: f64 = 10.0;
+
+/// With `recovers_to`, the check `recovery` reports it.
+pub(super) fn degraded(run: &Run<'_>) -> Vec<String> {
+    let comparison = Comparison::of(run.history, run.demands, run.host);
+    let degraded = comparison.filter(|it| it.is_degraded() && run.demands.recovers_to.is_none());
+    Vec::from_iter(degraded.map(|it| it.text))
+}
 
 pub(super) fn outage_without_limit(run: &Run<'_>) -> Option<String> {
     if limits_write_outages(run) { None } else { write_outage(run) }
@@ -40,15 +53,12 @@ pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {
 pub(super) fn low_rate(run: &Run<'_>) -> Option<String> {
     let (drive, heal) = (run.history.phase("drive")?, run.history.phase("heal")?);
     let length = heal.time.checked_sub(drive.time)? as f64 / 1e9;
-    let (begun, requested) = (driven(run.history)?.count() as f64, run.demands.rate);
-    let reached_half = 2.0 * begun >= (requested * length).floor();
-    if reached_half {
-        return None;
-    }
-    let reached = begun / length;
-    Some(format!(
-        "the clients reached {reached:.1} of the requested {requested} operations per second"
-    ))
+    let (served, requested) = (driven(run.history)?.filter(is_served).count(), run.demands.rate);
+    let enough = (RATE_SHARE_MIN * requested).min(RATE_ENOUGH) * length;
+    ((served as f64) < enough.floor()).then(|| {
+        let reached = served as f64 / length;
+        format!("only {reached:.1} of the requested {requested} operations per second succeeded")
+    })
 }
 
 pub(super) fn zero_as_missing(run: &Run<'_>) -> Option<String> {
@@ -76,7 +86,7 @@ fn write_outage(run: &Run<'_>) -> Option<String> {
 /// allowed, and for how long it was healthy.
 fn longest_outage(run: &Run<'_>) -> Option<(Gap, u64)> {
     let allowed = run.outage_limit.unwrap_or_default().max(OUTAGE_MAX);
-    let mut gaps = gaps::among(run.history, |it| run.demands.tests_writing(it), is_served);
+    let mut gaps = gaps::among_writes(run.history, |it| run.demands.tests_writing(it), is_served);
     gaps.retain(|gap| gap.length() > allowed);
     if gaps.is_empty() {
         return None; // Most runs have none, and healthy majorities are expensive to find.

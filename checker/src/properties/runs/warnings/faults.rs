@@ -1,13 +1,22 @@
 //! Warnings about faults that tested less than they seem to.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use super::super::timeline::leaders::Leaders;
+use super::super::timeline::pauses::idle_clients;
 use super::super::timeline::shard_leaders::ShardLeaders;
-use super::super::timeline::suite::is_single_test;
+use super::super::timeline::suite::{Outline, is_single_test};
 use super::Run;
+use crate::history::{History, NEVER};
 use crate::nemesis::FaultLine;
-use crate::text::{escaped, name};
+use crate::text::{counted, escaped, name, seconds};
+
+/// A request this long before a fault still meets it: a short fault may fall between two requests
+/// of clients that are at work. In nanoseconds.
+const JUST_BEFORE: u64 = 1_000_000_000;
+/// The probes of restarted nodes may end the silence of test commands this long before the heal.
+const PROBES_LEAD: u64 = 100_000_000;
 
 pub(super) fn no_failover(run: &Run<'_>) -> Vec<String> {
     // A test that has seen its failover may end before the next probe of the leader.
@@ -28,6 +37,42 @@ pub(super) fn weak_faults(run: &Run<'_>) -> Vec<String> {
         texts.extend(FaultLine::of(line).warnings());
     }
     texts.into_iter().map(escaped).collect()
+}
+
+/// Names the first incident during which no client sent anything.
+pub(super) fn without_requests(run: &Run<'_>) -> Vec<String> {
+    let silences = silences(run.history);
+    let mut unmet = (1..).zip(run.incidents).filter(|(_, incident)| {
+        let (from, healed) = (incident.began.saturating_sub(JUST_BEFORE), incident.healed);
+        let begun = &silences[..silences.partition_point(|silence| silence.start <= from)];
+        begun.last().zip(healed).is_some_and(|(silence, healed)| healed <= silence.end)
+    });
+    let Some((number, first)) = unmet.next() else { return Vec::new() };
+    let more = match unmet.count() {
+        0 => String::new(),
+        count => format!(", or during {}", counted(count, "later incident")),
+    };
+    vec![format!(
+        "no client sent anything during incident {number} at {}{more}",
+        seconds(first.began)
+    )]
+}
+
+/// Lists the times that ended with a request, and in which none was sent or open.
+fn silences(history: &History) -> Vec<Range<u64>> {
+    if Outline::of(history).is_some() {
+        let idle = idle_clients(history);
+        return idle.map(|it| it.start..it.end.saturating_add(PROBES_LEAD)).collect();
+    }
+    let (mut silences, mut busy_until) = (Vec::new(), 0);
+    for (operation, end) in history.views().zip(history.ends()) {
+        if busy_until < operation.invoked_time() {
+            silences.push(busy_until..operation.invoked_time());
+        }
+        busy_until =
+            busy_until.max(if end == NEVER { u64::MAX } else { history.time(end as usize) });
+    }
+    silences
 }
 
 /// Returns the first leader that a fault hit, unless another node took over later.

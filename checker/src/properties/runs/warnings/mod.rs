@@ -4,11 +4,13 @@ mod clients;
 mod faults;
 
 use super::commands::{Suite, warnings as suite};
+use super::incidents::Incident;
 use super::timeline::conditions::{Period, periods};
 use super::timeline::demands::Demands;
 use super::timeline::suite::Outline;
 use crate::history::History;
 use crate::properties::answers::is_served;
+use crate::properties::host::Host;
 use crate::report::{Warning, WarningKind as Kind};
 
 /// A reason for a warning.
@@ -42,6 +44,17 @@ const WARNINGS: &[Row] = &[
         advice: "the fault tested less than it could (docs/faults.md)",
     },
     Row {
+        kind: Kind::WeakFault,
+        find: Find::Always(faults::without_requests),
+        advice: "start the fault later or lengthen it, so that it meets requests",
+    },
+    Row {
+        kind: Kind::Degraded,
+        find: Find::Always(clients::degraded),
+        advice: "look for the cause with `faultline logs`; `expect: { recovers_to: 50% }` makes \
+                 this a failure",
+    },
+    Row {
         kind: Kind::WriteOutage,
         find: Find::WithClients(clients::outage_without_limit),
         advice: "set a limit, such as `expect: { progress: { within: 10s, of: writes } }`",
@@ -60,7 +73,7 @@ const WARNINGS: &[Row] = &[
     Row {
         kind: Kind::LowRate,
         find: Find::WithClients(clients::low_rate),
-        advice: "raise `clients.count`, or lower `clients.timeout` or `clients.rate`",
+        advice: "fix the most common error, raise `clients.count`, or lower `clients.timeout`",
     },
     Row {
         kind: Kind::ZeroAsMissing,
@@ -94,6 +107,11 @@ const WARNINGS: &[Row] = &[
         advice: "if that node should serve them, let the driver fail on errors",
     },
     Row {
+        kind: Kind::ChangedStatus,
+        find: Find::WithSuite(suite::changed_status),
+        advice: "if they only set up the test, move them to `first`",
+    },
+    Row {
         kind: Kind::NoControl,
         find: Find::WithSuite(suite::only_requesters),
         advice: "add a driver that only uses the system",
@@ -104,6 +122,8 @@ const WARNINGS: &[Row] = &[
 struct Run<'a> {
     history: &'a History,
     demands: &'a Demands,
+    host: &'a Host,
+    incidents: &'a [Incident],
     periods: Vec<Period>,
     /// The longest outage that needs no warning, in nanoseconds.
     outage_limit: Option<u64>,
@@ -113,9 +133,11 @@ struct Run<'a> {
 pub(crate) fn warnings(
     history: &History,
     demands: &Demands,
+    host: &Host,
+    incidents: &[Incident],
     outage_limit: Option<u64>,
 ) -> Vec<Warning> {
-    let run = Run { history, demands, periods: periods(history), outage_limit };
+    let run = Run { history, demands, host, incidents, periods: periods(history), outage_limit };
     let has_commands = Outline::of(history).is_some();
     let suite = if has_commands { Suite::read(history).ok() } else { None };
     let has_served_clients = !has_commands && history.views().any(|it| is_served(&it));

@@ -49,6 +49,11 @@ impl Run {
         self
     }
 
+    /// Lets only n1 serve, which is a third of the rate.
+    pub(super) fn slow(self, time: Range<f64>) -> Self {
+        self.refusing("n2", "", time.clone()).refusing("n3", "", time)
+    }
+
     pub(super) fn kill(self, node: &'static str, time: Range<f64>) -> Self {
         let run = self.fault(["kill", "restart"], &json!({ "node": node }), time.clone());
         run.conditions(time.start, &[node]).conditions(time.end, &[]).refusing(node, "", time)

@@ -68,12 +68,21 @@ impl Validation<'_> {
             &path!["expect", "recovers_within"],
             never,
         );
+        self.recovers_to();
         self.drains();
         if let Progress::On { within, .. } = self.workload.expect.progress {
             let within = within.is_none_or(|within| !within.is_zero());
             let message = "the time limit must be above 0";
             self.require(within, &path!["expect", "progress", "within"], message);
         }
+    }
+
+    fn recovers_to(&mut self) {
+        let Some(share) = self.workload.expect.recovers_to else { return };
+        let path = path!["expect", "recovers_to"];
+        self.require(share.0 > 0.0, &path, "a minimum of 0 is always met");
+        let message = "a `test` is one operation, so it has no rate to compare";
+        self.require(!self.workload.is_test(), &path, message);
     }
 
     fn copies(&mut self) {

@@ -1,19 +1,23 @@
 //! What faults did to the system, and when that was over.
 //!
 //! An *incident* lasts from the start of a fault until the fault has healed and the system serves
-//! again. A fault that starts in that time joins the incident. The system serves again once it has
-//! served a write that began after the heal, or any operation if no client writes any more.
-//! A `test` is one operation that spans all its faults, so their incidents end with their heals.
+//! as it did before (`end.rs`). A fault that starts in that time joins the incident. An outage or a
+//! series of elections that begins at another time is an incident without faults (`unprovoked.rs`).
+//!
+//! No excuse depends on an incident, so a longer one excuses nothing more.
+
+mod end;
+mod unprovoked;
 
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use self::end::{End, Recovery};
 use super::timeline::demands::Demands;
 use super::timeline::faults::{by_fault, faults};
 use super::timeline::gaps::{self, Gap};
 use super::timeline::leaders::Leaders;
-use super::timeline::service::{Requests, Service};
 use super::timeline::shard_leaders::ShardLeaders;
 use super::timeline::suite::is_single_test;
 use super::timeline::symptoms::Processes;
@@ -25,16 +29,25 @@ use crate::properties::answers::is_served;
 #[serde(default)]
 #[non_exhaustive]
 pub struct Incident {
-    /// The ids of its faults.
+    /// The ids of its faults, if it has any.
     pub faults: Vec<String>,
     /// When the injection of its first fault began.
     pub began: u64,
     /// When its last fault ended, unless the history ends before.
     pub healed: Option<u64>,
-    /// When the system served again, if it did.
+    /// When the system served as before, if it did.
     pub recovered: Option<u64>,
+    /// Whether the system served again, but never got back to its baseline.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub degraded: bool,
+    /// Whether one of its faults lasted until the nodes were stopped.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub permanent: bool,
     /// The last node that was seen to lead before it.
     pub leader_before: Option<String>,
+    /// Those that were elected in between, in order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub leaders_between: Vec<String>,
     /// The last one before the next incident, because polling may notice an election late.
     pub leader_after: Option<String>,
     /// The longest time without an acknowledged write, if the clients write.
@@ -54,73 +67,43 @@ impl Incident {
 
 /// Derives the incidents of a history, in order.
 pub fn incidents(history: &History, demands: &Demands) -> Vec<Incident> {
-    let mut incidents = spans(history, demands);
+    let mut incidents = of_faults(history, demands);
+    incidents.extend(unprovoked::between(&incidents, history, demands));
     if incidents.is_empty() {
         return incidents;
     }
+    incidents.sort_by_key(|incident| incident.began);
     add_leaders(&mut incidents, history);
     add_gaps(&mut incidents, history, demands);
     add_exits(&mut incidents, history);
     incidents
 }
 
-/// Returns the incidents with only their faults and times.
-fn spans(history: &History, demands: &Demands) -> Vec<Incident> {
+/// Returns the incidents that faults began, with only their faults and times.
+fn of_faults(history: &History, demands: &Demands) -> Vec<Incident> {
     let plans = by_fault(history, Stage::Plan);
-    if plans.is_empty() {
-        return Vec::new();
-    }
-    let recovery = Recovery::of(history, demands);
+    let planned = |id: &str| plans.get(&Some(id)).map_or(0, |plan| plan.time);
+    let injected = faults(history).into_iter().filter(|fault| fault.began.is_some());
+    let mut faults = injected.map(|fault| (planned(&fault.id), fault)).peekable();
+    let Some((first, _)) = faults.peek() else { return Vec::new() };
+    let recovery = Recovery::of(history, demands, *first);
+    let last_heal = history.phase("heal").map_or(u64::MAX, |phase| phase.time);
     let mut incidents: Vec<Incident> = Vec::new();
-    for fault in faults(history) {
-        if fault.began.is_none() {
-            continue; // It was never injected.
-        }
-        let began = plans.get(&Some(fault.id.as_str())).map_or(0, |plan| plan.time);
+    while let Some((began, fault)) = faults.next() {
         let mut incident = match incidents.pop_if(|last| began <= last.end()) {
             Some(open) => open,
             None => Incident { began, healed: Some(began), ..Incident::default() },
         };
         incident.faults.push(fault.id);
-        (incident.healed, incident.recovered) = match (incident.healed, fault.ended) {
-            (Some(others), Some(own)) => (Some(others.max(own)), recovery.after(others.max(own))),
-            // One of its faults lasts until the history ends.
-            _ => (None, None),
-        };
+        // Without an end, one of its faults lasts until the history ends.
+        incident.healed = incident.healed.zip(fault.ended).map(|(others, own)| others.max(own));
+        incident.permanent = incident.healed > Some(last_heal);
+        let next = faults.peek().map_or(u64::MAX, |(began, _)| *began);
+        let end = incident.healed.map_or(End::Never, |healed| recovery.after(healed, next));
+        (incident.recovered, incident.degraded) = (end.time(), end == End::Degraded);
         incidents.push(incident);
     }
     incidents
-}
-
-/// Decides when the system serves again.
-enum Recovery {
-    /// By the requests of its clients.
-    ByRequests { writes: Requests, all: Requests },
-    /// With the heal, because a `test` is one operation that spans all its faults.
-    WithHeal,
-}
-
-impl Recovery {
-    fn of(history: &History, demands: &Demands) -> Self {
-        if is_single_test(history) {
-            return Self::WithHeal;
-        }
-        let writes = Requests::among(history, |operation| demands.tests_writing(operation));
-        Self::ByRequests { writes, all: Requests::among(history, |_| true) }
-    }
-
-    /// Returns when the system served again after a heal, if it did.
-    fn after(&self, heal: u64) -> Option<u64> {
-        let Self::ByRequests { writes, all } = self else { return Some(heal) };
-        match (writes.since(heal), all.since(heal)) {
-            (Service::Served(time), _) => Some(time),
-            // Reads do not make up for writes: a replica without a leader serves them too.
-            (Service::NeverServed, _) => None,
-            // No client writes any more, so any operation counts.
-            (Service::NotRequested, Service::Served(time)) => Some(time),
-            (Service::NotRequested, _) => None,
-        }
-    }
 }
 
 fn add_leaders(incidents: &mut [Incident], history: &History) {
@@ -130,6 +113,9 @@ fn add_leaders(incidents: &mut [Incident], history: &History) {
         let began = incident.began;
         incident.leader_before = leaders.at(began).cloned().or_else(|| shards.only_at(began, next));
         incident.leader_after = leaders.at(next).cloned().or_else(|| shards.only_at(next, began));
+        if let [between @ .., _] = leaders.between(began, next) {
+            incident.leaders_between = between.iter().map(|(_, node)| (*node).clone()).collect();
+        }
         next = began;
     }
 }
@@ -139,7 +125,7 @@ fn add_gaps(incidents: &mut [Incident], history: &History, demands: &Demands) {
         return; // It has no clients.
     }
     let is_ok = |operation: &View<'_>| operation.outcome() == Outcome::Ok;
-    let of_writes = gaps::among(history, |operation| demands.is_write(operation), is_ok);
+    let of_writes = gaps::among_writes(history, |operation| demands.is_write(operation), is_ok);
     let of_reads = gaps::among(history, |operation| !demands.is_write(operation), is_ok);
     let of_all = gaps::among(history, |_| true, is_served);
     let mut next = u64::MAX;
@@ -164,9 +150,9 @@ fn longest_gap(incident: &Incident, gaps: &[Gap], next: u64) -> Option<u64> {
 
 fn add_exits(incidents: &mut [Incident], history: &History) {
     for exit in Processes::of(history).all_exits(history) {
-        let ended_before = incidents.partition_point(|incident| incident.end() < exit.time);
-        if let Some(incident) = incidents.get_mut(ended_before)
-            && incident.began <= exit.time
+        let begun = incidents.partition_point(|incident| incident.began <= exit.time);
+        if let Some(incident) = incidents[..begun].last_mut()
+            && exit.time <= incident.end()
         {
             incident.exited.insert(exit.node.into());
         }

@@ -1,0 +1,75 @@
+//! What a run asks of its clients around the heal, beyond their plans.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard};
+use std::time::Duration;
+
+use checker::history::{Access, operation_kind};
+use faultline_base::recorder::Recorder;
+use faultline_spec::plan::Operation;
+use tokio::time::{Instant, sleep};
+
+/// How long a heal waits for the writes in flight. One that hangs in the fault would never end.
+const OPEN_WRITES_LIMIT: Duration = Duration::from_millis(500);
+const PAUSE: Duration = Duration::from_millis(5);
+
+/// Shared by all clients of a run.
+#[derive(Debug, Default)]
+pub(crate) struct Steering {
+    holds_writes: AtomicBool,
+    open_writes: AtomicUsize,
+    /// The kinds of operations that the verdict needs after the heal.
+    wanted: Mutex<BTreeSet<String>>,
+}
+
+impl Steering {
+    /// Lets clients skip their writes, and waits for those in flight.
+    pub(crate) async fn hold_writes(&self) {
+        self.holds_writes.store(true, Ordering::SeqCst);
+        let deadline = Instant::now() + OPEN_WRITES_LIMIT;
+        while self.open_writes.load(Ordering::SeqCst) > 0 && Instant::now() < deadline {
+            sleep(PAUSE).await;
+        }
+    }
+
+    pub(crate) fn release_writes(&self) {
+        self.holds_writes.store(false, Ordering::SeqCst);
+    }
+
+    /// Lets clients prefer these kinds of operations, until each was served after the heal.
+    pub(crate) fn want(&self, kinds: BTreeSet<String>) {
+        *self.wanted() = kinds;
+    }
+
+    /// Returns the wanted kinds that were not served yet.
+    pub(super) fn missing(&self, recorder: &Recorder) -> BTreeSet<String> {
+        let mut wanted = self.wanted();
+        if !wanted.is_empty() {
+            *wanted = &*wanted - &recorder.served("heal");
+        }
+        wanted.clone()
+    }
+
+    /// Performs an operation, unless it is a write that is held back.
+    pub(super) async fn unless_held(&self, f: &str, perform: impl Future) {
+        if !Access::of(f).may_write() {
+            perform.await;
+            return;
+        }
+        self.open_writes.fetch_add(1, Ordering::SeqCst);
+        if !self.holds_writes.load(Ordering::SeqCst) {
+            perform.await;
+        }
+        self.open_writes.fetch_sub(1, Ordering::SeqCst);
+    }
+
+    fn wanted(&self) -> MutexGuard<'_, BTreeSet<String>> {
+        self.wanted.lock().expect("no client panics")
+    }
+}
+
+/// Whether an operation is of one of these kinds.
+pub(super) fn is_among(operation: &Operation, kinds: &BTreeSet<String>) -> bool {
+    kinds.contains(operation_kind(operation.f(), &operation.value()))
+}

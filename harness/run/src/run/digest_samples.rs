@@ -1,0 +1,85 @@
+//! Records digests that have an index while the clients work. A replica may diverge, and be
+//! repaired by a later restart before the last comparison.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use checker::properties::DIGEST_SAMPLE;
+use faultline_base::recorder::{Line, Recorder};
+use faultline_spec::workload::Workload;
+use faultline_systems::system_file::file::SystemFile;
+use faultline_systems::{Monitor, StateDigest};
+use serde_json::json;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior, interval_at};
+
+use super::digests::LIMIT;
+use super::test_bed::TestBed;
+use crate::cluster::StartingNodes;
+
+/// All nodes are asked at the same moments, so that they often have the same index.
+const INTERVAL: Duration = Duration::from_millis(250);
+/// A node rests so many times longer than its digests took, which may block it.
+const REST: u32 = 10;
+
+struct Sampler {
+    node: String,
+    monitor: Box<dyn Monitor>,
+    recorder: Arc<Recorder>,
+    starting: [StartingNodes; 2],
+}
+
+impl TestBed {
+    /// Takes samples until the tasks are dropped.
+    pub(super) fn sample_digests(&self, workload: &Workload) -> JoinSet<()> {
+        let (mut tasks, start) = (JoinSet::new(), Instant::now() + INTERVAL);
+        let Some(file) = SystemFile::of(&workload.system) else { return tasks };
+        let cluster = self.injector.cluster();
+        for node in self.names.iter().filter(|node| file.has_digest_with_index(node)) {
+            let sampler = Sampler {
+                node: node.clone(),
+                monitor: self.system.monitor(node),
+                recorder: self.recorder.clone(),
+                starting: [cluster.starting().clone(), cluster.starting_after_heal().clone()],
+            };
+            tasks.spawn(sampler.run(start));
+        }
+        tasks
+    }
+}
+
+impl Sampler {
+    async fn run(mut self, start: Instant) {
+        let (mut ticks, mut last) = (interval_at(start, INTERVAL), None);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        let mut rests_until = start;
+        loop {
+            let due = ticks.tick().await;
+            if due < rests_until {
+                continue;
+            }
+            let began = Instant::now();
+            let (Some(first), Some(second)) = (self.digest().await, self.digest().await) else {
+                continue;
+            };
+            rests_until = began + REST * began.elapsed().min(LIMIT / 2);
+            // A write may come between the hash and the index of one response, but then the next
+            // response differs.
+            if first == second && last.as_ref() != Some(&first) {
+                let value = json!({ "digest": first.value, "applied": first.index });
+                let line = Line::nemesis(DIGEST_SAMPLE, value);
+                self.recorder.record(Line { node: Some(self.node.clone()), ..line });
+                last = Some(first);
+            }
+        }
+    }
+
+    /// Returns None if a node does not respond, or may still be loading its state.
+    async fn digest(&mut self) -> Option<StateDigest> {
+        if self.starting.iter().any(|nodes| nodes.is_unready(&self.node)) {
+            return None;
+        }
+        let digest = self.monitor.digest(LIMIT).await.ok()?;
+        (digest.index.is_some() && !digest.is_not_found).then_some(digest)
+    }
+}

@@ -1,0 +1,80 @@
+//! Lets the clients go on after the heal, until operations succeed at a share of the baseline.
+
+use std::time::Duration;
+
+use checker::properties::baseline::{Baseline, Throughput};
+use faultline_base::recorder::Line;
+use faultline_spec::workload::Workload;
+use serde_json::json;
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::description::demands;
+use super::limits::recovery_wait;
+use super::test_bed::TestBed;
+
+const PAUSE: Duration = Duration::from_millis(20);
+
+impl TestBed {
+    /// Records whether the system is back. One that does not serve at all has had its time.
+    pub(super) async fn await_baseline(&mut self, workload: &Workload, stop: &CancellationToken) {
+        if self.recorder.first_fault().is_none()
+            || workload.is_test()
+            || !self.serves_again(workload)
+        {
+            return;
+        }
+        let throughput = match self.recorder.baseline() {
+            Some(baseline) => self.compare_with(baseline, workload, stop).await,
+            None => Throughput::NoBaseline,
+        };
+        if !stop.is_cancelled() {
+            self.recorder.record(Line::nemesis(Throughput::F, json!(throughput)));
+        }
+    }
+
+    async fn compare_with(
+        &mut self,
+        baseline: Baseline,
+        workload: &Workload,
+        stop: &CancellationToken,
+    ) -> Throughput {
+        self.await_starts(workload, stop).await;
+        let share = demands(workload).share_of_baseline();
+        let (began, before) = (self.recorder.now(), self.recorder.successes());
+        // A system that is back at the last moment needs one more window to show it.
+        let deadline = self.recorder.slow.deadline(recovery_wait(workload));
+        while self.is_as_before_faults() && !stop.is_cancelled() {
+            let recent = self.recorder.recent_successes(self.injector.unchanged_since());
+            if baseline.is_reached(share, recent, Baseline::WINDOW) {
+                return Throughput::Reached { baseline };
+            }
+            if deadline.has_passed_by(Baseline::WINDOW) {
+                let waited_ns = (self.recorder.now() - began).as_nanos() as u64;
+                let successes = self.recorder.successes() - before;
+                return Throughput::Below { baseline, successes, waited_ns };
+            }
+            self.injector.while_alive(sleep(PAUSE)).await;
+        }
+        Throughput::NotComparable
+    }
+
+    /// Waits for the nodes that still start, because the return of one may be what does the harm.
+    async fn await_starts(&mut self, workload: &Workload, stop: &CancellationToken) {
+        let deadline = Instant::now() + self.readiness_limit(workload);
+        while self.is_as_before_faults()
+            && !self.injector.cluster().starting_after_heal().names().is_empty()
+            && Instant::now() < deadline
+            && !stop.is_cancelled()
+        {
+            self.injector.while_alive(sleep(PAUSE)).await;
+        }
+    }
+
+    /// Whether the same clients use the same nodes as in the baseline, without any fault.
+    fn is_as_before_faults(&self) -> bool {
+        !self.recorder.has_active_fault()
+            && self.injector.cluster().running().len() == self.names.len()
+            && self.suite.as_ref().is_none_or(|suite| suite.repeats_all_drivers())
+    }
+}

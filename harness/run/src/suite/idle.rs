@@ -1,0 +1,41 @@
+//! Records when the test commands do not use the network. An execution may take seconds to start,
+//! and a fault in that time tests nothing.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use checker::properties::pauses::CLIENTS_IDLE;
+use faultline_base::recorder::Line;
+use faultline_net::Tap;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::{PAUSE, SuiteRunner};
+
+/// Shorter pauses are not recorded, because no warning needs them.
+const IDLE_MIN: Duration = Duration::from_secs(1);
+
+impl SuiteRunner {
+    /// Records each pause when it ends, so traffic that cannot be seen causes no line.
+    pub(super) async fn record_idle_times(self: Arc<Self>) {
+        // Within a node, the traffic of commands looks like that of the node.
+        let are_outside = self.suite.commands.iter().all(|command| command.nodes.is_empty());
+        let mut tap = Tap::default();
+        if !are_outside || tap.listen().is_err() {
+            return;
+        }
+        let mut last: Option<Duration> = None;
+        loop {
+            sleep(PAUSE).await;
+            if !tap.has_traffic() {
+                continue;
+            }
+            let now = self.recorder.now();
+            if last.is_none_or(|last| now - last >= IDLE_MIN) {
+                let from = last.unwrap_or_default().as_nanos() as u64;
+                self.recorder.record(Line::nemesis(CLIENTS_IDLE, json!({ "from": from })));
+            }
+            last = Some(now);
+        }
+    }
+}

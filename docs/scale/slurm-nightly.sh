@@ -16,4 +16,5 @@ touch known.txt
 sbatch --wait --array="0-$((FAULTLINE_SHARDS - 1))" --output="$RESULTS/slurm-%a.out" \
   "$(dirname "$0")/slurm.sh" "$@" --seeds "$first..$((first + ${SEEDS:-1000} - 1))" \
   --allow-known known.txt || :
-exec faultline merge "$RESULTS"/part-* --out "nights/$night" --earlier nights --allow-known known.txt
+exec faultline merge "$RESULTS"/part-* --out "nights/$night" --earlier nights \
+  --allow-known known.txt --deny-warnings

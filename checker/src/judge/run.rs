@@ -15,7 +15,7 @@ use crate::input::InputLimits;
 use crate::models::Model;
 use crate::properties::host::Host;
 use crate::properties::runs::incidents::incidents;
-use crate::properties::runs::timeline::demands::Demands;
+use crate::properties::runs::timeline::demands::{Demands, ProgressOf};
 use crate::properties::runs::warnings::warnings;
 use crate::properties::runs::{availability, progress};
 use crate::settings::JudgeOptions;
@@ -58,10 +58,9 @@ pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Analysis, Error> 
         plan.model.parse().map_err(|reason| Error::Run { path: dir.join("run.json"), reason })?;
     let run = read_run(dir, file, &history, &settings.input_limits)?;
     let mut checked = evaluate(&history, &path, model, settings, Some(&run))?;
-    let outage_limit = outage_limit(&run.plan, &checked.verdict);
+    let limits = [outage_limit(&run.plan, &checked.verdict), write_limit(&run)];
     checked.verdict.incidents = incidents(&history, &run.demands);
-    let found =
-        warnings(&history, &run.demands, &run.host, &checked.verdict.incidents, outage_limit);
+    let found = warnings(&history, &run.demands, &run.host, &checked.verdict.incidents, limits);
     (checked.verdict.allowed_warnings, checked.verdict.warnings) =
         found.into_iter().partition(|it| run.demands.allowed_warnings.contains(&it.kind));
     checked.coverage = coverage::reached(&history, &run.traces);
@@ -74,9 +73,20 @@ fn outage_limit(plan: &JudgePlan, verdict: &RunVerdict) -> Option<u64> {
     if has_failed(progress::NAME) || has_failed(availability::NAME) {
         return Some(u64::MAX);
     }
+    let progress = plan.expect.progress.map(|it| it.within_ns);
+    write_gap_limits(plan).chain(plan.options.gap_max).chain(progress).max()
+}
+
+/// Returns the shortest limit within which writes must return.
+fn write_limit(Run { plan, demands, .. }: &Run) -> Option<u64> {
+    let progress = plan.expect.progress.filter(|_| demands.progress == ProgressOf::Writes);
+    let others = progress.map(|it| it.within_ns).into_iter().chain(plan.expect.recovers_within);
+    write_gap_limits(plan).chain(others).min()
+}
+
+fn write_gap_limits(plan: &JudgePlan) -> impl Iterator<Item = u64> {
     let by_operation = plan.options.gap_max_by_operation.iter();
-    let of_writes = by_operation.filter(|(f, _)| Access::of(f).may_write()).map(|(_, it)| *it);
-    of_writes.chain(plan.options.gap_max).chain(plan.expect.progress.map(|it| it.within_ns)).max()
+    by_operation.filter(|(f, _)| Access::of(f).may_write()).map(|(_, limit)| *limit)
 }
 
 fn read_run(

@@ -131,8 +131,8 @@ fn leader_that_returns_after_a_kill_is_recorded_again() {
     let Some(place) = cluster(PROBE) else { return };
     place.file("system.yaml", &place.read("system.yaml").replace("  promote:", hook));
     let faults = "[{ at: 500ms, for: 1s, all_of: [kill: { node: n2 }] }, \
-        { at: 700ms, all_of: [command: { hook: promote, node: n1 }] }, \
-        { at: 2500ms, all_of: [command: { hook: resign, node: n1 }] }]";
+        { at: 700ms, for: 1ms, all_of: [hook: { name: promote, node: n1 }] }, \
+        { at: 3s, for: 1ms, all_of: [hook: { name: resign, node: n1 }] }]";
     place.file("w.yaml", &workload("leader", "write: 1", faults));
     place.output(&["run", "w.yaml"]);
     let history = place.history();

@@ -39,7 +39,7 @@ impl ClientPool {
     ) {
         let (mut readers, mut reads) = (self.readers(workload, nodes), final_reads(workload));
         if let Some(first) = readers.first_mut().filter(|_| self.has_succeeded("add")) {
-            change_last(first, workload).await;
+            self.steering.unless_held("add", change_last(first, workload)).await;
         }
         let (start, rounds) = (Instant::now(), rounds(workload, limit));
         let ends = rounds.iter().copied().skip(1).chain([limit + LAST_ROUND_LIMIT]);
@@ -59,8 +59,8 @@ impl ClientPool {
     }
 
     /// Reads every object on each of these nodes until all know every change, while no client
-    /// writes. Nodes have `start_limit` to respond, and then `limit`, or until `faults_end` if that
-    /// is later. If one is still behind then, returns since when all have responded.
+    /// writes. Nodes have `start_limit` to respond, and `limit` after that and after `faults_end`.
+    /// If one is still behind then, returns since when all have responded.
     pub(crate) async fn await_catch_up(
         &self,
         workload: &Workload,
@@ -69,7 +69,7 @@ impl ClientPool {
         (faults_end, stop): (&CancellationToken, &CancellationToken),
     ) -> Option<Duration> {
         let (mut readers, mut reads) = (self.readers(workload, nodes), final_reads(workload));
-        let (mut responding, mut pause) = (None, PAUSE);
+        let (mut responding, mut deadline, mut pause) = (None, None, PAUSE);
         loop {
             let answers;
             (readers, answers) =
@@ -81,7 +81,9 @@ impl ClientPool {
                 return None;
             }
             let since = *responding.get_or_insert_with(|| self.recorder.now());
-            if self.recorder.now() >= since + limit && faults_end.is_cancelled() {
+            if faults_end.is_cancelled()
+                && Instant::now() >= *deadline.get_or_insert_with(|| Instant::now() + limit)
+            {
                 return Some(since);
             }
             tokio::time::sleep(pause).await;

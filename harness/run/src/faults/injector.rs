@@ -168,6 +168,11 @@ impl FaultInjector {
         self.actions.subscribe()
     }
 
+    /// The nodes that run.
+    pub(crate) fn watch_running(&self) -> watch::Receiver<Vec<String>> {
+        self.running.subscribe()
+    }
+
     /// The links of the run.
     pub(crate) fn network(&self) -> &dyn Links {
         &*self.system.network

@@ -43,7 +43,8 @@ impl FaultInjector {
 
     /// Call this before a fault ends.
     pub(super) async fn hold_writes_before_last_heal(&mut self) {
-        let is_last_active = self.active.iter().filter(|fault| !fault.forever).count() == 1;
+        let is_last_active = self.active.iter().filter(|fault| !fault.forever).count() == 1
+            && self.under_way.is_empty();
         if let Some(heal) = &mut self.last_heal
             && is_last_active
             && heal.faults_to_come.is_empty()

@@ -3,6 +3,7 @@
 //! For example, n3 misses an update during a partition, and would get it only with the next one.
 //! If clients wrote right after the heal, n3 would be repaired before anybody had looked.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use checker::properties::pauses::WRITES_HELD;
@@ -40,13 +41,25 @@ impl TestBed {
             catch_up_limit(workload),
         );
         let (pool, workload, stop) = (self.clients.clone(), workload.clone(), stop.clone());
-        let faults_end = CancellationToken::new();
+        let (faults_end, mut running) = (CancellationToken::new(), self.injector.watch_running());
         let has_ended = faults_end.clone();
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
             let mut healed = healed.await.ok()?;
             healed.nodes.retain(|node| pool.names.contains(node));
-            let reads = pool.await_catch_up(&workload, &healed.nodes, limits, (&has_ended, &stop));
-            let behind_since = reads.await;
+            // A node that exits would never respond. The later phases deal with it.
+            let look = stop.child_token();
+            let exited =
+                running.wait_for(|now| !healed.nodes.iter().all(|node| now.contains(node)));
+            let mut reads =
+                pin!(pool.await_catch_up(&workload, &healed.nodes, limits, (&has_ended, &look)));
+            let behind_since = tokio::select! {
+                biased; // A simulation has to repeat itself.
+                behind_since = &mut reads => behind_since,
+                () = async { drop(exited.await) } => {
+                    look.cancel();
+                    reads.await
+                }
+            };
             let held = json!({ "from": healed.held_since.as_nanos() as u64 });
             pool.recorder.record(Line::nemesis(WRITES_HELD, held));
             if behind_since.is_none() {

@@ -59,19 +59,25 @@ impl Sampler {
                 continue;
             }
             let began = Instant::now();
-            let (Some(first), Some(second)) = (self.digest().await, self.digest().await) else {
-                continue;
-            };
-            rests_until = began + REST * began.elapsed().min(LIMIT / 2);
+            let pair = self.two_digests().await;
+            // A request that got no response may have waited for a fault, and not for its hash.
+            rests_until = Instant::now() + began.elapsed() * if pair.is_some() { REST } else { 1 };
             // A write may come between the hash and the index of one response, but then the next
             // response differs.
-            if first == second && last.as_ref() != Some(&first) {
+            if let Some((first, second)) = pair
+                && first == second
+                && last.as_ref() != Some(&first)
+            {
                 let value = json!({ "digest": first.value, "applied": first.index });
                 let line = Line::nemesis(DIGEST_SAMPLE, value);
                 self.recorder.record(Line { node: Some(self.node.clone()), ..line });
                 last = Some(first);
             }
         }
+    }
+
+    async fn two_digests(&mut self) -> Option<(StateDigest, StateDigest)> {
+        Some((self.digest().await?, self.digest().await?))
     }
 
     /// Returns None if a node does not respond, or may still be loading its state.

@@ -73,6 +73,11 @@ pub(super) fn recovery_limit(workload: &Workload) -> Duration {
     workload.expect.recovers_within.unwrap_or(RECOVERY_LIMIT)
 }
 
+/// Returns how long the run waits for the cluster to serve.
+pub(super) fn recovery_wait(workload: &Workload) -> Duration {
+    recovery_limit(workload).min(workload.expect.stall_limit.unwrap_or(Duration::MAX))
+}
+
 /// Returns how long nodes may take after the heal until all know every change.
 pub(super) fn catch_up_limit(workload: &Workload) -> Duration {
     recovery_limit(workload).max(FINAL_READS_LIMIT)
@@ -109,9 +114,4 @@ mod tests {
         assert_eq!(limit("pn-counter", "recovers_within: 1s"), 10);
         assert_eq!(limit("counter", "recovers_within: 1m"), 10);
     }
-}
-
-/// Returns how long the run waits for the cluster to serve.
-pub(super) fn recovery_wait(workload: &Workload) -> Duration {
-    recovery_limit(workload).min(workload.expect.stall_limit.unwrap_or(Duration::MAX))
 }

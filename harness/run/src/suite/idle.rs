@@ -24,18 +24,28 @@ impl SuiteRunner {
         if !are_outside || tap.listen().is_err() {
             return;
         }
-        let mut last: Option<Duration> = None;
+        let (mut last, mut was_probing): (Option<Duration>, _) = (None, false);
         loop {
             sleep(PAUSE).await;
-            if !tap.has_traffic() {
+            let now = self.recorder.now();
+            let was_idle = last.is_none_or(|last| now - last >= IDLE_MIN);
+            // Probes look like commands, so they must not end a pause.
+            let is_probing = self.is_probing();
+            let may_be_probe = std::mem::replace(&mut was_probing, is_probing) || is_probing;
+            if !tap.has_traffic() || was_idle && may_be_probe {
                 continue;
             }
-            let now = self.recorder.now();
-            if last.is_none_or(|last| now - last >= IDLE_MIN) {
+            if was_idle {
                 let from = last.unwrap_or_default().as_nanos() as u64;
                 self.recorder.record(Line::nemesis(CLIENTS_IDLE, json!({ "from": from })));
             }
             last = Some(now);
         }
+    }
+
+    /// Whether the harness asks nodes if they are ready: after a restart, and after the heal.
+    fn is_probing(&self) -> bool {
+        !self.starting.names().is_empty()
+            || self.heal_began.get().is_some() && self.serving.get().is_none()
     }
 }

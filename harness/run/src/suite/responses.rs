@@ -15,8 +15,8 @@ use super::protocols::{Statements, Status, statuses};
 const KINDS_MAX: usize = 10_000;
 /// A kind that was sent so often is worth waiting for after the heal.
 const USUAL: usize = 3;
-/// The status just before the first fault is the most frequent of so many. The last one alone may
-/// be chance, such as a 404 for a missing key.
+/// "Just before the first fault" means a kind's last responses, and at most so many. The last one
+/// alone may be chance, such as a 404 for a missing key.
 const RECENT: usize = 10;
 
 /// None is a success.
@@ -38,6 +38,7 @@ pub(super) struct Responses {
 struct Kind {
     /// Its last statuses before the first fault.
     recent: VecDeque<Code>,
+    early_responses: usize,
     /// The number of the last of them among all responses.
     last_seen: usize,
     /// Whether it has got its status again since the heal.
@@ -49,10 +50,11 @@ struct Kind {
 }
 
 impl Kind {
-    /// Returns the most frequent of its recent statuses, and the later one of a tie.
+    /// Returns its status just before the first fault: a success if it had one then, or else the
+    /// last code. The first half of its responses is left out, because a table is new only once.
     fn usual(&self) -> Option<&str> {
-        let count = |code: &&Code| self.recent.iter().filter(|other| other == code).count();
-        self.recent.iter().max_by_key(count)?.as_deref()
+        let mut recent = self.recent.iter().rev().take(self.early_responses.div_ceil(2));
+        self.recent.back()?.as_deref().filter(|_| recent.all(Option::is_some))
     }
 
     /// Says so if it has got only other statuses since the heal.
@@ -72,7 +74,7 @@ impl Kind {
             self.recent.pop_front();
         }
         self.recent.push_back(code);
-        self.last_seen = number;
+        (self.early_responses, self.last_seen) = (self.early_responses + 1, number);
     }
 
     fn add_late(&mut self, code: Code, server: Option<Ipv4Addr>) {
@@ -138,7 +140,7 @@ impl Responses {
     /// Whether further responses may raise or lift the veto.
     pub(super) fn are_incomplete(&self) -> bool {
         let mut open = self.kinds(true).filter(|(_, kind)| !kind.is_back);
-        open.any(|(_, kind)| kind.recent.len() >= USUAL || kind.other_code.is_some())
+        open.any(|(_, kind)| kind.early_responses >= USUAL || kind.other_code.is_some())
     }
 
     /// Whether the veto covers all connections, and there were some.
@@ -164,10 +166,12 @@ impl Responses {
         }
     }
 
-    /// Lists the kinds that were still sent in the second half of the responses before the first
-    /// fault, or the others.
+    /// Lists the kinds that are part of the test, or those that only set it up: they were sent a few
+    /// times, in the first half of all responses before the first fault.
     fn kinds(&self, are_current: bool) -> impl Iterator<Item = (&String, &Kind)> {
-        let is_current = |kind: &Kind| 2 * kind.last_seen >= self.early_responses;
+        let is_current = |kind: &Kind| {
+            kind.early_responses > RECENT || 2 * kind.last_seen >= self.early_responses
+        };
         self.kinds.iter().filter(move |(_, kind)| is_current(kind) == are_current)
     }
 }
@@ -201,6 +205,10 @@ mod tests {
         }
         assert!(veto(&[("/a", 404)], &[("/a", 500)]).unwrap().contains("got the code 404"));
         assert!(veto(&[("/a", 200), ("/a", 200), ("/a", 404)], &[("/a", 404)]).is_some());
+        let primary_and_replicas = [("/a", 200), ("/a", 403), ("/a", 403)].repeat(5);
+        assert!(veto(&primary_and_replicas, &[("/a", 403)]).is_some());
+        let writes_then_reads = [[("/put", 200)].repeat(11), [("/get", 200)].repeat(99)].concat();
+        assert!(veto(&writes_then_reads, &[("/put", 507), ("/get", 200)]).is_some());
         assert_eq!(veto(&[("/table", 201), ("/table", 409)], &[("/table", 409)]), None);
         assert_eq!(veto(&[("/a", 201), ("/b", 404)], &[("/a", 204), ("/b", 200)]), None);
     }

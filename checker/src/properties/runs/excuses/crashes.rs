@@ -152,7 +152,10 @@ impl<'a> Excuses<'a> {
     fn came_up(&self, symptom: &Symptom<'_>) -> Option<u64> {
         let (node, start) = (symptom.process().0, self.processes.start(symptom.process())?);
         let later = &self.periods[self.periods.partition_point(|period| period.from < start)..];
-        later.iter().find(|period| period.conditions.is_up(node)).map(|period| period.from)
+        let up =
+            later.iter().find(|period| period.conditions.is_up(node)).map(|period| period.from);
+        // A node under a permanent fault never counts as up.
+        up.or_else(|| self.responses(symptom, start).find(is_served)?.completed_time())
     }
 
     /// Whether the node acknowledged a write between a heal and its symptom.

@@ -6,6 +6,7 @@ use super::super::timeline::conditions::{Premise, healthy_stretches};
 use super::super::timeline::demands::ProgressOf;
 use super::super::timeline::faults::faults;
 use super::super::timeline::gaps::{self, Gap};
+use super::super::timeline::pauses::writes_held;
 use super::Run;
 use crate::history::{History, Outcome, View};
 use crate::properties::answers::is_served;
@@ -35,6 +36,23 @@ pub(super) fn outage_without_limit(run: &Run<'_>) -> Option<String> {
 /// `progress` counts only the time in which clients tried every node that may lead.
 pub(super) fn outage_that_progress_missed(run: &Run<'_>) -> Option<String> {
     if limits_write_outages(run) { write_outage(run) } else { None }
+}
+
+/// While the harness holds back writes, nobody sees whether the system would accept them.
+pub(super) fn limit_during_held_writes(run: &Run<'_>) -> Option<String> {
+    let held = writes_held(run.history);
+    let length = held.end.saturating_sub(held.start);
+    let limit = run.write_limit.filter(|limit| *limit < length)?;
+    let resumed =
+        run.history.views().any(|it| it.invoked_time() >= held.end && run.demands.is_write(&it));
+    resumed.then(|| {
+        format!(
+            "clients sent no write for {} while the nodes caught up, so the run does not show that \
+         writes return within {}",
+            duration(length),
+            duration(limit)
+        )
+    })
 }
 
 pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {

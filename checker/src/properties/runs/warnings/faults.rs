@@ -15,8 +15,6 @@ use crate::text::{counted, escaped, name, seconds};
 /// A request this long before a fault still meets it: a short fault may fall between two requests
 /// of clients that are at work. In nanoseconds.
 const JUST_BEFORE: u64 = 1_000_000_000;
-/// The probes of restarted nodes may end the silence of test commands this long before the heal.
-const PROBES_LEAD: u64 = 100_000_000;
 
 pub(super) fn no_failover(run: &Run<'_>) -> Vec<String> {
     // A test that has seen its failover may end before the next probe of the leader.
@@ -61,8 +59,7 @@ pub(super) fn without_requests(run: &Run<'_>) -> Vec<String> {
 /// Lists the times that ended with a request, and in which none was sent or open.
 fn silences(history: &History) -> Vec<Range<u64>> {
     if Outline::of(history).is_some() {
-        let idle = idle_clients(history);
-        return idle.map(|it| it.start..it.end.saturating_add(PROBES_LEAD)).collect();
+        return idle_clients(history).collect();
     }
     let (mut silences, mut busy_until) = (Vec::new(), 0);
     for (operation, end) in history.views().zip(history.ends()) {

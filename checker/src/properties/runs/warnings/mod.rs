@@ -66,6 +66,11 @@ const WARNINGS: &[Row] = &[
                  node",
     },
     Row {
+        kind: Kind::WriteOutage,
+        find: Find::WithClients(clients::limit_during_held_writes),
+        advice: "raise that limit to the time in which the nodes converge",
+    },
+    Row {
         kind: Kind::NoWriteBeforeFaults,
         find: Find::WithClients(clients::no_write_before_faults),
         advice: "start a fault later, so that there is data to lose",
@@ -127,17 +132,27 @@ struct Run<'a> {
     periods: Vec<Period>,
     /// The longest outage that needs no warning, in nanoseconds.
     outage_limit: Option<u64>,
+    /// The shortest limit within which writes must return.
+    write_limit: Option<u64>,
 }
 
-/// Returns the warnings of a run. `outage_limit` is the longest outage that its workload allows.
+/// Returns the warnings of a run, given the limits of its workload.
 pub(crate) fn warnings(
     history: &History,
     demands: &Demands,
     host: &Host,
     incidents: &[Incident],
-    outage_limit: Option<u64>,
+    [outage_limit, write_limit]: [Option<u64>; 2],
 ) -> Vec<Warning> {
-    let run = Run { history, demands, host, incidents, periods: periods(history), outage_limit };
+    let run = Run {
+        history,
+        demands,
+        host,
+        incidents,
+        periods: periods(history),
+        outage_limit,
+        write_limit,
+    };
     let has_commands = Outline::of(history).is_some();
     let suite = if has_commands { Suite::read(history).ok() } else { None };
     let has_served_clients = !has_commands && history.views().any(|it| is_served(&it));

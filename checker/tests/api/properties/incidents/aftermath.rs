@@ -86,6 +86,13 @@ fn writes_that_are_held_back_are_no_outage() {
 }
 
 #[test]
+fn limit_that_held_writes_keep_from_being_tested_is_a_warning() {
+    let mut run = Run::new().note(24.0, "writes-held", "", json!({ "from": 19_000 * MS }));
+    run.expect = json!({ "recovers_within": 2_000 * MS });
+    assert_eq!(run.warnings(), ["write-outage"]);
+}
+
+#[test]
 fn fault_that_meets_no_request_is_weak() {
     let idle = |from: u64, to| {
         let run = Run::new().note(0.0, "suite", "", json!({})).kill("n2", 5.0..6.0);

@@ -11,7 +11,7 @@ use faultline_os::disk::{Counts, FileCalls};
 use faultline_spec::workload::{Disk, DiskError, FileOperation};
 
 use super::report::Report;
-use crate::cluster::Exit;
+use crate::cluster::{Cluster, Exit};
 use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext, Threat};
 use crate::faults::system::TestedSystem;
@@ -37,6 +37,13 @@ struct Node {
     calls: Arc<FileCalls>,
     /// The exit of the node, if it could not continue.
     gave_up: Option<Exit>,
+}
+
+/// What a fault did to the operations of one node.
+struct Disturbed {
+    counts: Counts,
+    /// The files that the node could write through shared mappings, unseen.
+    mapped: Vec<String>,
 }
 
 #[async_trait]
@@ -65,6 +72,15 @@ impl Node {
         NodeLine::new(&self.name).pid(self.pid)
     }
 
+    /// Ends the fault `id` on this node, which may have restarted since it began.
+    fn end(&mut self, id: &str, cluster: &Cluster) -> Disturbed {
+        if self.gave_up.is_none() && self.calls.is_in_force(id) {
+            self.pid = cluster.pid(&self.name).unwrap_or(self.pid);
+        }
+        let mapped = self.calls.mapped(id, self.pid);
+        Disturbed { counts: self.calls.end(id).unwrap_or_default(), mapped }
+    }
+
     fn mechanism(&self, fault: &Disk) -> &'static str {
         let is_only_call =
             fault.short || matches!(fault.on, FileOperation::Open | FileOperation::Rename);
@@ -76,12 +92,52 @@ impl Node {
     }
 }
 
-/// Whether syncs failed that should have lost writes, and none did.
-fn has_lost_nothing(counts: &Counts) -> bool {
-    counts.not_lost > 0 && counts.lost == 0
+impl Disturbed {
+    fn has_effect(&self) -> bool {
+        self.counts.disturbed > 0 && !self.has_lost_nothing()
+    }
+
+    /// Whether syncs failed that should have lost writes, and none did.
+    fn has_lost_nothing(&self) -> bool {
+        self.counts.not_lost > 0 && self.counts.lost == 0
+    }
+
+    /// Adds the evidence to the line of the node. A simulation has no `mechanism`.
+    fn add_to(&self, mut line: NodeLine, mechanism: Option<&str>) -> NodeLine {
+        line = line.operations(&self.counts);
+        if !self.mapped.is_empty() {
+            line = line.detail("written_out_of_sight", &self.mapped);
+        }
+        match mechanism {
+            Some(mechanism) => line.detail("injected_by", mechanism),
+            None => line,
+        }
+    }
+
+    /// `12 matching operations on n1, 3 disturbed by FUSE`, with any remarks.
+    fn describe(&self, node: &str, fault: &Disk, mechanism: Option<&str>) -> String {
+        let Counts { matched, disturbed, asynchronous_refused, not_shortened, .. } = self.counts;
+        let operations = counted(matched, "matching operation");
+        let mut words = format!("{operations} on {node}, {disturbed} disturbed");
+        words.extend(mechanism.map(|mechanism| format!(" by {mechanism}")));
+        let remarks = [
+            (asynchronous_refused > 0, ", with asynchronous I/O turned off"),
+            (disturbed == 0 && matched > 0 && fault.is_full_disk(), NO_SPACE_NEEDED),
+            (disturbed == 0 && not_shortened > 0, NOT_SHORTENED),
+            (self.has_lost_nothing(), NOTHING_LOST),
+        ];
+        words.extend(remarks.iter().filter(|(applies, _)| *applies).map(|(_, remark)| *remark));
+        words
+    }
 }
 
 impl DisturbedNodes {
+    /// Where a node gave up, the others may have had nothing to write.
+    fn had_effect(&self, ended: &[Disturbed]) -> bool {
+        self.nodes.iter().any(|node| node.gave_up.is_some())
+            || ended.iter().all(Disturbed::has_effect)
+    }
+
     /// Whether a node may still exit because of an operation that failed. It may not once another
     /// process has taken its place.
     fn may_end_yet(&self) -> bool {
@@ -124,55 +180,22 @@ impl Injected for DisturbedNodes {
     /// Lets all operations pass again, and restarts nodes that could not continue.
     async fn heal(mut self: Box<Self>, system: &mut TestedSystem) -> Effect {
         let cluster = &mut system.cluster;
+        let ended = Vec::from_iter(self.nodes.iter_mut().map(|node| node.end(&self.id, cluster)));
         let mut report = Report::new();
-        for node in &mut self.nodes {
-            if node.gave_up.is_none() && node.calls.is_in_force(&self.id) {
-                node.pid = cluster.pid(&node.name).unwrap_or(node.pid);
-            }
-        }
-        let end = |node: &Node| {
-            let mapped = node.calls.mapped(&self.id, node.pid);
-            (node.calls.end(&self.id).unwrap_or_default(), mapped)
-        };
-        let ended: Vec<_> = self.nodes.iter().map(end).collect();
-        // Where a node gave up, the others may have had nothing to write.
-        let gave_up = self.nodes.iter().any(|node| node.gave_up.is_some());
-        let is_hit = |counts: &Counts| counts.disturbed > 0 && !has_lost_nothing(counts);
-        report.effective = gave_up || ended.iter().all(|(counts, _)| is_hit(counts));
-        for (node, (counts, mapped)) in self.nodes.iter().zip(ended) {
-            let mut line = node.line();
-            line = line.operations(&counts);
-            if !mapped.is_empty() {
-                line = line.detail("written_out_of_sight", &mapped);
-            }
-            let matched = counted(counts.matched, "matching operation");
-            let mut done = format!("{} on {}, {} disturbed", matched, node.name, counts.disturbed);
-            if !cluster.is_simulated() {
-                let mechanism = node.mechanism(&self.fault);
-                line = line.detail("injected_by", mechanism);
-                done += &format!(" by {mechanism}");
-            }
-            if counts.asynchronous_refused > 0 {
-                done += ", with asynchronous I/O turned off";
-            }
-            if counts.disturbed == 0 && counts.matched > 0 && self.fault.is_full_disk() {
-                done += NO_SPACE_NEEDED;
-            }
-            if counts.disturbed == 0 && counts.not_shortened > 0 {
-                done += NOT_SHORTENED;
-            }
-            if has_lost_nothing(&counts) {
-                done += NOTHING_LOST;
-            }
-            let Some(exit) = &node.gave_up else {
-                if counts.disturbed_since_start > 0 {
-                    cluster.note_errors(node.pid);
-                }
-                report.words.push(done);
-                report.nodes.push(line);
+        report.effective = self.had_effect(&ended);
+        for (node, ended) in self.nodes.iter().zip(&ended) {
+            let mechanism = (!cluster.is_simulated()).then(|| node.mechanism(&self.fault));
+            let line = ended.add_to(node.line(), mechanism);
+            let done = ended.describe(&node.name, &self.fault, mechanism);
+            if let Some(exit) = &node.gave_up {
+                report.bring_back_after(cluster, exit, &done, line).await;
                 continue;
-            };
-            report.bring_back_after(cluster, exit, &done, line).await;
+            }
+            if ended.counts.disturbed_since_start > 0 {
+                cluster.note_errors(node.pid);
+            }
+            report.words.push(done);
+            report.nodes.push(line);
         }
         report.effect()
     }
@@ -211,5 +234,15 @@ mod tests {
         assert!(calls.disturb(FileOperation::Fsync, "1.wal").is_some());
         assert!(explains(8));
         assert!(!disturbed.may_end_yet());
+    }
+
+    #[test]
+    fn write_that_was_not_shortened_has_no_effect_and_says_why() {
+        let fault = serde_json::from_str(r#"{"node":"n1","on":"write","short":true}"#).unwrap();
+        let mut disturbed = Disturbed { counts: Counts::default(), mapped: Vec::new() };
+        (disturbed.counts.matched, disturbed.counts.not_shortened) = (2, 2);
+        assert!(!disturbed.has_effect());
+        let words = format!("2 matching operations on n1, 0 disturbed by seccomp{NOT_SHORTENED}");
+        assert_eq!(disturbed.describe("n1", &fault, Some("seccomp")), words);
     }
 }

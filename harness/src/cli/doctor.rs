@@ -7,6 +7,7 @@ use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{Screen, err, out};
 use faultline_base::sanitize;
+use faultline_os::disk::can_shorten_writes;
 use faultline_results::report::table;
 use faultline_spec::capability::Capability;
 use faultline_spec::workload::fault::Requirement;
@@ -61,6 +62,12 @@ impl AssumedMissing {
 }
 
 const EXIT_CODES: &str = "Exit codes: 0 every fault works here, 2 bad usage, 3 some fault does not";
+
+/// The limit of `disk` under Docker's default seccomp profile, and its remedy.
+const NO_SHORT_WRITES: (&str, &str) = (
+    "not with `short: true`, because pidfd_getfd(2) is denied",
+    "allow that call, in Docker with --cap-add SYS_PTRACE",
+);
 
 pub(super) fn doctor(arguments: &DoctorArguments) -> ExitCode {
     let probes = arguments.assumed.probes(&arguments.out, arguments.nodes, None);
@@ -142,7 +149,7 @@ fn text(findings: &[ProbeResult]) -> String {
     for requirement in Fault::requirements() {
         let missing = missing_for(requirement, findings);
         if let Some((limit, remedy)) = limit(requirement, findings) {
-            faults.add_row(["PARTLY", requirement.name, limit, remedy]);
+            faults.add_row(["PARTLY", requirement.name, &limit, &remedy]);
             continue;
         }
         let why: Vec<_> = missing.iter().map(|finding| finding.reason()).collect();
@@ -154,14 +161,25 @@ fn text(findings: &[ProbeResult]) -> String {
     format!("As user {user}\n\n{}\n\n{}", tried.trim_fmt(), faults.trim_fmt())
 }
 
-/// Says for which systems a working fault does not work, and how to enable it for them.
-fn limit(fault: Requirement, findings: &[ProbeResult]) -> Option<(&'static str, &'static str)> {
+/// Says where a working fault does not work, and how to enable it there.
+fn limit(fault: Requirement, findings: &[ProbeResult]) -> Option<(String, String)> {
     if !missing_for(fault, findings).is_empty() {
         return None;
     }
-    if fault.needs.iter().copied().any(excludes_other_users) {
-        return Some((OTHER_USER, OTHER_USER_REMEDY));
-    }
+    let has_other_user = fault.needs.iter().copied().any(excludes_other_users);
+    let limits = [
+        has_other_user.then_some((OTHER_USER, OTHER_USER_REMEDY)),
+        (fault.name == "disk" && !can_shorten_writes()).then_some(NO_SHORT_WRITES),
+        limit_without_switch(fault, findings),
+    ];
+    let (limits, remedies): (Vec<_>, Vec<_>) = limits.into_iter().flatten().unzip();
+    (!limits.is_empty()).then(|| (limits.join("; "), remedies.join("; ")))
+}
+
+fn limit_without_switch(
+    fault: Requirement,
+    findings: &[ProbeResult],
+) -> Option<(&'static str, &'static str)> {
     let has_switch =
         findings.iter().any(|it| it.capability == Capability::Switch && it.outcome.is_ok());
     // The reference node has links of its own.

@@ -21,4 +21,4 @@ pub use self::calls::{
 };
 pub use self::lossy::LossyDisks;
 pub use self::marks::DurableWrites;
-pub use self::trial::{try_file_calls, try_lossy_disk};
+pub use self::trial::{can_shorten_writes, try_file_calls, try_lossy_disk};

@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, Write};
+use std::os::fd::AsRawFd;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
@@ -10,6 +11,7 @@ use std::sync::mpsc::{Sender, channel};
 use anyhow::{Context, ensure};
 use faultline_spec::workload::FileOperation;
 use lossyfs::{DirectoryEntries, LossyDisk};
+use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_open};
 
 use super::FileCalls;
 use crate::processes::OURSELVES;
@@ -70,6 +72,12 @@ pub fn try_file_calls() -> Result<String, String> {
         return Err("creating a file failed although no error was injected".into());
     }
     Ok("a system call failed with an injected error, and succeeded once the fault ended".into())
+}
+
+/// Whether `short: true` works. It writes to the node's descriptor, which takes `pidfd_getfd`.
+pub fn can_shorten_writes() -> bool {
+    let Ok(ourselves) = pidfd_open(getpid(), PidfdFlags::empty()) else { return false };
+    pidfd_getfd(&ourselves, ourselves.as_raw_fd(), PidfdGetfdFlags::empty()).is_ok()
 }
 
 /// Whether a program with intercepted calls can create a file.

@@ -48,6 +48,8 @@ pub struct Report {
     pub skipped: Vec<Self>,
     /// Of `nodes-alive`: the crashes that `node-logs` reports too.
     pub logged_crashes: BTreeSet<LoggedCrash>,
+    /// Of `commands`: the errors that the workload tolerated, each as `3 × Connection refused`.
+    pub allowed_errors: Vec<String>,
 }
 
 /// One crash with two fingerprints, because its message also matches a pattern of `logs`.
@@ -88,6 +90,7 @@ impl Report {
             affected: None,
             skipped: Vec::new(),
             logged_crashes: BTreeSet::new(),
+            allowed_errors: Vec::new(),
         }
     }
 

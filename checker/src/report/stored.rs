@@ -18,6 +18,7 @@ const GROUPS: &str = "groups";
 const AFFECTED: &str = "affected";
 const SKIPPED: &str = "reports";
 const LOGGED_CRASHES: &str = "logged_crashes";
+const ALLOWED_ERRORS: &str = "allowed_errors";
 /// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
 const FINGERPRINTS: &str = "fingerprints";
 
@@ -36,6 +37,7 @@ impl From<Report> for CheckReport {
             affected,
             skipped,
             logged_crashes,
+            allowed_errors,
         } = report;
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
         let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
@@ -48,6 +50,7 @@ impl From<Report> for CheckReport {
             (AFFECTED, affected.is_some(), json!(affected)),
             (SKIPPED, !skipped.is_empty(), json!(skipped)),
             (LOGGED_CRASHES, !logged_crashes.is_empty(), json!(logged_crashes)),
+            (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
         ] {
             if is_present {
                 figures.insert(figure.into(), value);
@@ -76,6 +79,7 @@ impl From<CheckReport> for Report {
             affected: take(&mut figures, AFFECTED),
             skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
             logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
+            allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
             figures,
         }
     }

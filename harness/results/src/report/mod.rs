@@ -9,6 +9,7 @@ mod invocation;
 mod junit;
 mod markdown;
 mod nights;
+mod remarks;
 mod run_record;
 mod schedule;
 mod search;
@@ -29,6 +30,7 @@ use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::{RunInfo, read_judgement};
 use faultline_base::{output_file, sanitize};
 
+use self::remarks::remarks;
 use crate::old_runs::OldRun;
 pub use crate::story::seconds;
 pub(crate) use campaign::campaign_page;
@@ -186,15 +188,6 @@ fn decisive(judgement: &RunVerdict) -> Option<&Report> {
 /// Says what to do about a run whose verdict is unknown.
 fn next_step(judgement: &RunVerdict) -> Option<&'static str> {
     Unknown::of(judgement).filter(|_| is_run(judgement)).map(|unknown| unknown.next_step())
-}
-
-/// Returns what every report shows beside the verdict, each with a label.
-fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)> {
-    let next = next_step(verdict).map(|step| ("next", step.to_string()));
-    let warnings =
-        verdict.warnings.iter().map(|it| ("warning", format!("{it} [{}]", it.kind.name())));
-    let allowed = verdict.allowed_warnings.iter().map(|it| ("allowed", it.message.clone()));
-    next.into_iter().chain(warnings).chain(allowed)
 }
 
 /// Returns the command that shows what led to the violation of a run, if it has one.
@@ -370,7 +363,6 @@ mod tests {
                 operations: BTreeMap::from([("read".to_string(), 2)]),
             }],
             incidents: Vec::new(),
-            allowed_warnings: Vec::new(),
             warnings: Vec::new(),
         }
     }

@@ -48,6 +48,8 @@ pub const UNKNOWN_SOURCE: &str = "a process";
 
 /// The most unreached assertions, and the most errors, that the one-line detail names.
 const NAMED_MAX: usize = 3;
+/// The most allowed errors that reports list. The one that matters is often the rarest.
+const ALLOWED_MAX: usize = 8;
 
 /// Returns for each assertion that a run should reach whether it did, by its message.
 pub fn reached(checks: &[Report]) -> BTreeMap<String, bool> {
@@ -155,6 +157,7 @@ impl<'a> Suite<'a> {
         if report.verdict == Verdict::Valid && !errors.is_empty() {
             report.detail += &format!("; allowed errors: {}", errors.join("; "));
         }
+        report.allowed_errors = distinct_errors(self.ended_as(End::Excused), ALLOWED_MAX);
         report
     }
 

@@ -292,3 +292,12 @@ fn only_driver_that_requests_faults_must_succeed_in_its_last_execution() {
     passes(json!({}), json!([excused, ok, "heal"]));
     is_unknown(json!({}), json!([ok, excused, "heal"]), "no driver succeeded");
 }
+
+#[test]
+fn rare_allowed_error_is_listed_beside_the_common_ones() {
+    let errors = ["refused", "refused", "reset", "reset", "closed", "closed", "went back"];
+    let mut run = Vec::from(errors.map(|error| json!({ "end": "excused", "error": error })));
+    run.extend([json!("heal"), json!({})]);
+    let allowed = report(json!({}), run.into()).allowed_errors;
+    assert_eq!(allowed, ["2 × closed", "2 × refused", "2 × reset", "1 × went back"]);
+}

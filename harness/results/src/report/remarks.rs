@@ -1,0 +1,41 @@
+//! The labelled lines that every report shows below the verdict.
+
+use checker::judge::RunVerdict;
+use checker::verdict::Verdict;
+
+use super::next_step;
+
+/// Returns each remark with its label.
+pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)> {
+    let mut remarks = Vec::new();
+    remarks.extend(allowed_errors(verdict).map(|error| ("allowed", error.clone())));
+    remarks.extend(next_step(verdict).map(|step| ("next", step.to_string())));
+    remarks.extend(verdict.warnings.iter().map(|warning| ("warning", warning.to_string())));
+    remarks.into_iter()
+}
+
+/// An allowed error may be a bug, which matters unless the run has found one.
+fn allowed_errors(verdict: &RunVerdict) -> impl Iterator<Item = &String> {
+    let checks = verdict.checks.iter().filter(|_| verdict.verdict != Verdict::Invalid);
+    checks.flat_map(|check| &check.allowed_errors)
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_base::console::Screen;
+
+    use super::super::short;
+    use super::super::tests::{info, judgement};
+    use super::*;
+
+    fn shown(verdict: &RunVerdict) -> String {
+        short(Some(&info()), None, verdict, &Screen { width: 120, colours: false })
+    }
+
+    #[test]
+    fn pass_shows_the_errors_that_it_allowed() {
+        let mut pass = judgement(Verdict::Valid);
+        pass.checks[0].allowed_errors = vec!["1 × the counter went back".into()];
+        assert!(shown(&pass).contains("\nallowed  1 × the counter went back\n"));
+    }
+}

@@ -6,6 +6,7 @@ mod bare;
 mod error;
 mod evaluate;
 mod outcome;
+mod proof_errors;
 mod readings;
 mod run;
 mod run_file;

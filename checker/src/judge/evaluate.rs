@@ -4,10 +4,10 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::active_faults;
 use super::error::Error;
 use super::outcome::Checked;
 use super::run_verdict::RunVerdict;
+use super::{active_faults, proof_errors};
 use crate::certificate::{Certificate, Fingerprint, consistency_of};
 use crate::checks::{self, Input, Proofs, Run};
 use crate::history::{self, History};
@@ -124,6 +124,7 @@ fn verdict(history: &History, checks: Vec<Report>) -> RunVerdict {
         failures: history.failures(),
         ..RunVerdict::of_checks(checks)
     };
+    proof_errors::explain(&mut verdict.checks, history);
     active_faults::explain(&mut verdict);
     verdict
 }

@@ -5,9 +5,9 @@ use std::fmt;
 use super::run_verdict::RunVerdict;
 use crate::checks::Class;
 use crate::properties::host;
-use crate::properties::runs::{commands, operations, run_complete};
+use crate::properties::runs::{commands, evidence, final_reads, operations, run_complete};
 use crate::report::Report;
-use crate::verdict::Verdict;
+use crate::verdict::{FailureReason, Verdict};
 
 /// The most specific reason for an unknown verdict.
 #[derive(Clone, Copy, Debug)]
@@ -66,6 +66,25 @@ impl<'a> Unknown<'a> {
             return "repeat the run with less load on this machine";
         }
         self.check.next_step()
+    }
+
+    /// Returns the most common error, if the check is unknown because operations did not succeed.
+    /// Errors of a kind of operation that never succeeded come first.
+    pub fn common_error(&self) -> Option<&'a FailureReason> {
+        // These quote the error themselves, if it matters.
+        if matches!(self.check.name.as_str(), commands::NAME | evidence::NAME | operations::NAME) {
+            return None;
+        }
+        let never_succeeded = |f: &String| self.run.operations.get(f).is_some_and(|it| it.ok == 0);
+        let mut errors = self.run.failures.iter().filter(|it| !it.reason.is_empty());
+        let of_whole_kind = errors.clone().find(|it| it.operations.keys().any(never_succeeded));
+        match self.check.class() {
+            Class::Safety => of_whole_kind,
+            class if class == Class::Outage || self.check.name == final_reads::NAME => {
+                of_whole_kind.or_else(|| errors.next())
+            }
+            _ => None,
+        }
     }
 
     fn is_bad_luck(&self, check: &Report) -> bool {

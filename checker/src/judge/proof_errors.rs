@@ -1,0 +1,85 @@
+//! Adds to the explanation of a violation the errors that its operations ended with.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::history::History;
+use crate::properties::runs::commands;
+use crate::report::{Report, Violation};
+use crate::text::printable;
+use crate::verdict::OperationReport;
+
+/// The most errors that one proof quotes.
+const ERRORS_MAX: usize = 3;
+
+/// The errors of operations, by process and time of invocation.
+type Errors<'a> = BTreeMap<(u64, u64), &'a str>;
+
+/// Extends the explanations. Those of commands quote the output already.
+pub(super) fn explain(checks: &mut [Report], history: &History) {
+    let checks = checks.iter_mut().filter(|check| check.name != commands::NAME);
+    let violations = Vec::from_iter(checks.flat_map(|check| &mut check.violations));
+    let errors = errors(violations.iter().flat_map(|it| &it.operations), history);
+    for violation in violations {
+        let steps = steps(violation, &errors);
+        violation.explanation.extend(steps);
+    }
+}
+
+fn errors<'a, 'b>(
+    operations: impl Iterator<Item = &'b OperationReport>,
+    history: &'a History,
+) -> Errors<'a> {
+    let failed = operations.filter(|it| it.outcome != "ok");
+    let wanted = BTreeSet::from_iter(failed.map(|it| (it.process, it.invoked)));
+    if wanted.is_empty() {
+        return Errors::new();
+    }
+    let all =
+        history.views().filter_map(|it| Some(((it.process(), it.invoked_time()), it.error()?)));
+    all.filter(|(id, _)| wanted.contains(id)).collect()
+}
+
+/// Quotes each distinct error once, unless the explanation has it.
+fn steps(violation: &Violation, errors: &Errors<'_>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let step = |OperationReport { process, operation, outcome, invoked, .. }: &OperationReport| {
+        let error = printable(errors.get(&(*process, *invoked))?);
+        let is_quoted = violation.explanation.iter().any(|step| step.contains(&error));
+        let step = format!("The error of {operation} by process {process} ({outcome}): {error}");
+        (!is_quoted && seen.insert(error)).then_some(step)
+    };
+    violation.operations.iter().filter_map(step).take(ERRORS_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::tests::history;
+    use crate::report::Fingerprint;
+    use crate::text::operation_report;
+
+    #[test]
+    fn proof_quotes_each_error_of_its_operations_once() {
+        let history = history(&[
+            (0, "0 invoke write 6"),
+            (1, "0 info write 6 no-quorum"),
+            (2, "1 invoke write 7"),
+            (3, "1 info write 7 no-quorum"),
+            (4, "2 invoke write 8"),
+            (5, "2 fail write 8 unrelated"),
+        ]);
+        let violation = Violation {
+            fingerprint: Fingerprint::new("stale read"),
+            summary: "stale read".into(),
+            time: None,
+            key: None,
+            explanation: Vec::new(),
+            operations: history.views().take(2).map(operation_report).collect(),
+            cycle: Vec::new(),
+        };
+        let mut checks = [Report::invalid("linearizable", "", vec![violation])];
+        explain(&mut checks, &history);
+        let step = "The error of write 6 by process 0 (info): no-quorum";
+        assert_eq!(checks[0].violations[0].explanation, [step]);
+    }
+}

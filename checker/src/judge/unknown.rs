@@ -24,6 +24,8 @@ enum Explanation {
     IncompleteRun,
     /// It shows what the system did: a possible violation, or the error of every request.
     Symptom,
+    /// A hook failed, which may leave a healthy node unreachable.
+    FailedHook,
     /// It missed a deadline on a slow host.
     SlowHost,
     /// It often leaves other checks unknown. The table of checks has this rank.
@@ -61,11 +63,16 @@ impl<'a> Unknown<'a> {
     }
 
     /// Says what to do.
-    pub fn next_step(&self) -> &'static str {
-        if self.is_due_to_host() {
-            return "repeat the run with less load on this machine";
+    pub fn next_step(&self) -> String {
+        match &self.check.failed_hook {
+            Some(hook) => {
+                format!(
+                    "find out why {hook} failed, make sure that its fault is over, and repeat the run"
+                )
+            }
+            None if self.is_due_to_host() => "repeat the run with less load on this machine".into(),
+            None => self.check.next_step().into(),
         }
-        self.check.next_step()
     }
 
     /// Returns the most common error, if the check is unknown because operations did not succeed.
@@ -127,6 +134,9 @@ impl Explanation {
         };
         if is_symptom {
             return Self::Symptom;
+        }
+        if check.failed_hook.is_some() {
+            return Self::FailedHook;
         }
         if check.is_excused() {
             return Self::SlowHost;

@@ -109,6 +109,7 @@ lines! {
         over_ns: nanoseconds,
         unmatched: text,
         warnings: texts,
+        failed_hook: node,
         nodes: nodes,
         cut: texts,
         links: json,

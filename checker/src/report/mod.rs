@@ -50,6 +50,8 @@ pub struct Report {
     pub logged_crashes: BTreeSet<LoggedCrash>,
     /// Of `commands`: the errors that the workload tolerated, each as `3 × Connection refused`.
     pub allowed_errors: Vec<String>,
+    /// Of `faults-effective`, if it is unknown: the first hook that failed, or its command.
+    pub failed_hook: Option<String>,
 }
 
 /// One crash with two fingerprints, because its message also matches a pattern of `logs`.
@@ -91,6 +93,7 @@ impl Report {
             skipped: Vec::new(),
             logged_crashes: BTreeSet::new(),
             allowed_errors: Vec::new(),
+            failed_hook: None,
         }
     }
 

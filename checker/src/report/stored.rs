@@ -19,6 +19,7 @@ const AFFECTED: &str = "affected";
 const SKIPPED: &str = "reports";
 const LOGGED_CRASHES: &str = "logged_crashes";
 const ALLOWED_ERRORS: &str = "allowed_errors";
+const FAILED_HOOK: &str = "failed_hook";
 /// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
 const FINGERPRINTS: &str = "fingerprints";
 
@@ -38,6 +39,7 @@ impl From<Report> for CheckReport {
             skipped,
             logged_crashes,
             allowed_errors,
+            failed_hook,
         } = report;
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
         let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
@@ -51,6 +53,7 @@ impl From<Report> for CheckReport {
             (SKIPPED, !skipped.is_empty(), json!(skipped)),
             (LOGGED_CRASHES, !logged_crashes.is_empty(), json!(logged_crashes)),
             (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
+            (FAILED_HOOK, failed_hook.is_some(), json!(failed_hook)),
         ] {
             if is_present {
                 figures.insert(figure.into(), value);
@@ -80,6 +83,7 @@ impl From<CheckReport> for Report {
             skipped: take(&mut figures, SKIPPED).unwrap_or_default(),
             logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
             allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
+            failed_hook: take(&mut figures, FAILED_HOOK),
             figures,
         }
     }

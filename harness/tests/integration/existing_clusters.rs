@@ -183,12 +183,21 @@ fn command_without_effect_proves_nothing() {
     for (fault, words) in [
         ("restart: { node: db-2 }", ["in 0 of", "faults not confirmed"]),
         ("hook: { name: slow, node: db-2 }", ["in 0 of", "faults not confirmed"]),
-        (PAUSE, ["not applied", "exit status: 1"]),
+        (PAUSE, ["not applied", "`false` failed for db-2 (exit status: 1"]),
         // Nobody brings it back.
         ("kill: { node: db-2 }", ["no command ends it", "NOT ready again"]),
     ] {
         servers.run_with(fault, 3, &words);
     }
+}
+
+#[test]
+fn command_that_fails_to_end_a_fault_is_blamed_instead_of_the_node() {
+    let Some(servers) = Servers::start() else { return };
+    servers.replace_hooks("pause: { begin: ['true'], end: ['false'] }");
+    let words =
+        ["UNKNOWN faults-effective: `false` failed for db-2", "find out why `false` failed"];
+    servers.run_with(PAUSE, 3, &words);
 }
 
 #[test]

@@ -68,11 +68,7 @@ pub(crate) fn check_rules(history: &History, rules: &[RuleExpectation]) -> Repor
     }
     if !doubts.is_empty() {
         doubts.extend(operator::remarks(history));
-        return Report::new(
-            NAME,
-            Verdict::Unknown,
-            format!("faults not confirmed: {}", listed(doubts, "; ")),
-        );
+        return not_confirmed(history, doubts);
     }
     let mut detail = match faults.len() {
         0 => "no faults were planned".to_string(),
@@ -91,6 +87,19 @@ pub(crate) fn check_rules(history: &History, rules: &[RuleExpectation]) -> Repor
         detail += &format!("; {}", listed(more, "; "));
     }
     Report::new(NAME, Verdict::Valid, detail)
+}
+
+/// Reports the doubts. A hook that failed comes first, because it is their likely cause.
+fn not_confirmed(history: &History, doubts: Vec<String>) -> Report {
+    let detail = format!("faults not confirmed: {}", listed(doubts, "; "));
+    // The caller that requested a rejected fault got its error.
+    let lines = history.nemesis().iter().map(FaultLine::of);
+    let hook = lines.filter(|it| it.rejected() != Some(true)).find_map(|it| it.failed_hook());
+    let Some(hook) = hook else { return Report::new(NAME, Verdict::Unknown, detail) };
+    let [what, node, error] =
+        [hook.what(), hook.node(), hook.error()].map(Option::unwrap_or_default);
+    let detail = format!("{what} failed for {node} ({error}); {detail}");
+    Report { failed_hook: Some(what.into()), ..Report::new(NAME, Verdict::Unknown, detail) }
 }
 
 /// The most items of a list that are named.

@@ -186,7 +186,7 @@ fn decisive(judgement: &RunVerdict) -> Option<&Report> {
 }
 
 /// Says what to do about a run whose verdict is unknown.
-fn next_step(judgement: &RunVerdict) -> Option<&'static str> {
+fn next_step(judgement: &RunVerdict) -> Option<String> {
     Unknown::of(judgement).filter(|_| is_run(judgement)).map(|unknown| unknown.next_step())
 }
 

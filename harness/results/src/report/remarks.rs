@@ -3,16 +3,23 @@
 use checker::judge::{RunVerdict, Unknown};
 use checker::verdict::Verdict;
 
-use super::next_step;
+use super::{decisive, next_step};
 
 /// Returns each remark with its label.
 pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)> {
     let mut remarks = Vec::new();
+    remarks.extend(failed_hook(verdict).map(|detail| ("hook", detail.clone())));
     remarks.extend(common_error(verdict).map(|error| ("error", error)));
     remarks.extend(allowed_errors(verdict).map(|error| ("allowed", error.clone())));
-    remarks.extend(next_step(verdict).map(|step| ("next", step.to_string())));
+    remarks.extend(next_step(verdict).map(|step| ("next", step)));
     remarks.extend(verdict.warnings.iter().map(|warning| ("warning", warning.to_string())));
     remarks.into_iter()
+}
+
+/// Describes a hook that failed, unless the headline does. It may explain a violation.
+fn failed_hook(verdict: &RunVerdict) -> Option<&String> {
+    let check = verdict.checks.iter().find(|check| check.failed_hook.is_some())?;
+    (decisive(verdict)?.name != check.name).then_some(&check.detail)
 }
 
 /// `12 × read (info): no such key`
@@ -58,5 +65,13 @@ mod tests {
         assert!(has_error("final-reads", 5) && has_error("recovery", 5));
         assert!(has_error("linearizable", 0));
         assert!(!has_error("linearizable", 5) && !has_error("faults-effective", 0));
+    }
+
+    #[test]
+    fn failed_hook_is_shown_beside_a_violation() {
+        let mut failure = judgement(Verdict::Invalid);
+        let faults = &mut failure.checks[1];
+        (faults.failed_hook, faults.detail) = (Some("`heal`".into()), "`heal` failed".into());
+        assert!(shown(&failure).contains("\nhook     `heal` failed\n"));
     }
 }

@@ -19,6 +19,7 @@ use tokio::time::Instant;
 
 use self::watch::{LOOK_PAUSE, Looks, Watch};
 use super::effect::Effect;
+use super::hook::{HookError, failed_hook};
 use super::injection::{Injected, Injection};
 use super::operator::OperatorActions;
 use super::roles::Roles;
@@ -122,7 +123,7 @@ impl CommandPlan {
             let (commands, hook) = (commands.clone(), fault.hook.clone());
             async move { commands.begin(&hook, &node, &others).await }
         });
-        let mut failures = Vec::new();
+        let (mut failures, mut first_failure) = (Vec::new(), None);
         for (((node, _), watch), begun) in nodes.iter().zip(watches).zip(on_all(begins).await) {
             match begun {
                 Ok(begun) => {
@@ -131,20 +132,25 @@ impl CommandPlan {
                         watch.begin_again();
                     }
                     watch.injected();
-                    failures.extend(
-                        (!is_done).then(|| format!("{node}: {}", describe_run(&begun.run))),
-                    );
+                    if !is_done {
+                        failures.push(format!("{node}: {}", describe_run(&begun.run)));
+                        first_failure.get_or_insert_with(|| failed_command(node, &begun.run));
+                    }
                     fault.affected.push(AffectedNode::new(node.clone(), begun, watch));
                 }
-                Err(why) => failures.push(format!("{node}: {why}")),
+                Err(why) => {
+                    failures.push(format!("{node}: {why}"));
+                    let what = format!("the hook `{}`", fault.hook);
+                    first_failure.get_or_insert_with(|| failed_hook(&what, node, &why));
+                }
             }
         }
-        if !failures.is_empty() {
+        if let Some(hook) = first_failure {
             fault.end_all().await;
             let ends = fault.affected.iter().filter_map(|affected| affected.end.as_ref());
             let failed = ends.filter(|end| !end.succeeded());
             failures.extend(failed.map(|end| format!("and {}", describe_run(end))));
-            bail!("{}: {}", fault.hook, failures.join("; "));
+            bail!(HookError { message: format!("{}: {}", fault.hook, failures.join("; ")), hook });
         }
         fault.since = fault.recorder.now();
         let lines = fault.affected.iter().map(AffectedNode::line).collect();
@@ -319,6 +325,9 @@ impl Injected for CommandFault {
         if let Some(over) = self.over() {
             evidence = evidence.over_ns(over);
         }
+        if let Some(hook) = self.affected.iter().find_map(AffectedNode::failed_end) {
+            evidence = evidence.failed_hook(hook);
+        }
         let warnings: Vec<_> = self.affected.iter().filter_map(|it| self.warning(it)).collect();
         Effect {
             effective,
@@ -341,6 +350,11 @@ impl AffectedNode {
         let gone = self.watch.looks().gone?;
         let clients = recorder.service(&self.node, gone);
         (clients.served || !clients.unserved).then_some(gone)
+    }
+
+    fn failed_end(&self) -> Option<NodeLine> {
+        let end = self.end.as_ref().filter(|end| !end.succeeded())?;
+        Some(failed_command(&self.node, end))
     }
 
     fn is_healed(&self) -> bool {
@@ -391,6 +405,10 @@ impl AffectedNode {
 /// `docker pause db-1` (exit status: 0 after 0.12 s)
 fn describe_run(run: &HookRun) -> String {
     format!("`{}` ({})", run.command, run.outcome())
+}
+
+fn failed_command(node: &str, run: &HookRun) -> NodeLine {
+    failed_hook(&format!("`{}`", run.command), node, &run.outcome())
 }
 
 fn evidence(run: &HookRun) -> Value {

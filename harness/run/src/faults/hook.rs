@@ -1,6 +1,5 @@
 //! Carries out actions of the system file. Evidence: what the nodes answered.
 
-use anyhow::anyhow;
 use async_trait::async_trait;
 use checker::nemesis::{FaultLine, NodeLine};
 use faultline_spec::plan::{self, ClusterView};
@@ -11,6 +10,20 @@ use super::injection::{Injected, Injection, Request};
 use super::operator::OperatorActions;
 use super::roles::Roles;
 use super::system::TestedSystem;
+
+/// A fault could not begin, because its hook failed.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub(super) struct HookError {
+    pub(super) message: String,
+    /// The first failure, as [`failed_hook`] records it.
+    pub(super) hook: NodeLine,
+}
+
+/// Records that a hook failed for a node. `what` names the hook or its command.
+pub(super) fn failed_hook(what: &str, node: &str, error: &str) -> NodeLine {
+    NodeLine::new(node).what(what).error(error)
+}
 
 /// What nodes answered to a hook, by node.
 struct HookAnswers {
@@ -31,7 +44,10 @@ impl Request for Hook {
         let mut answers = Vec::new();
         for node in &nodes {
             let answer = operator.hook(&self.name, node).await;
-            let answer = answer.map_err(|why| anyhow!("{} on {node}: {why}", self.name))?;
+            let answer = answer.map_err(|why| HookError {
+                message: format!("{} on {node}: {why}", self.name),
+                hook: failed_hook(&format!("the hook `{}`", self.name), node, &why),
+            })?;
             answers.push((node.clone(), answer));
         }
         let action = format!("{} {}", self.name, roles.describe_all(&nodes));

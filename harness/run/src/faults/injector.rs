@@ -324,14 +324,8 @@ impl FaultInjector {
                 begun
             }
             Err(error) => {
-                let why = format!("{error:#}");
-                lines::not_applied(
-                    &self.system.recorder,
-                    &due.planned,
-                    why.clone(),
-                    due.is_requested,
-                );
-                Err(why)
+                lines::not_applied(&self.system.recorder, &due.planned, &error, due.is_requested);
+                Err(format!("{error:#}"))
             }
         };
         self.changed();

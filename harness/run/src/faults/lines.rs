@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use anyhow::anyhow;
 use checker::history::Stage;
 use checker::nemesis::{FaultLine, Note};
 use faultline_base::recorder::{Line, Recorder};
 use faultline_spec::plan::{Condition, PlannedFault};
 use serde_json::Value;
 
+use super::hook::HookError;
 use super::scheduler::{Remainder, Unmet};
 
 /// Why a fault is skipped at the end of a run.
@@ -38,7 +40,7 @@ fn never_came(recorder: &Recorder, unmet: &Unmet) {
 /// Records a fault that never became due.
 pub(super) fn skipped(recorder: &Recorder, planned: &PlannedFault, why: &str) {
     record(recorder, planned, Stage::Plan, plan(planned), None);
-    not_applied(recorder, planned, why.into(), false);
+    not_applied(recorder, planned, &anyhow!("{why}"), false);
 }
 
 /// Records what the schedule had left to do when the faults ended.
@@ -58,12 +60,15 @@ pub(super) fn remainder(recorder: &Recorder, Remainder { unmet, not_due, skipped
 pub(super) fn not_applied(
     recorder: &Recorder,
     planned: &PlannedFault,
-    why: String,
+    why: &anyhow::Error,
     is_requested: bool,
 ) {
-    let end = FaultLine::default().effective(false).healed(true).effect("not applied");
+    let mut end = FaultLine::default().effective(false).healed(true).effect("not applied");
+    if let Some(error) = why.downcast_ref::<HookError>() {
+        end = end.failed_hook(error.hook.clone());
+    }
     let end = if is_requested { end.rejected(true) } else { end.rule(planned.rule.rule as u64) };
-    record(recorder, planned, Stage::End, end, Some(why));
+    record(recorder, planned, Stage::End, end, Some(format!("{why:#}")));
 }
 
 /// Records one of the three lines of a fault.

@@ -175,3 +175,15 @@ fn a_fault_that_was_not_applied_or_never_ended_is_without_effect() {
 fn a_run_without_faults_has_nothing_to_prove_here() {
     assert_eq!(check(&History::default(), &[]).verdict, Verdict::Valid);
 }
+
+#[test]
+fn failed_hook_is_named_before_the_node_that_it_left_down() {
+    let hook = r#"{"node":"db-3","what":"`ssh db-3 heal`","error":"exit status: 255"}"#;
+    let faults = check_end(&format!(r#"{{"effective":true,"healed":false,"failed_hook":{hook}}}"#));
+    let alive = Report::new("nodes-alive", Verdict::Unknown, "db-3 was down");
+    let run = crate::judge::RunVerdict::of_checks(vec![alive, faults]);
+    let unknown = crate::judge::Unknown::of(&run).unwrap();
+    let headline = "faults-effective: `ssh db-3 heal` failed for db-3 (exit status: 255); ";
+    assert!(unknown.to_string().starts_with(headline), "{unknown}");
+    assert!(unknown.next_step().starts_with("find out why `ssh db-3 heal` failed"));
+}

@@ -155,6 +155,7 @@ lines! {
         rounds: nodes,
         aside: text,
         damaged: json,
+        damaged_files: text,
         operations: json,
         complaints: number,
         running: flag,

@@ -52,6 +52,8 @@ pub struct Report {
     pub allowed_errors: Vec<String>,
     /// Of `faults-effective`, if it is unknown: the first hook that failed, or its command.
     pub failed_hook: Option<String>,
+    /// Of `faults-effective`: the files that each power loss damaged, in words, by fault id.
+    pub damaged_files: BTreeMap<String, String>,
 }
 
 /// One crash with two fingerprints, because its message also matches a pattern of `logs`.
@@ -94,6 +96,7 @@ impl Report {
             logged_crashes: BTreeSet::new(),
             allowed_errors: Vec::new(),
             failed_hook: None,
+            damaged_files: BTreeMap::new(),
         }
     }
 

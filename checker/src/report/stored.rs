@@ -20,6 +20,7 @@ const SKIPPED: &str = "reports";
 const LOGGED_CRASHES: &str = "logged_crashes";
 const ALLOWED_ERRORS: &str = "allowed_errors";
 const FAILED_HOOK: &str = "failed_hook";
+const DAMAGED_FILES: &str = "damaged_files";
 /// The fingerprints of the violations. Absent if [`implied_fingerprint`] gives the same.
 const FINGERPRINTS: &str = "fingerprints";
 
@@ -40,6 +41,7 @@ impl From<Report> for CheckReport {
             logged_crashes,
             allowed_errors,
             failed_hook,
+            damaged_files,
         } = report;
         let stated = Vec::from_iter(violations.iter().map(|it| it.fingerprint.clone()));
         let violations = Vec::from_iter(violations.into_iter().map(verdict::Violation::from));
@@ -54,6 +56,7 @@ impl From<Report> for CheckReport {
             (LOGGED_CRASHES, !logged_crashes.is_empty(), json!(logged_crashes)),
             (ALLOWED_ERRORS, !allowed_errors.is_empty(), json!(allowed_errors)),
             (FAILED_HOOK, failed_hook.is_some(), json!(failed_hook)),
+            (DAMAGED_FILES, !damaged_files.is_empty(), json!(damaged_files)),
         ] {
             if is_present {
                 figures.insert(figure.into(), value);
@@ -84,6 +87,7 @@ impl From<CheckReport> for Report {
             logged_crashes: take(&mut figures, LOGGED_CRASHES).unwrap_or_default(),
             allowed_errors: take(&mut figures, ALLOWED_ERRORS).unwrap_or_default(),
             failed_hook: take(&mut figures, FAILED_HOOK),
+            damaged_files: take(&mut figures, DAMAGED_FILES).unwrap_or_default(),
             figures,
         }
     }

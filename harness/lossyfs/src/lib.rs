@@ -48,7 +48,7 @@ use self::filesystem::{LossyFilesystem, lock};
 use self::followed::Followed;
 pub use self::followed::Follower;
 pub use self::journal::DirectoryEntries;
-pub use self::loss::{Loss, Torn};
+pub use self::loss::{Damage, DamagedFile, Loss, Torn};
 pub use self::memory::MemoryDisk;
 pub use self::sink::serve_sink;
 pub use self::torn::{Draw, TornWrite};

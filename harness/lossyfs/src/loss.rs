@@ -5,6 +5,8 @@ use std::io;
 use std::ops::Range;
 use std::path::PathBuf;
 
+use fuser::FileType;
+
 use crate::contents::Contents;
 use crate::disk::Disk;
 use crate::journal::Inode;
@@ -19,8 +21,10 @@ const FILES_MAX: usize = 20;
 pub struct Loss {
     /// The number of bytes in writes that were not synced.
     pub bytes: u64,
-    /// The first files that lost such bytes, each with their number.
-    pub files: Vec<(PathBuf, u64)>,
+    /// The first of the damaged files, those that most likely explain a failure first.
+    pub files: Vec<DamagedFile>,
+    /// The number of all damaged files.
+    pub damaged: u64,
     /// The number of names that were created, changed or removed and are again what they were.
     pub names: u64,
     /// How many writes and syncs the disk has seen since it got power.
@@ -29,6 +33,33 @@ pub struct Loss {
     /// The first writes that were torn.
     pub torn: Vec<Torn>,
 }
+
+/// A file that a power failure has changed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DamagedFile {
+    pub file: PathBuf,
+    pub damage: Damage,
+    /// The number of bytes in its writes that were not synced.
+    pub bytes: u64,
+    /// Its size before the power failed.
+    size: u64,
+}
+
+/// What a power failure did to a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Damage {
+    /// Its name is gone.
+    Missing,
+    /// It had content, and has none now.
+    Emptied,
+    /// A change of its size, its removal or its replacement by another file was undone.
+    Reverted,
+    /// It lost writes.
+    LostWrites,
+}
+
+/// The inode and the size of each regular file, by path.
+type Files = BTreeMap<PathBuf, (Inode, u64)>;
 
 /// An unsynced write of which a part survived, or all if it lies within one sector.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +76,7 @@ impl<S: ObjectStore> Disk<S> {
         if torn.is_some() {
             self.journal.before_tearing();
         }
-        let mut paths = self.paths();
+        let (mut paths, before) = (self.paths(), self.files());
         let lost = self.journal.changed().map(|(inode, old)| (inode, old.written));
         let mut lost: Vec<_> = lost.filter(|(_, bytes)| *bytes > 0).collect();
         let mut undone = self.journal.lose_power();
@@ -62,8 +93,7 @@ impl<S: ObjectStore> Disk<S> {
             syncs: self.syncs,
             ..Loss::default()
         };
-        let named = lost.iter().take(FILES_MAX);
-        loss.files = named.map(|(inode, bytes)| (paths[inode].clone(), *bytes)).collect();
+        let mut sizes_after = BTreeMap::new();
         for (inode, old) in &undone.contents {
             let sizes = Sizes { durable: old.size, now: self.get(*inode)?.attributes.size };
             let differs = |sector: &Range<u64>| {
@@ -76,6 +106,7 @@ impl<S: ObjectStore> Disk<S> {
                 torn.and_then(|(which, draw)| tear(*which, &old.writes, sizes, differs, draw));
             let (write, parts) = torn.unwrap_or_default();
             restore(&mut self.objects, *inode, old, &parts)?;
+            sizes_after.insert(*inode, parts.iter().map(|part| part.end).fold(old.size, u64::max));
             let within = |part: &Range<u64>| {
                 part.end.min(write.end).saturating_sub(part.start.max(write.start))
             };
@@ -85,6 +116,14 @@ impl<S: ObjectStore> Disk<S> {
                 loss.torn.push(Torn { file, bytes, survived });
             }
         }
+        let mut after = self.files();
+        for (inode, size) in after.values_mut() {
+            *size = sizes_after.get(inode).copied().unwrap_or(*size);
+        }
+        loss.files = damaged_files(&before, &after, lost.into_iter().collect());
+        loss.damaged = loss.files.len() as u64;
+        rank(&mut loss.files);
+        loss.files.truncate(FILES_MAX);
         Ok(loss)
     }
 
@@ -100,6 +139,18 @@ impl<S: ObjectStore> Disk<S> {
         Ok(old.written > 0)
     }
 
+    fn files(&self) -> Files {
+        let mut files = Files::new();
+        self.walk(|inode, path| {
+            let attributes = self.nodes.get(&inode).map(|node| &node.attributes);
+            let file = attributes.filter(|it| it.kind == FileType::RegularFile);
+            files.extend(file.map(|it| (path.to_path_buf(), (inode, it.size))));
+            Ok(())
+        })
+        .expect("nothing in it fails");
+        files
+    }
+
     /// Returns a path of everything that has one.
     fn paths(&self) -> BTreeMap<Inode, PathBuf> {
         let mut paths = BTreeMap::new();
@@ -109,6 +160,41 @@ impl<S: ObjectStore> Disk<S> {
         })
         .expect("nothing in it fails");
         paths
+    }
+}
+
+/// Compares the files before and after a power failure. `lost` has the unsynced bytes by inode.
+fn damaged_files(
+    before: &Files,
+    after: &Files,
+    mut lost: BTreeMap<Inode, u64>,
+) -> Vec<DamagedFile> {
+    let returned = after.iter().filter(|(path, _)| !before.contains_key(*path));
+    let damaged = |(path, &(inode, size)): (&PathBuf, &(Inode, u64))| {
+        let bytes = lost.remove(&inode).unwrap_or(0);
+        let damage = match after.get(path) {
+            None => Damage::Missing,
+            Some(_) if !before.contains_key(path) => Damage::Reverted,
+            Some((_, 0)) if size > 0 => Damage::Emptied,
+            Some((now, _)) if *now == inode && bytes > 0 => Damage::LostWrites,
+            Some(now) if *now != (inode, size) => Damage::Reverted,
+            Some(_) => return None,
+        };
+        Some(DamagedFile { file: path.clone(), damage, bytes, size })
+    };
+    before.iter().chain(returned).filter_map(damaged).collect()
+}
+
+/// Puts the files first whose whole content is gone, the smallest first: metadata is small, and a
+/// server may not start without it. Only the file that lost the most writes, often a log, precedes
+/// them.
+fn rank(files: &mut [DamagedFile]) {
+    files.sort_by_key(|it| match it.damage {
+        Damage::Missing | Damage::Emptied if it.size > 0 => (0, it.size),
+        _ => (1, u64::MAX - it.bytes),
+    });
+    if let Some(log) = files.iter().position(|it| it.damage == Damage::LostWrites) {
+        files[..=log].rotate_right(1);
     }
 }
 

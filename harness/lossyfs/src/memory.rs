@@ -222,6 +222,7 @@ impl MemoryDisk {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Damage;
 
     fn content(disk: &mut MemoryDisk, path: &str) -> Option<Vec<u8>> {
         let file = disk.open(Path::new(path)).ok()?;
@@ -243,6 +244,32 @@ mod tests {
         assert_eq!(content(&mut disk, "data/old").unwrap(), b"synced");
         assert_eq!(content(&mut disk, "data/new"), None);
         assert_eq!(disk.lose_power(None).unwrap(), Loss::default(), "it begins anew");
+    }
+
+    #[test]
+    fn small_files_that_are_emptied_or_missing_are_not_hidden_behind_large_ones() {
+        let mut disk = MemoryDisk::default();
+        let logs =
+            Vec::from_iter((1..=30).map(|n| disk.create(format!("log{n}").as_ref()).unwrap()));
+        let emptied = disk.create(Path::new("properties")).unwrap();
+        for (size, log) in (100..).zip(&logs) {
+            disk.write(*log, 0, b"synced").unwrap();
+            disk.sync(*log, false);
+            disk.write(*log, 6, &vec![1; size]).unwrap();
+        }
+        disk.write(emptied, 0, b"a=1").unwrap();
+        let missing = disk.create(Path::new("vote")).unwrap();
+        disk.write(missing, 0, b"1").unwrap();
+        let loss = disk.lose_power(None).unwrap();
+        let first = loss.files[..4].iter().map(|it| (it.file.to_str().unwrap(), it.damage));
+        let expected = [
+            ("log30", Damage::LostWrites),
+            ("vote", Damage::Missing),
+            ("properties", Damage::Emptied),
+            ("log29", Damage::LostWrites),
+        ];
+        assert_eq!(Vec::from_iter(first), expected);
+        assert_eq!((loss.files.len(), loss.damaged), (20, 32));
     }
 
     #[test]

@@ -41,6 +41,22 @@ pub(crate) fn check(history: &History) -> Report {
 
 /// Judges a history. `rules` says how often each rule of the fault schedule must have struck.
 pub(crate) fn check_rules(history: &History, rules: &[RuleExpectation]) -> Report {
+    Report { damaged_files: damaged_files(history), ..confirm(history, rules) }
+}
+
+/// Returns the files that each power loss damaged, as `on n1, vote is missing`.
+fn damaged_files(history: &History) -> BTreeMap<String, String> {
+    let of_fault = |event: &Event| {
+        let nodes = FaultLine::of(event).nodes();
+        let nodes =
+            nodes.filter_map(|it| Some(format!("on {}, {}", it.node()?, it.damaged_files()?)));
+        let words = Vec::from_iter(nodes).join("; ");
+        event.fault.clone().filter(|_| !words.is_empty()).map(|id| (id, words))
+    };
+    history.nemesis().iter().filter_map(of_fault).collect()
+}
+
+fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
     let faults = faults(history);
     let may_miss = may_miss(history, rules);
     let (missed, vacuous): (Vec<_>, Vec<_>) = faults

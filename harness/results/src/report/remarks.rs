@@ -1,14 +1,16 @@
 //! The labelled lines that every report shows below the verdict.
 
 use checker::judge::{RunVerdict, Unknown};
+use checker::properties::faults_effective;
 use checker::verdict::Verdict;
 
-use super::{decisive, next_step};
+use super::{decisive, next_step, seconds};
 
 /// Returns each remark with its label.
 pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static str, String)> {
     let mut remarks = Vec::new();
     remarks.extend(failed_hook(verdict).map(|detail| ("hook", detail.clone())));
+    remarks.extend(damaged_files(verdict).map(|files| ("damaged", files)));
     remarks.extend(common_error(verdict).map(|error| ("error", error)));
     remarks.extend(allowed_errors(verdict).map(|error| ("allowed", error.clone())));
     remarks.extend(next_step(verdict).map(|step| ("next", step)));
@@ -20,6 +22,19 @@ pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static st
 fn failed_hook(verdict: &RunVerdict) -> Option<&String> {
     let check = verdict.checks.iter().find(|check| check.failed_hook.is_some())?;
     (decisive(verdict)?.name != check.name).then_some(&check.detail)
+}
+
+/// Names the files that the last power loss before the first violation damaged. An unknown verdict
+/// has those of the last power loss.
+fn damaged_files(verdict: &RunVerdict) -> Option<String> {
+    let check =
+        verdict.check(faults_effective::NAME).filter(|_| verdict.verdict != Verdict::Valid)?;
+    let violations = verdict.checks.iter().flat_map(|check| &check.violations);
+    let first = violations.filter_map(|violation| violation.time).min().unwrap_or(u64::MAX);
+    verdict.faults.iter().rev().find_map(|fault| {
+        let (began, files) = (fault.began?, check.damaged_files.get(&fault.id)?);
+        (began <= first).then(|| format!("by the power loss at {} s: {files}", seconds(began)))
+    })
 }
 
 /// `12 × read (info): no such key`
@@ -73,5 +88,16 @@ mod tests {
         let faults = &mut failure.checks[1];
         (faults.failed_hook, faults.detail) = (Some("`heal`".into()), "`heal` failed".into());
         assert!(shown(&failure).contains("\nhook     `heal` failed\n"));
+    }
+
+    #[test]
+    fn failure_names_the_files_that_an_earlier_power_loss_damaged() {
+        let mut failure = judgement(Verdict::Invalid);
+        failure.checks[1].name = faults_effective::NAME.into();
+        failure.checks[1].damaged_files.insert("f1".into(), "on n1, vote is empty".into());
+        let line = "\ndamaged  by the power loss at 1.000 s: on n1, vote is empty\n";
+        assert!(shown(&failure).contains(line));
+        failure.faults[0].began = Some(u64::MAX);
+        assert!(!shown(&failure).contains("damaged"));
     }
 }

@@ -187,3 +187,9 @@ fn failed_hook_is_named_before_the_node_that_it_left_down() {
     assert!(unknown.to_string().starts_with(headline), "{unknown}");
     assert!(unknown.next_step().starts_with("find out why `ssh db-3 heal` failed"));
 }
+
+#[test]
+fn report_has_the_files_that_a_power_loss_damaged() {
+    let end = r#"{"nodes":[{"node":"n1"},{"node":"n2","damaged_files":"vote is empty"}]}"#;
+    assert_eq!(check_end(end).damaged_files["f1"], "on n2, vote is empty");
+}

@@ -8,14 +8,17 @@ use faultline_base::console::counted;
 use faultline_base::random::stream;
 use faultline_base::recorder::Line;
 use faultline_spec::workload::{self, EndedBy, PowerLoss};
-use lossyfs::{Loss, TornWrite};
-use serde_json::json;
+use lossyfs::{Damage, DamagedFile, Loss, TornWrite};
+use serde_json::{Value, json};
 
 use super::report::{Report, exit_line, is_wanted};
 use crate::cluster::PowerLost;
 use crate::faults::effect::Effect;
 use crate::faults::injection::{Inject, Injected, Injection, InjectionContext};
 use crate::faults::system::TestedSystem;
+
+/// The most damaged files of a node that are named in words. The history has more.
+const NAMED_MAX: usize = 5;
 
 /// Nodes that lost their power.
 struct PowerlessNodes {
@@ -106,19 +109,47 @@ fn words(loss: &Loss) -> String {
             words += &format!(", {} {fate}", counted(writes as u64, "write"));
         }
     }
+    words.extend(damaged_files(loss).map(|files| format!(" ({files})")));
     words
+}
+
+/// `wal lost 884 bytes, vote is missing, and 12 more files`, unless no file was damaged.
+fn damaged_files(loss: &Loss) -> Option<String> {
+    let describe = |DamagedFile { file, damage, bytes, .. }: &DamagedFile| match damage {
+        Damage::Missing => format!("{} is missing", file.display()),
+        Damage::Emptied => format!("{} is empty", file.display()),
+        Damage::Reverted => format!("{} has an older version", file.display()),
+        Damage::LostWrites => format!("{} lost {}", file.display(), counted(*bytes, "byte")),
+    };
+    let mut files = Vec::from_iter(loss.files.iter().take(NAMED_MAX).map(describe));
+    let omitted = loss.damaged - files.len() as u64;
+    files.extend((omitted > 0).then(|| format!("and {}", counted(omitted, "more file"))));
+    (!files.is_empty()).then(|| files.join(", "))
+}
+
+fn file_entry(DamagedFile { file, damage, bytes, .. }: &DamagedFile) -> Value {
+    let damage = match damage {
+        Damage::Missing => "missing",
+        Damage::Emptied => "emptied",
+        Damage::Reverted => "reverted",
+        Damage::LostWrites => "lost-writes",
+    };
+    json!({ "file": file.to_string_lossy(), "bytes": bytes, "damage": damage })
 }
 
 fn line(lost: &PowerLost) -> NodeLine {
     let PowerLost { node, ended, loss, .. } = lost;
     let mut line = exit_line(node, ended);
     let Some(loss) = loss else { return line };
-    let file = |(path, bytes): &(std::path::PathBuf, u64)| json!({ "file": path.to_string_lossy(), "bytes": bytes });
     let lost = json!({
         "bytes": loss.bytes,
         "names": loss.names,
-        "files": loss.files.iter().map(file).collect::<Vec<_>>(),
+        "files": loss.files.iter().map(file_entry).collect::<Vec<_>>(),
+        "files_omitted": loss.damaged - loss.files.len() as u64,
     });
+    if let Some(files) = damaged_files(loss) {
+        line = line.damaged_files(&files);
+    }
     line = line.detail("lost", lost).detail("writes", loss.writes).detail("syncs", loss.syncs);
     let torn = |torn: &lossyfs::Torn| {
         let path = torn.file.to_string_lossy();
@@ -128,4 +159,23 @@ fn line(lost: &PowerLost) -> NodeLine {
         line = line.detail("torn", Vec::from_iter(loss.torn.iter().map(torn)));
     }
     line
+}
+
+#[cfg(test)]
+mod tests {
+    use lossyfs::MemoryDisk;
+
+    use super::*;
+
+    #[test]
+    fn effect_names_the_first_damaged_files_and_counts_the_others() {
+        let mut disk = MemoryDisk::default();
+        for name in ["a", "b", "c", "d", "e", "f", "g"] {
+            let file = disk.create(name.as_ref()).unwrap();
+            disk.write(file, 0, b"1").unwrap();
+        }
+        let words = words(&disk.lose_power(None).unwrap());
+        assert!(words.contains("0 syncs (a is missing, b is missing, "), "{words}");
+        assert!(words.ends_with("e is missing, and 2 more files)"), "{words}");
+    }
 }

@@ -7,6 +7,10 @@ use checker::nemesis::{FaultKind, FaultLine, Note};
 use checker::properties::shard_leaders::ShardLeaders;
 use checker::trace::{Event, Trace};
 
+/// The faults that begin by ending the processes of their nodes.
+const ENDING_FAULTS: [FaultKind; 4] =
+    [FaultKind::Kill, FaultKind::Terminate, FaultKind::PowerLoss, FaultKind::Wipe];
+
 /// A node and its roles, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Lane {
@@ -67,9 +71,12 @@ pub(super) fn traced(traces: &[Trace], history: &History, end: u64) -> Vec<Lane>
 pub(super) fn told(history: &History, end: u64) -> Vec<Lane> {
     let told = history.nemesis().iter().filter(|event| event.f == "leader");
     let leaders: Vec<_> = told.filter_map(|event| Some((event.node.clone()?, event))).collect();
+    let deaths = deaths(history);
     let mut lanes: BTreeMap<&str, Vec<Segment>> = BTreeMap::new();
     for (place, (node, event)) in leaders.iter().enumerate() {
-        let to = leaders.get(place + 1).map_or(end, |(_, next)| next.time);
+        let next = leaders.get(place + 1).map_or(end, |(_, next)| next.time);
+        let died = deaths.iter().filter(|(dead, time)| dead == node && *time >= event.time);
+        let to = died.map(|(_, time)| *time).fold(next, u64::min);
         let term = event.value["term"].as_u64().unwrap_or(0);
         let segment = Segment { from: event.time, to, role: Role::Leader, term };
         lanes.entry(node).or_default().push(segment);
@@ -90,10 +97,12 @@ pub(super) fn told(history: &History, end: u64) -> Vec<Lane> {
 fn deaths(history: &History) -> Vec<(String, u64)> {
     let mut deaths = Vec::new();
     for event in history.nemesis() {
-        if Note::NodeDied.is(event) {
+        if Note::NodeDied.is(event) || Note::NodeExited.is(event) {
             deaths.extend(event.node.clone().map(|node| (node, event.time)));
         }
-        if event.f == FaultKind::Kill.start() && event.stage == Some(Stage::Done) {
+        if ENDING_FAULTS.iter().any(|kind| kind.start() == event.f)
+            && event.stage == Some(Stage::Done)
+        {
             let names = FaultLine::of(event).nodes().filter_map(|line| line.node());
             deaths.extend(names.map(|name| (name.to_string(), event.time)));
         }
@@ -125,4 +134,28 @@ fn segments(trace: &Trace, deaths: &[(String, u64)], end: u64) -> Vec<Segment> {
         }
     }
     segments
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn leader_leads_only_until_its_process_ends() {
+        for fault in ["kill", "power-loss"] {
+            let events = json!([
+                { "index": 0, "time": 1, "process": "nemesis", "type": "info", "f": "leader",
+                  "node": "n1", "value": { "term": 1 } },
+                { "index": 1, "time": 5, "process": "nemesis", "type": "info", "f": fault,
+                  "fault": "f1", "stage": "done", "value": { "nodes": [{ "node": "n1" }] } },
+            ]);
+            let lanes = told(&History::pair(serde_json::from_value(events).unwrap()).unwrap(), 10);
+            assert_eq!(
+                lanes[0].segments,
+                [Segment { from: 1, to: 5, role: Role::Leader, term: 1 }]
+            );
+        }
+    }
 }

@@ -12,7 +12,7 @@ use std::ops::Range;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use checker::history::{Outcome, ValueId};
-use checker::judge::RunVerdict;
+use checker::judge::{Class, RunVerdict};
 use checker::report::Violation;
 use faultline_base::sanitize::shortened;
 use flate2::Compression;
@@ -236,10 +236,14 @@ fn violations(recording: &Recording, judgement: &RunVerdict, tick: u64) -> Vec<V
         .iter()
         .flat_map(|check| check.violations.iter().map(move |violation| (check, violation)));
     let shown = of_checks.map(|(check, violation)| {
+        // Without operations, a violation has only one moment of its outage.
+        let is_outage = check.class() == Class::Outage && violation.operations.is_empty();
+        let outage = violation.time.filter(|_| is_outage).and_then(|at| recording.outage_at(at));
         json!({
             "check": check.name, "summary": violation.summary,
             "time": violation.time.map(|time| time / tick),
             "operations": places(recording, violation),
+            "outage": outage.map(|period| period.map(|time| time / tick)),
         })
     });
     shown.collect()

@@ -1,5 +1,6 @@
 //! What the page shows of a recording: a run directory or a bare history.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::Context;
@@ -84,11 +85,62 @@ impl Recording {
         Self { history, operations, traces, messages: Vec::new(), phases, copies, lanes, end }
     }
 
+    /// Returns the longest period around a time in which a kind of operation was tried, and never
+    /// succeeded.
+    pub(super) fn outage_at(&self, time: u64) -> Option<[u64; 2]> {
+        let ends = self.history.views().zip(&self.operations);
+        let ends = ends.map(|(view, it)| (view.f(), it.outcome, it.ended.unwrap_or(self.end)));
+        let mut gaps = BTreeMap::new();
+        for (f, _, ended) in ends.clone().filter(|(_, outcome, _)| *outcome == Outcome::Ok) {
+            let [from, to] = gaps.entry(f).or_insert([0, self.end]);
+            if ended < time {
+                *from = ended.max(*from);
+            } else {
+                *to = ended.min(*to);
+            }
+        }
+        let failed = ends.filter(|(_, outcome, _)| *outcome != Outcome::Ok);
+        let outages = failed.filter_map(|(f, _, ended)| {
+            let [from, to] = gaps.get(f).copied().unwrap_or([0, self.end]);
+            (from..=to).contains(&ended).then_some([from, to])
+        });
+        outages.max_by_key(|[from, to]| to - from)
+    }
+
     /// Finds an operation by its process and the time of its invocation.
     pub(super) fn find(&self, process: u64, invoked: u64) -> Option<usize> {
         let first = self.operations.partition_point(|operation| operation.invoked < invoked);
         let same_time = self.operations[first..].iter().take_while(|o| o.invoked == invoked);
         let mut places = first..first + same_time.count();
         places.find(|place| u64::from(self.history.operations()[*place].process) == process)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+
+    #[test]
+    fn outage_of_writes_lasts_until_the_next_write_although_reads_succeed() {
+        let operations = [
+            (10, "write", "ok"),
+            (20, "read", "ok"),
+            (30, "write", "fail"),
+            (40, "read", "ok"),
+            (50, "write", "ok"),
+        ];
+        let mut events = Vec::new();
+        for (ended, f, outcome) in operations {
+            for (time, kind) in [(ended - 1, "invoke"), (ended, outcome)] {
+                let event = json!({ "index": events.len(), "time": time, "process": 0, "type": kind,
+                                    "f": f, "value": 1 });
+                events.push(from_value(event).unwrap());
+            }
+        }
+        let recording = Recording::of(History::pair(events).unwrap(), Vec::new());
+        assert_eq!(recording.outage_at(25), Some([10, 50]));
+        assert_eq!(recording.outage_at(5), None);
     }
 }

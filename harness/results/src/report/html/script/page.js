@@ -189,14 +189,14 @@ class Selection {
     if (violations.length === 0) return;
     const count = violations.length;
     this.violation = (Math.max(this.violation, by < 0 ? 0 : -1) + by + count) % count;
-    const { check, summary, time, operations: places } = violations[this.violation];
+    const { check, summary, time, outage, operations: places } = violations[this.violation];
     const drawn = places.map((place) => place - this.first).filter((i) => i in operations.invoked);
     this.operations.marked = new Set(drawn);
     this.messages?.explain(drawn);
     this.view.moment = time;
     if (time !== null) this.logs.show(time);
     const times = drawn.flatMap((i) => [operations.invoked[i], operations.ended[i]]);
-    if (time !== null) times.push(time);
+    if (time !== null) times.push(time, ...(outage ?? []));
     if (times.length > 0) {
       const [from, to] = [Math.min(...times), Math.max(...times)];
       const margin = Math.max((to - from) / 8, end / 2000);

@@ -169,9 +169,7 @@ fn happened(
         let log = steps(violation, Class::Crash, markdown);
         let _ = write!(text, "{}. {log}", markdown(&violation.summary));
     } else {
-        for (number, step) in (1..).zip(&violation.explanation) {
-            let _ = writeln!(text, "{number}. {}", markdown(&in_their_words(step)));
-        }
+        text += &steps(violation, Class::Safety, |step| markdown(&in_their_words(step)));
     }
     let total = check.map_or("", |check| check.detail.as_str());
     text + &format!("\nIn the whole run: {}.\n\n", markdown(&in_their_words(total)))

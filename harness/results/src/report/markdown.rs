@@ -9,6 +9,7 @@ use checker::verdict::{ExitCode, Verdict};
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{line, markdown, markdown_code};
 
+use super::explanation::{Part, parts};
 use super::run_record::{Outcome, RunRecord};
 use super::short::totals;
 use super::{NO_FAULTS, cause, had_no_faults, not_started, reason, remarks, skipped, span, word};
@@ -120,20 +121,25 @@ fn proof(violation: &Violation, class: Class) -> String {
     format!("\n### {}\n\n{steps}", markdown(&violation.summary))
 }
 
-/// Returns the explanation of a violation as a list. That of a crash quotes a log after its first
-/// line, which becomes a block of code.
+/// Returns the explanation of a violation as a list. Quoted output becomes a block of code.
 pub(crate) fn steps(
     violation: &Violation,
     class: Class,
     escape: impl Fn(&str) -> String,
 ) -> String {
-    match violation.explanation.split_first() {
-        Some((title, log)) if class == Class::Crash => {
-            let log = log.iter().map(|text| format!("    {}\n", line(text)));
-            format!("{}\n\n{}", escape(title), String::from_iter(log))
+    let format = |part| match part {
+        Part::Title(title) => format!("{}\n", escape(title)),
+        Part::Steps(first, steps) => (first..)
+            .zip(steps)
+            .map(|(number, step)| format!("{number}. {}\n", escape(step)))
+            .collect(),
+        Part::Output(lines) => {
+            let code = String::from_iter(lines.iter().map(|text| format!("    {}\n", line(text))));
+            // An indented block directly after a list would continue its last item.
+            if class == Class::Crash { code } else { format!("Output:\n\n{code}") }
         }
-        _ => violation.explanation.iter().map(|step| format!("1. {}\n", escape(step))).collect(),
-    }
+    };
+    Vec::from_iter(parts(violation, class).into_iter().map(format)).join("\n")
 }
 
 /// Returns the content of `summary.md`.
@@ -183,7 +189,7 @@ mod tests {
         assert!(text.starts_with("## FAIL: leader-storm\n"), "{text}");
         assert!(text.contains("Seed 7; again with `faultline run"), "{text}");
         assert!(text.contains("| FAIL | linearizable |"), "{text}");
-        assert!(text.contains("1. Replaced by process 2."), "{text}");
+        assert!(text.contains("2. Replaced by process 2."), "{text}");
         assert!(!text.contains("<script>"), "{text}");
         assert!(summary(&info(), &judgement(Verdict::Unknown)).contains("**without effect**"));
     }
@@ -202,5 +208,14 @@ mod tests {
             assert_eq!(text.contains(" more lines: see"), bytes >= 50_000, "{bytes}");
         }
         assert_eq!(job_summary(&runs, 0, 40 * all.len()), all);
+    }
+
+    #[test]
+    fn output_of_a_command_is_code_and_no_step() {
+        let mut violation = judgement(Verdict::Invalid).checks[0].violations[0].clone();
+        violation.explanation.insert(1, "> Traceback".into());
+        let text =
+            "1. Written by process 1.\n\nOutput:\n\n    Traceback\n\n2. Replaced by process 2.\n";
+        assert_eq!(steps(&violation, Class::Safety, markdown), text);
     }
 }

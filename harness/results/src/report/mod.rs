@@ -3,6 +3,7 @@
 
 mod campaign;
 mod difference;
+mod explanation;
 mod github;
 mod html;
 mod invocation;

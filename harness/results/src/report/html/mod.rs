@@ -252,6 +252,17 @@ mod tests {
     }
 
     #[test]
+    fn traceback_of_a_command_is_preformatted() {
+        let mut failure = judgement(Verdict::Invalid);
+        let lines = ["It failed.", "> Traceback", ">   File <a>", "It is a claim."];
+        failure.checks[0].violations[0].explanation = lines.map(String::from).into();
+        let story = Story::of(&failure, &[]);
+        let html = violation::sections(&Recording::default(), &failure, &story, &Quotes::default());
+        let expected = "</ol><pre>Traceback\n  File &lt;a&gt;</pre><ol start=\"2\"><li>It is a";
+        assert!(html.contains(expected), "{html}");
+    }
+
+    #[test]
     fn foreign_markup_is_escaped() {
         let html = rendered(Verdict::Invalid, HISTORY, None);
         assert_eq!(html.matches("<script").count(), 2, "no markup from a recording");

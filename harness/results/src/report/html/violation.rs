@@ -9,6 +9,7 @@ use checker::verdict::OperationReport;
 use faultline_base::console::counted;
 use faultline_base::sanitize::html as escape;
 
+use super::super::explanation::{Part, parts};
 use super::super::seconds;
 use super::bent_time::BentTime;
 use super::quotes::Quotes;
@@ -68,19 +69,10 @@ fn section(
     (number, violation): (usize, &Violation),
     entry: Option<&Entry<'_>>,
 ) -> String {
-    let step = |step: &String| {
-        let quoted = quotes.cited(step, &recording.traces).unwrap_or_default();
-        format!("<li>{}{quoted}</li>", escape(step))
-    };
     let mut crashes = judgement.checks.iter().filter(|check| check.class() == Class::Crash);
     let is_crash = crashes.any(|it| it.violations.iter().any(|it| std::ptr::eq(it, violation)));
-    let steps = match violation.explanation.split_first() {
-        Some((title, log)) if is_crash => {
-            let log = Vec::from_iter(log.iter().map(|line| escape(line))).join("\n");
-            format!("<p>{}</p><pre>{log}</pre>", escape(title))
-        }
-        _ => format!("<ol>{}</ol>", String::from_iter(violation.explanation.iter().map(step))),
-    };
+    let parts = parts(violation, if is_crash { Class::Crash } else { Class::Safety });
+    let steps = String::from_iter(parts.iter().map(|it| explanation(it, recording, quotes)));
     // A violation without operations is one of what nodes did.
     let moment = violation.time.filter(|_| violation.operations.is_empty());
     let logs = moment.map_or_else(String::new, |time| logs::differences(&recording.traces, time));
@@ -98,6 +90,22 @@ fn section(
         cycle(violation),
         timeline(recording, violation),
     )
+}
+
+fn explanation(part: &Part<'_>, recording: &Recording, quotes: &Quotes) -> String {
+    let step = |step: &String| {
+        let quoted = quotes.cited(step, &recording.traces).unwrap_or_default();
+        format!("<li>{}{quoted}</li>", escape(step))
+    };
+    match part {
+        Part::Title(title) => format!("<p>{}</p>", escape(title)),
+        Part::Steps(first, steps) => {
+            format!("<ol start=\"{first}\">{}</ol>", String::from_iter(steps.iter().map(step)))
+        }
+        Part::Output(lines) => {
+            format!("<pre>{}</pre>", Vec::from_iter(lines.iter().map(|it| escape(it))).join("\n"))
+        }
+    }
 }
 
 fn list(title: &str, sentences: &[String]) -> String {

@@ -46,6 +46,12 @@ impl<'a> Story<'a> {
             if check.class() == Class::Outage {
                 groups.iter_mut().for_each(|group| group.nodes.clear());
             }
+            // "16 of them on n1" would suggest that the others were on another node.
+            if nodes.len() == 1 {
+                let partly_located =
+                    groups.iter_mut().filter(|it| it.located < it.count && !it.is_loss);
+                partly_located.for_each(|group| group.nodes.clear());
+            }
             entries.extend(groups.into_iter().map(|group| Entry {
                 check: &check.name,
                 class: check.class(),

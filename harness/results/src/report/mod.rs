@@ -405,6 +405,17 @@ mod tests {
     }
 
     #[test]
+    fn violations_on_a_single_node_are_not_divided_by_node() {
+        let mut failure = judgement(Verdict::Invalid);
+        failure.checks[0].groups = failure.checks[0].violation_groups(&[]);
+        failure.checks[0].groups[0].count = 148;
+        let told =
+            |nodes: &[String]| crate::story::Story::of(&failure, nodes).entries[0].to_string();
+        assert_eq!(told(&["n1".into()]), "148 stale reads, 1 of them at 2.0 s");
+        assert!(told(&["n1".into(), "n2".into()]).contains("1 of them on n1"));
+    }
+
+    #[test]
     fn first_check_with_the_overall_verdict_is_decisive() {
         assert!(decisive(&judgement(Verdict::Valid)).is_none());
         assert_eq!(decisive(&judgement(Verdict::Invalid)).unwrap().name, "linearizable");

@@ -34,6 +34,8 @@ static HAS_LOG_COMMANDS: LazyLock<bool> = LazyLock::new(|| {
 pub struct Screen {
     /// The width in columns.
     pub width: u16,
+    /// The height in lines, if it is a terminal.
+    pub height: Option<u16>,
     pub colours: bool,
 }
 
@@ -51,7 +53,7 @@ impl Screen {
         let is_refused = std::env::var_os("NO_COLOR").is_some_and(|value| !value.is_empty())
             || std::env::var_os("TERM").is_some_and(|terminal| terminal == "dumb");
         let colours = stream.is_terminal() && !is_refused;
-        Self { width, colours }
+        Self { width, height: size.map(|(_, height)| height.0), colours }
     }
 }
 

@@ -391,7 +391,7 @@ mod tests {
         let runs = [run];
         let reports =
             [page, junit::junit(&runs, 0).unwrap(), summary, markdown::overview(&runs, 0)];
-        let screen = faultline_base::console::Screen { width: 120, colours: false };
+        let screen = faultline_base::console::Screen { width: 120, height: None, colours: false };
         let shown = terminal(Some(&hostile), Some(dir.path()), &judged, &screen);
         for text in reports.iter().chain([&shown]) {
             let raw = text.chars().find(|c| c.is_control() && *c != '\n');
@@ -426,7 +426,7 @@ mod tests {
     fn every_report_of_a_run_without_faults_says_that_nothing_was_broken() {
         let mut run = run_record::tests::record(Some(Verdict::Valid));
         let Outcome::Judged { judgement, info, .. } = &mut run.outcome else { panic!("{run:?}") };
-        let screen = faultline_base::console::Screen { width: 120, colours: false };
+        let screen = faultline_base::console::Screen { width: 120, height: None, colours: false };
         let (info, with_faults) = (info.clone(), judgement.clone());
         judgement.faults.clear();
         let bare = judgement.clone();

@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     fn shown(verdict: &RunVerdict) -> String {
-        short(Some(&info()), None, verdict, &Screen { width: 120, colours: false })
+        short(Some(&info()), None, verdict, &Screen { width: 120, height: None, colours: false })
     }
 
     #[test]

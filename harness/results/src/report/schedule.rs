@@ -136,7 +136,10 @@ mod tests {
              - { on: { operations: 50 }, wait: 1s }\n      - { for: 1s, all_of: [pause: { node: [n1, n2] }] }",
         );
         let rows = planned_rows(&Schedule::new(&workload, 7));
-        insta::assert_snapshot!(planned_table(&rows, &Screen { width: 120, colours: false }));
+        insta::assert_snapshot!(planned_table(
+            &rows,
+            &Screen { width: 120, height: None, colours: false }
+        ));
         assert_eq!(rows[1].json()["at_seconds"], 1.5);
     }
 }

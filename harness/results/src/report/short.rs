@@ -20,6 +20,10 @@ const OTHER_LINES: usize = 39;
 const TABLE_LINES: usize = 7;
 /// The most kinds of violations that are listed.
 const ENTRIES_MAX: usize = 4;
+/// The most lines of the reason and of each remark: the first limit with which the report fits.
+const REMARK_LINES: [usize; 4] = [6, 3, 2, 1];
+/// The width of the labels below the verdict.
+const LABEL_CHARS: usize = 9;
 /// The column of faults is not shortened below this width.
 const FAULT_CHARS_MIN: usize = 24;
 
@@ -32,18 +36,49 @@ pub fn short(
 ) -> String {
     let (info, verdict) = (info.map(sanitize::texts), &sanitize::texts(verdict));
     let story = Story::of(verdict, &nodes_of(info.as_ref(), directory));
-    let closing = closing(info.as_ref(), directory, verdict);
+    // The prompt takes a line too.
+    let on_screen = screen.height.map_or(usize::MAX, |lines| usize::from(lines).saturating_sub(2));
     let all = if verdict.verdict == Verdict::Valid { PASS_LINES } else { OTHER_LINES };
-    let room = all.saturating_sub(height(&closing, screen));
-    let for_table = height(&incidents(&story, TABLE_LINES, screen), screen);
-    let violations = violations(&story, verdict, room.saturating_sub(for_table), screen);
-    let table = incidents(&story, room.saturating_sub(height(&violations, screen)), screen);
-    table + &violations + painted_rows(&closing, screen).trim_end() + "\n"
+    let (mut text, plain) = (String::new(), Screen { colours: false, ..*screen });
+    for remark_lines in REMARK_LINES {
+        let closing = |screen| closing(info.as_ref(), directory, verdict, remark_lines, screen);
+        let closing_lines = height(&closing(&plain), screen);
+        let body = body(&story, verdict, all.min(on_screen).saturating_sub(closing_lines), screen);
+        text = format!("{body}{}", closing(screen));
+        if height(&body, screen) + closing_lines <= on_screen {
+            break;
+        }
+    }
+    text
+}
+
+/// Formats the incidents and the violations in so many lines, if that is possible.
+fn body(story: &Story<'_>, verdict: &RunVerdict, lines: usize, screen: &Screen) -> String {
+    let for_table = height(&incidents(story, TABLE_LINES.min(lines / 3), screen), screen);
+    let violations = violations(story, verdict, lines.saturating_sub(for_table), screen);
+    incidents(story, lines.saturating_sub(height(&violations, screen)), screen) + &violations
 }
 
 /// Counts the lines that a text takes on a screen that wraps it.
 fn height(text: &str, screen: &Screen) -> usize {
     text.lines().map(|line| line.chars().count().div_ceil(screen.width.into()).max(1)).sum()
+}
+
+/// Breaks a line between words, and indents the continuations. It ends with `…` after `lines_max`.
+fn wrapped(line: &str, indent: usize, lines_max: usize, screen: &Screen) -> String {
+    let (width, mut text, mut rest) = (usize::from(screen.width), String::new(), line.to_string());
+    for number in 1.. {
+        let Some((end, _)) = rest.char_indices().nth(width) else { break };
+        if number >= lines_max {
+            return text + &cut(&rest, width) + "\n";
+        }
+        let is_blank = |(at, c): &(usize, char)| *c == ' ' && *at > indent;
+        let blank = rest.char_indices().take(width + 1).filter(is_blank).last();
+        let (first, others) = rest.split_at(blank.map_or(end, |(at, _)| at));
+        text += &format!("{}\n", first.trim_end());
+        rest = format!("{:indent$}{}", "", others.trim_start());
+    }
+    text + &rest + "\n"
 }
 
 /// Formats as many incidents as fit: first those with a remark, then the longest outages.
@@ -88,7 +123,20 @@ fn table(rows: &[&IncidentRow<'_>], screen: &Screen) -> String {
     let longest = rows.iter().map(|row| line(row, faults).chars().count()).max().unwrap_or(0);
     let fitting = faults.saturating_sub(longest.saturating_sub(screen.width.into()));
     let faults = faults.min(fitting.max(FAULT_CHARS_MIN));
-    format!("\n{}", String::from_iter(rows.iter().map(|row| line(row, faults))))
+    format!(
+        "\n{}",
+        String::from_iter(rows.iter().map(|it| folded(line(it, faults), &it[5], screen)))
+    )
+}
+
+/// Moves the remarks of a row to the next line if the row is too wide.
+fn folded(row: String, remarks: &str, screen: &Screen) -> String {
+    match row.trim_end().strip_suffix(remarks) {
+        Some(cells) if !remarks.is_empty() && height(&row, screen) > 1 => {
+            format!("{}\n{}", cells.trim_end(), wrapped(&format!("    {remarks}"), 4, 2, screen))
+        }
+        _ => row,
+    }
 }
 
 fn cut(text: &str, chars_max: usize) -> String {
@@ -104,52 +152,84 @@ fn violations(story: &Story<'_>, verdict: &RunVerdict, lines: usize, screen: &Sc
     let mut others = Vec::from_iter(others);
     // The line of the verdict names this check.
     others.sort_by_key(|entry| decisive(verdict).is_none_or(|check| check.name != entry.check));
-    let width = usize::from(screen.width);
-    let named = |entry: &&Entry<'_>| {
-        format!("{entry}{}\n  {}\n", entry.lead_in(), cut(&entry.proof.summary, width - 2))
-    };
-    let mut rest = String::from_iter(others.iter().take(ENTRIES_MAX - 1).map(named));
-    if let more @ 1.. = story.entries.len().saturating_sub(ENTRIES_MAX) {
-        rest += &format!("… and {} of violation (--full)\n", counted(more as u64, "more kind"));
-    }
-    let rest = if rest.is_empty() { rest } else { format!("\n{rest}") };
-    let head =
-        format!("\n{first}{}\n  {}\n", first.lead_in(), cut(&first.proof.summary, 3 * width - 2));
-    let room = lines.saturating_sub(height(&head, screen) + height(&rest, screen));
+    let head = format!("\n{}", entry(first, 3, screen));
+    let room = lines.saturating_sub(height(&head, screen));
+    // The proof keeps at least half of the room.
+    let mut lists = (0..ENTRIES_MAX).rev().map(|count| other_kinds(&others, count, screen));
+    let rest = lists.find(|list| height(list, screen) <= room / 2);
+    let rest = rest.unwrap_or_else(|| other_kinds(&others, 0, screen));
+    let room = room.saturating_sub(height(&rest, screen));
     head + &fitted(&proof(first.proof, screen), room, screen) + &rest
 }
 
-/// Shortens a text to so many lines: first its long lines, then its end.
+/// Introduces a kind of violation, with the summary of its proof in so many lines.
+fn entry(entry: &Entry<'_>, summary_lines: usize, screen: &Screen) -> String {
+    wrapped(&format!("{entry}{}", entry.lead_in()), 0, 3, screen)
+        + &wrapped(&format!("  {}", entry.proof.summary), 2, summary_lines, screen)
+}
+
+/// Names so many kinds of violation, and counts the others.
+fn other_kinds(entries: &[&Entry<'_>], count: usize, screen: &Screen) -> String {
+    let mut text = String::from_iter(entries.iter().take(count).map(|it| entry(it, 1, screen)));
+    if !text.is_empty() {
+        text.insert(0, '\n');
+    }
+    if let more @ 1.. = entries.len().saturating_sub(count) {
+        text += &format!("… and {} of violation (--full)\n", counted(more as u64, "more kind"));
+    }
+    text
+}
+
+/// Wraps a text, and shortens it to so many lines: first its long lines, then its end.
 fn fitted(text: &str, lines: usize, screen: &Screen) -> String {
-    if height(text, screen) <= lines {
-        return text.into();
+    let steps = |lines_max| text.lines().map(move |line| wrapped(line, 4, lines_max, screen));
+    let whole = String::from_iter(steps(usize::MAX));
+    if height(&whole, screen) <= lines {
+        return whole;
     }
     let mut shown = String::new();
-    for line in text.lines().map(|line| cut(line, 2 * usize::from(screen.width))) {
-        if height(&shown, screen) + height(&line, screen) >= lines {
+    for step in steps(2) {
+        if height(&shown, screen) + height(&step, screen) >= lines {
             break;
         }
-        shown += &(line + "\n");
+        shown += &step;
     }
     shown + "  … --full shows the whole proof\n"
 }
 
-fn closing(info: Option<&RunInfo>, directory: Option<&Path>, verdict: &RunVerdict) -> String {
-    let mut text = format!(
-        "\n{}\n{}  {}\n",
-        totals(info, verdict),
-        word(verdict.verdict),
-        cut(&reason(verdict), 400)
-    );
-    let mut add =
-        |label: &str, line: Option<String>| text.extend(line.map(|it| format!("{label:9}{it}\n")));
-    remarks(verdict).for_each(|(label, remark)| add(label, Some(remark)));
-    add("planted", info.and_then(|info| info.planted.clone()));
-    add("next", logs_command(directory, verdict));
-    add("again", info.map(|info| info.command.clone()));
-    add("report", report_path(info, directory));
-    add("verdict", (info.is_none() && directory.is_none()).then(|| finding(verdict)));
+fn closing(
+    info: Option<&RunInfo>,
+    directory: Option<&Path>,
+    verdict: &RunVerdict,
+    remark_lines: usize,
+    screen: &Screen,
+) -> String {
+    let labelled = |label: &str, text: &str| format!("{label:LABEL_CHARS$}{text}");
+    let prose =
+        |label, text: &str| wrapped(&labelled(label, text), LABEL_CHARS, remark_lines, screen);
+    let mut text = format!("\n{}", wrapped(&totals(info, verdict), 0, 2, screen));
+    text += &headline(verdict, remark_lines.max(2), screen);
+    text.extend(remarks(verdict).map(|(label, remark)| prose(label, &remark)));
+    // These are copied, so only the terminal may wrap them.
+    let verbatim = [
+        ("planted", info.and_then(|info| info.planted.clone())),
+        ("next", logs_command(directory, verdict)),
+        ("again", info.map(|info| info.command.clone())),
+        ("report", report_path(info, directory)),
+    ];
+    text.extend(verbatim.into_iter().filter_map(|(label, it)| Some(labelled(label, &it?) + "\n")));
+    let is_bare = info.is_none() && directory.is_none();
+    text.extend(is_bare.then(|| prose("verdict", &finding(verdict))));
     text
+}
+
+/// Formats the verdict and its reason. Only the first line is painted, because the reason may quote
+/// a word such as `PASS`.
+fn headline(verdict: &RunVerdict, lines_max: usize, screen: &Screen) -> String {
+    let word = word(verdict.verdict);
+    let text = wrapped(&format!("{word}  {}", reason(verdict)), word.len() + 2, lines_max, screen);
+    let (first, rest) = text.split_once('\n').unwrap_or_default();
+    format!("{}\n{rest}", painted_rows(first, screen))
 }
 
 /// Counts the checks and the operations.
@@ -198,7 +278,7 @@ mod tests {
     }
 
     fn shown(verdict: &RunVerdict, width: u16) -> (String, usize) {
-        let screen = Screen { width, colours: false };
+        let screen = Screen { width, height: None, colours: false };
         let text = short(Some(&info()), Some(Path::new("runs/x")), verdict, &screen);
         let height = height(&text, &screen);
         (text, height)
@@ -226,5 +306,21 @@ mod tests {
             }
             assert!(shown(&failure, width).0.contains("← violations begin"));
         }
+    }
+
+    #[test]
+    fn long_failure_fits_a_small_terminal_and_breaks_lines_between_words() {
+        let mut failure = with_incidents(Verdict::Invalid, 99);
+        let long = "unbreakable ".repeat(50);
+        failure.checks[0].detail.clone_from(&long);
+        failure.checks[0].violations[0].summary.clone_from(&long);
+        failure.checks[0].violations[0].explanation = vec![long; 50];
+        failure.checks = vec![failure.checks[0].clone(); 12];
+        let screen = Screen { width: 80, height: Some(24), colours: false };
+        let text = short(Some(&info()), Some(Path::new("runs/x")), &failure, &screen);
+        assert!(text.lines().count() <= 22 && text.contains("← violations begin"), "{text}");
+        assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
+        let mut words = text.split_whitespace().filter(|word| word.starts_with("unb"));
+        assert!(words.all(|word| word == "unbreakable" || word.ends_with('…')), "{text}");
     }
 }

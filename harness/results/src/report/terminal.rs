@@ -215,7 +215,7 @@ mod tests {
     use super::super::tests::{info, judgement};
     use super::*;
 
-    const PIPE: Screen = Screen { width: 120, colours: false };
+    const PIPE: Screen = Screen { width: 120, height: None, colours: false };
 
     fn shown(verdict: Verdict) -> String {
         terminal(Some(&info()), Some(Path::new("runs/x")), &judgement(verdict), &PIPE)
@@ -224,7 +224,7 @@ mod tests {
     #[test]
     fn report_fits_the_screen() {
         for width in [60, 80, 160] {
-            let screen = Screen { width, colours: width == 80 };
+            let screen = Screen { width, height: None, colours: width == 80 };
             let mut text = String::new();
             for verdict in [Verdict::Valid, Verdict::Invalid, Verdict::Unknown] {
                 let (info, directory) = (info(), Path::new("runs/x"));

@@ -2,6 +2,7 @@
 
 use checker::judge::{RunVerdict, Unknown};
 use checker::properties::faults_effective;
+use checker::report::Warning;
 use checker::verdict::Verdict;
 
 use super::{decisive, next_step, seconds};
@@ -14,7 +15,10 @@ pub(super) fn remarks(verdict: &RunVerdict) -> impl Iterator<Item = (&'static st
     remarks.extend(common_error(verdict).map(|error| ("error", error)));
     remarks.extend(allowed_errors(verdict).map(|error| ("allowed", error.clone())));
     remarks.extend(next_step(verdict).map(|step| ("next", step)));
-    remarks.extend(verdict.warnings.iter().map(|warning| ("warning", warning.to_string())));
+    // The name is what `expect.allow_warnings` and `faultline explain` take.
+    let named = |warning: &Warning| format!("{warning} [{}]", warning.kind.name());
+    remarks.extend(verdict.warnings.iter().map(|warning| ("warning", named(warning))));
+    remarks.extend(verdict.allowed_warnings.iter().map(|it| ("allowed", it.message.clone())));
     remarks.into_iter()
 }
 

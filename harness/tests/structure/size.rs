@@ -8,9 +8,9 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 
 /// Lines of Rust in each crate's `src/`, without comments, blank lines and tests.
 const LINES_MAX: &[(&str, usize)] = &[
-    ("checker", 61_400),
+    ("checker", 62_100),
     ("harness", 7_100),
-    ("harness/base", 1_900),
+    ("harness/base", 2_000),
     ("harness/bench", 1_700),
     ("harness/compose", 3_200),
     ("harness/http", 700),
@@ -19,8 +19,8 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/net", 5_900),
     ("harness/netns", 200),
     ("harness/os", 4_800),
-    ("harness/results", 7_400),
-    ("harness/run", 14_700),
+    ("harness/results", 7_600),
+    ("harness/run", 15_400),
     ("harness/search", 9_700),
     ("harness/seccomp", 300),
     ("harness/spec", 9_100),

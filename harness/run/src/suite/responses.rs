@@ -166,8 +166,8 @@ impl Responses {
         }
     }
 
-    /// Lists the kinds that are part of the test, or those that only set it up: they were sent a few
-    /// times, in the first half of all responses before the first fault.
+    /// Lists the kinds that are part of the test, or those that only set it up: they were sent a
+    /// few times, in the first half of all responses before the first fault.
     fn kinds(&self, are_current: bool) -> impl Iterator<Item = (&String, &Kind)> {
         let is_current = |kind: &Kind| {
             kind.early_responses > RECENT || 2 * kind.last_seen >= self.early_responses

@@ -15,3 +15,4 @@ expect:
   ok: { read: 50, write: 50 }
   recovers_within: 10s
   split_votes: 1
+  allow_warnings: [no-write-before-faults] # the fault is there for the first election

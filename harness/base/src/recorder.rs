@@ -382,7 +382,7 @@ impl State {
         let is_served = event.event_type == EventType::Ok
             || event.event_type == EventType::Fail && cause == Some(Cause::State);
         if is_served {
-            self.rates.note_success(event.time, self.nodes.had_fault());
+            self.rates.note_success(kind, event.time, self.nodes.had_fault());
         }
         if let Some(open) = self.open.remove(&event.process) {
             if is_served && open.phase == self.phase {

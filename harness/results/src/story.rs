@@ -190,14 +190,15 @@ impl IncidentRow<'_> {
         let mut all = Vec::from_iter(self.faults.iter().take(FAULTS_MAX).map(named));
         all.extend((self.faults.len() > FAULTS_MAX).then(|| "…".into()));
         match self.faults.len() {
-            0 => "no fault".into(),
+            0 => "none active".into(),
             1 => all.concat(),
             count => format!("{count} faults: {}", all.join("; ")),
         }
     }
 
     pub(crate) fn remarks(&self) -> String {
-        let Incident { exited, healed, recovered, degraded, permanent, .. } = self.incident;
+        let Incident { exited, healed, recovered, slow_ns, degraded, permanent, .. } =
+            self.incident;
         let has_faults = !self.faults.is_empty();
         let could_recover = !has_faults || healed.is_some() && !permanent;
         let exited = Vec::from_iter(exited.iter().cloned()).join(", ");
@@ -209,6 +210,7 @@ impl IncidentRow<'_> {
             (!exited.is_empty(), &format!("{exited} exited")),
             (*permanent, "never healed"),
             (*degraded, "below the baseline"),
+            (slow_ns.is_some(), &format!("below the baseline for {}", gap(*slow_ns))),
             (could_recover && recovered.is_none() && !degraded, "no recovery"),
             (has_faults && self.faults.iter().all(|fault| !fault.effective), "no effect"),
         ];

@@ -165,7 +165,8 @@ fn violation(symptom: &Symptom<'_>, what: &str) -> Violation {
     Violation {
         fingerprint,
         summary,
-        time: Some(*time),
+        // An exit during a fault may be recorded only when that ends.
+        time: Some(evidence.ended_ns().unwrap_or(*time)),
         key: None,
         explanation: std::iter::once(title).chain(log).map(String::from).collect(),
         operations: vec![],

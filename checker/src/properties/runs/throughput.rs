@@ -12,8 +12,8 @@ use crate::properties::quantiles::duration;
 use crate::report::{Report, Violation, fingerprint};
 use crate::verdict::Verdict;
 
-const NO_BASELINE: &str =
-    "the run has no baseline, because too few operations succeeded before the first fault";
+const NO_BASELINE: &str = "the run has no baseline, because too few operations succeeded before \
+    the first fault (start it later, or raise `clients.rate`)";
 const NOT_COMPARABLE: &str = "the rate after the heal was not compared with the baseline, because \
     a fault was still active, a node was down or some clients had stopped";
 
@@ -47,13 +47,14 @@ impl Comparison {
                 format!("back at {percent} or more of the baseline, {:.1}/s", baseline.rate()),
                 Outcome::Reached,
             ),
-            Throughput::Below { baseline, successes, waited_ns } => {
+            Throughput::Below { of, baseline, successes, waited_ns } => {
                 let (from, waited) =
                     (time.saturating_sub(waited_ns), Duration::from_nanos(waited_ns));
                 let text = format!(
-                    "after the heal, {:.1} operations succeeded per second for {}; the baseline \
+                    "after the heal, {:.1} {} succeeded per second for {}; the baseline \
                      before the first fault was {:.1}",
                     successes as f64 / waited.as_secs_f64(),
+                    of.name(),
                     duration(waited_ns),
                     baseline.rate()
                 );

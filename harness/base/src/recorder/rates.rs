@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use checker::properties::baseline::Baseline;
+use checker::properties::baseline::{Baseline, Counted};
 
 use super::Recorder;
 
@@ -12,6 +12,12 @@ use super::Recorder;
 pub(super) struct Rates {
     /// When the first operation of the workload began.
     start: Option<u64>,
+    /// In the order of [`Counted`].
+    counts: [Count; 2],
+}
+
+#[derive(Debug, Default)]
+struct Count {
     successes: u64,
     before_faults: u64,
     /// The times of the successes in the last window.
@@ -20,21 +26,22 @@ pub(super) struct Rates {
 
 impl Recorder {
     /// Returns the rate of successes before the first fault, if there were enough of them.
-    pub fn baseline(&self) -> Option<Baseline> {
+    pub fn baseline(&self, of: Counted) -> Option<Baseline> {
         let first_fault = self.first_fault()?;
-        let Rates { start, before_faults, .. } = self.lock().rates;
-        Baseline::new(before_faults, Duration::from_nanos(first_fault.checked_sub(start?)?))
+        let rates = &self.lock().rates;
+        let length = Duration::from_nanos(first_fault.checked_sub(rates.start?)?);
+        Baseline::new(rates.counts[of as usize].before_faults, length)
     }
 
-    /// Counts all operations of the workload that have succeeded.
-    pub fn successes(&self) -> u64 {
-        self.lock().rates.successes
+    /// Counts the operations of the workload that have succeeded.
+    pub fn successes(&self, of: Counted) -> u64 {
+        self.lock().rates.counts[of as usize].successes
     }
 
     /// Counts those since a moment, as far as they are within the last window.
-    pub fn recent_successes(&self, since: Duration) -> usize {
+    pub fn recent_successes(&self, of: Counted, since: Duration) -> usize {
         let since = since.max(self.now().saturating_sub(Baseline::WINDOW)).as_nanos() as u64;
-        let recent = &self.lock().rates.recent;
+        let recent = &self.lock().rates.counts[of as usize].recent;
         recent.len() - recent.partition_point(|time| *time < since)
     }
 }
@@ -46,14 +53,14 @@ impl Rates {
         }
     }
 
-    pub(super) fn note_success(&mut self, time: u64, had_fault: bool) {
-        if self.start.is_none() {
-            return;
-        }
-        self.successes += 1;
-        self.before_faults += u64::from(!had_fault);
-        self.recent.push_back(time);
+    pub(super) fn note_success(&mut self, kind: &str, time: u64, had_fault: bool) {
         let oldest = time.saturating_sub(Baseline::WINDOW.as_nanos() as u64);
-        while self.recent.pop_front_if(|time| *time < oldest).is_some() {}
+        for of in Counted::ALL.into_iter().filter(|of| self.start.is_some() && of.includes(kind)) {
+            let count = &mut self.counts[of as usize];
+            count.successes += 1;
+            count.before_faults += u64::from(!had_fault);
+            count.recent.push_back(time);
+            while count.recent.pop_front_if(|time| *time < oldest).is_some() {}
+        }
     }
 }

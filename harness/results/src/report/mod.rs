@@ -364,6 +364,7 @@ mod tests {
                 operations: BTreeMap::from([("read".to_string(), 2)]),
             }],
             incidents: Vec::new(),
+            allowed_warnings: Vec::new(),
             warnings: Vec::new(),
         }
     }

@@ -48,7 +48,7 @@ pub(crate) struct FaultInjector {
     pub(super) exits: mpsc::UnboundedReceiver<Exit>,
     /// Nodes that ended because of a fault that was over, and are still down.
     pub(super) ended_late: Vec<Exit>,
-    /// Whether any process has exited unexpectedly.
+    /// Whether any process has exited unexpectedly, or failed to start again.
     pub(super) has_death: bool,
     pub(super) active: Vec<ActiveFault>,
     /// Damage of faults that are being injected or ended, by their ids.
@@ -419,6 +419,7 @@ impl FaultInjector {
     fn ended(&mut self, planned: &PlannedFault, ended: Ended, effect: Effect) {
         self.under_way.remove(&planned.id);
         self.schedule_log.ended(planned, ended.progress);
+        self.has_death |= effect.evidence.read().nodes().any(|it| it.did_not_start().is_some());
         let value = effect
             .evidence
             .clone()

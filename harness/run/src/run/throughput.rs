@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use checker::properties::baseline::{Baseline, Throughput};
+use checker::properties::baseline::{Baseline, Counted, Throughput};
 use faultline_base::recorder::Line;
 use faultline_spec::workload::Workload;
 use serde_json::json;
@@ -24,7 +24,7 @@ impl TestBed {
         {
             return;
         }
-        let throughput = match self.recorder.baseline() {
+        let throughput = match self.recorder.baseline(Counted::Operations) {
             Some(baseline) => self.compare_with(baseline, workload, stop).await,
             None => Throughput::NoBaseline,
         };
@@ -41,22 +41,32 @@ impl TestBed {
     ) -> Throughput {
         self.await_starts(workload, stop).await;
         let share = demands(workload).share_of_baseline();
-        let (began, before) = (self.recorder.now(), self.recorder.successes());
-        // A system that is back at the last moment needs one more window to show it.
+        let (began, before) =
+            (self.recorder.now(), Counted::ALL.map(|of| self.recorder.successes(of)));
         let deadline = self.recorder.slow.deadline(recovery_wait(workload));
         while self.is_as_before_faults() && !stop.is_cancelled() {
-            let recent = self.recorder.recent_successes(self.injector.unchanged_since());
-            if baseline.is_reached(share, recent, Baseline::WINDOW) {
+            let Some((of, baseline)) = self.missed_baseline(share) else {
                 return Throughput::Reached { baseline };
-            }
+            };
+            // A system that is back at the last moment needs one more window to show it.
             if deadline.has_passed_by(Baseline::WINDOW) {
                 let waited_ns = (self.recorder.now() - began).as_nanos() as u64;
-                let successes = self.recorder.successes() - before;
-                return Throughput::Below { baseline, successes, waited_ns };
+                let successes = self.recorder.successes(of) - before[of as usize];
+                return Throughput::Below { of, baseline, successes, waited_ns };
             }
             self.injector.while_alive(sleep(PAUSE)).await;
         }
         Throughput::NotComparable
+    }
+
+    /// Returns a rate that is not back since the system is whole again, with its baseline.
+    fn missed_baseline(&mut self, share: f64) -> Option<(Counted, Baseline)> {
+        let since = self.injector.unchanged_since();
+        Counted::ALL.into_iter().find_map(|of| {
+            let (baseline, recent) =
+                (self.recorder.baseline(of)?, self.recorder.recent_successes(of, since));
+            (!baseline.is_reached(share, recent, Baseline::WINDOW)).then_some((of, baseline))
+        })
     }
 
     /// Waits for the nodes that still start, because the return of one may be what does the harm.

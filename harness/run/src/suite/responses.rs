@@ -18,6 +18,8 @@ const USUAL: usize = 3;
 /// "Just before the first fault" means a kind's last responses, and at most so many. The last one
 /// alone may be chance, such as a 404 for a missing key.
 const RECENT: usize = 10;
+/// The most kinds that a message names.
+const NAMED_MAX: usize = 2;
 
 /// None is a success.
 type Code = Option<String>;
@@ -118,19 +120,19 @@ impl Responses {
 
     /// Names a kind of request whose status has not come back since the heal.
     pub(super) fn veto(&self) -> Option<String> {
-        self.kinds(true).find_map(|(name, kind)| kind.change(name))
+        changes(self.kinds(true))
     }
 
     /// The same for one that was sent only at the start. That is no veto, because a request that
     /// creates a table rightly succeeds only once.
     pub(super) fn changed_setup(&self) -> Option<String> {
-        self.kinds(false).find_map(|(name, kind)| kind.change(name))
+        changes(self.kinds(false))
     }
 
     /// Names a node that alone rejects a kind of request since the heal. That is no veto, because
     /// the node may have become a replica.
     pub(super) fn rejecting_node(&self) -> Option<String> {
-        self.kinds(true).find_map(|(name, kind)| {
+        self.kinds(true).filter(|(_, kind)| kind.is_back).find_map(|(name, kind)| {
             let (node, _) =
                 kind.nodes.iter().find(|(_, has_success)| **has_success == Some(false))?;
             Some(format!("since the heal, `{name}` requests to {node} got only errors"))
@@ -166,14 +168,24 @@ impl Responses {
         }
     }
 
-    /// Lists the kinds that are part of the test, or those that only set it up: they were sent a
-    /// few times, in the first half of all responses before the first fault.
+    /// Lists the kinds that were still sent in the second half of all responses before the first
+    /// fault, or the others, which may only set up the test.
     fn kinds(&self, are_current: bool) -> impl Iterator<Item = (&String, &Kind)> {
-        let is_current = |kind: &Kind| {
-            kind.early_responses > RECENT || 2 * kind.last_seen >= self.early_responses
-        };
+        let is_current = |kind: &Kind| 2 * kind.last_seen >= self.early_responses;
         self.kinds.iter().filter(move |(_, kind)| is_current(kind) == are_current)
     }
+}
+
+/// Describes the first kinds whose status has changed. One may be the cause of another.
+fn changes<'a>(kinds: impl Iterator<Item = (&'a String, &'a Kind)>) -> Option<String> {
+    let mut changes =
+        Vec::from_iter(kinds.filter_map(|(name, kind)| Some((name, kind.change(name)?))));
+    // `PUT /orders` says more than `PUT`.
+    if changes.iter().any(|(name, _)| name.contains(' ')) {
+        changes.retain(|(name, _)| name.contains(' '));
+    }
+    let named = Vec::from_iter(changes.into_iter().take(NAMED_MAX).map(|(_, change)| change));
+    (!named.is_empty()).then(|| named.join("; "))
 }
 
 #[cfg(test)]
@@ -207,8 +219,6 @@ mod tests {
         assert!(veto(&[("/a", 200), ("/a", 200), ("/a", 404)], &[("/a", 404)]).is_some());
         let primary_and_replicas = [("/a", 200), ("/a", 403), ("/a", 403)].repeat(5);
         assert!(veto(&primary_and_replicas, &[("/a", 403)]).is_some());
-        let writes_then_reads = [[("/put", 200)].repeat(11), [("/get", 200)].repeat(99)].concat();
-        assert!(veto(&writes_then_reads, &[("/put", 507), ("/get", 200)]).is_some());
         assert_eq!(veto(&[("/table", 201), ("/table", 409)], &[("/table", 409)]), None);
         assert_eq!(veto(&[("/a", 201), ("/b", 404)], &[("/a", 204), ("/b", 200)]), None);
     }

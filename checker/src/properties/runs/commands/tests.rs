@@ -243,7 +243,13 @@ fn control_tests_ok_output_unless_it_cannot_run_or_the_run_has_no_faults() {
 #[track_caller]
 fn warnings_of_pass(outline: &Value, steps: Value) -> String {
     passes(outline.clone(), steps.clone());
-    let warnings = warnings(&history(outline.clone(), steps), &Default::default(), None);
+    let warnings = warnings(
+        &history(outline.clone(), steps),
+        &Default::default(),
+        &Default::default(),
+        &[],
+        [None; 2],
+    );
     warnings.into_iter().map(|it| it.kind.name()).collect()
 }
 

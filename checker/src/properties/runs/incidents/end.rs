@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::super::timeline::baseline::Baseline;
+use super::super::timeline::baseline::{Baseline, Counted};
 use super::super::timeline::demands::Demands;
 use super::super::timeline::service::{Requests, Service, success_times};
 use super::super::timeline::suite::is_single_test;
@@ -15,32 +15,31 @@ use crate::history::History;
 const WINDOW: u64 = Baseline::WINDOW.as_nanos() as u64;
 
 /// How an incident ends.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum End {
-    At(u64),
-    /// The system serves, but below its baseline.
-    Degraded,
-    Never,
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct End {
+    /// When the system served again.
+    pub(super) served: Option<u64>,
+    /// When it was back at its baseline.
+    pub(super) recovered: Option<u64>,
 }
 
 impl End {
-    pub(super) fn time(self) -> Option<u64> {
-        match self {
-            Self::At(time) => Some(time),
-            Self::Degraded | Self::Never => None,
-        }
+    /// Returns for how long the system served below its baseline before it recovered, if that was
+    /// long enough to measure.
+    pub(super) fn slow_time(self) -> Option<u64> {
+        Some(self.recovered? - self.served?).filter(|length| *length >= WINDOW)
     }
 }
 
 /// What shows that the system is back.
 pub(super) enum Recovery {
     /// The requests of its clients.
-    ByRequests { writes: Requests, all: Requests, rates: Option<Rates> },
+    ByRequests { writes: Requests, all: Requests, rates: Vec<Rates> },
     /// The heal, because a `test` is one operation that spans all its faults.
     WithHeal,
 }
 
-/// The successes of a run that has a baseline.
+/// The successes of some operations that have a baseline.
 pub(super) struct Rates {
     baseline: Baseline,
     share: f64,
@@ -54,44 +53,54 @@ impl Recovery {
         if is_single_test(history) {
             return Self::WithHeal;
         }
+        let rates = |counted| Rates::of(counted, history, demands, first_fault);
         Self::ByRequests {
             writes: Requests::among(history, |operation| demands.tests_writing(operation)),
             all: Requests::among(history, |_| true),
-            rates: Rates::of(history, demands, first_fault),
+            rates: Vec::from_iter(Counted::ALL.into_iter().filter_map(rates)),
         }
     }
 
     /// Returns how an incident ends after its heal, and before the `next` fault.
     pub(super) fn after(&self, heal: u64, next: u64) -> End {
-        let Self::ByRequests { writes, all, rates } = self else { return End::At(heal) };
+        let Self::ByRequests { writes, all, rates } = self else {
+            return End { served: Some(heal), recovered: Some(heal) };
+        };
         let served = match (writes.since(heal), all.since(heal)) {
             (Service::Served(time), _) => time,
             // No client writes any more, so any operation counts.
             (Service::NotRequested, Service::Served(time)) => time,
             // Reads do not make up for writes: a replica without a leader serves them too.
-            (Service::NeverServed | Service::NotRequested, _) => return End::Never,
+            (Service::NeverServed | Service::NotRequested, _) => return End::default(),
         };
-        rates.as_ref().map_or(End::At(served), |rates| rates.back_between(served, next))
+        let later = |time: u64, rates: &Rates| Some(time.max(rates.back_between(served, next)?));
+        End { served: Some(served), recovered: rates.iter().try_fold(served, later) }
     }
 }
 
 impl Rates {
-    fn of(history: &History, demands: &Demands, first_fault: u64) -> Option<Self> {
+    fn of(
+        counted: Counted,
+        history: &History,
+        demands: &Demands,
+        first_fault: u64,
+    ) -> Option<Self> {
         let drive = history.phase("drive")?.time;
         let final_reads = history.phase("final-reads").map_or(u64::MAX, |phase| phase.time);
         let mut begun = history.views().map(|operation| operation.invoked_time());
         let (start, end) = (begun.find(|it| *it >= drive)?, begun.rfind(|it| *it < final_reads)?);
-        let successes = success_times(history, |it| it.invoked_time() >= drive);
+        let successes =
+            success_times(history, |it| it.invoked_time() >= drive && counted.includes(it.kind()));
         let early = successes.partition_point(|time| *time < first_fault) as u64;
         let baseline = Baseline::new(early, Duration::from_nanos(first_fault.checked_sub(start)?))?;
         Some(Self { baseline, share: demands.share_of_baseline(), successes, end })
     }
 
     /// Finds the first success from which on the rate is high enough.
-    fn back_between(&self, served: u64, next_fault: u64) -> End {
+    fn back_between(&self, served: u64, next_fault: u64) -> Option<u64> {
         let until = next_fault.min(self.end);
         if until < served.saturating_add(WINDOW) {
-            return End::At(served);
+            return Some(served);
         }
         let before = |time| self.successes.partition_point(|success| *success < time);
         let is_back = |first: &usize| {
@@ -101,7 +110,6 @@ impl Rates {
             let count = before(until.min(from.saturating_add(WINDOW))) - first;
             self.baseline.is_reached(self.share, count, Duration::from_nanos(length))
         };
-        let first = (before(served)..before(until)).find(is_back);
-        first.map_or(End::Degraded, |first| End::At(self.successes[first]))
+        (before(served)..before(until)).find(is_back).map(|first| self.successes[first])
     }
 }

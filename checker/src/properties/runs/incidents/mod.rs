@@ -37,6 +37,9 @@ pub struct Incident {
     pub healed: Option<u64>,
     /// When the system served as before, if it did.
     pub recovered: Option<u64>,
+    /// For how long it served below its baseline before that, if that was two seconds or more.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slow_ns: Option<u64>,
     /// Whether the system served again, but never got back to its baseline.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub degraded: bool,
@@ -99,8 +102,9 @@ fn of_faults(history: &History, demands: &Demands) -> Vec<Incident> {
         incident.healed = incident.healed.zip(fault.ended).map(|(others, own)| others.max(own));
         incident.permanent = incident.healed > Some(last_heal);
         let next = faults.peek().map_or(u64::MAX, |(began, _)| *began);
-        let end = incident.healed.map_or(End::Never, |healed| recovery.after(healed, next));
-        (incident.recovered, incident.degraded) = (end.time(), end == End::Degraded);
+        let end = incident.healed.map_or_else(End::default, |healed| recovery.after(healed, next));
+        (incident.recovered, incident.slow_ns) = (end.recovered, end.slow_time());
+        incident.degraded = end.served.is_some() && end.recovered.is_none();
         incidents.push(incident);
     }
     incidents

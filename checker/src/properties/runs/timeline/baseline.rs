@@ -2,20 +2,49 @@
 //! share of that rate.
 //!
 //! For example, 100 operations succeed per second before the first fault. With the default share of
-//! a half, the system is back once 100 succeed within two seconds.
+//! a half, the system is back once 100 succeed within two seconds. The same must hold for the
+//! writes alone, because reads can make up half of the rate while nearly every write fails.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::suite::read;
-use crate::history::History;
+use crate::history::{Access, History};
 
 /// A shorter time, or fewer successes, may show only the burst with which clients begin.
 const LENGTH_MIN: Duration = Duration::from_millis(500);
 const SUCCESSES_MIN: u64 = 10;
 /// Below this many successes per second, the count in a window is mostly chance.
 const RATE_MIN: f64 = 5.0;
+
+/// The operations that a rate counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Counted {
+    /// All of them.
+    #[default]
+    Operations,
+    /// Those that may change something.
+    Writes,
+}
+
+impl Counted {
+    /// The rates that must be back.
+    pub const ALL: [Self; 2] = [Self::Operations, Self::Writes];
+
+    /// Whether it counts a kind of operation.
+    pub fn includes(self, kind: &str) -> bool {
+        self == Self::Operations || Access::of(kind).may_write()
+    }
+
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Operations => "operations",
+            Self::Writes => "writes",
+        }
+    }
+}
 
 /// The successes per second before the first fault.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -58,6 +87,9 @@ pub enum Throughput {
     },
     /// It stayed below for as long as the clients went on.
     Below {
+        /// The rate that did.
+        #[serde(default)]
+        of: Counted,
         /// The rate before the first fault.
         baseline: Baseline,
         /// The successes during the wait.

@@ -22,6 +22,10 @@ fn incident_lasts_until_the_rate_is_back() {
     let incidents = |run: Run| run.kill("n2", 2.0..3.0).check().incidents;
     let [late] = &incidents(Run::new().slow(3.0..9.0))[..] else { panic!() };
     assert!((7_000 * MS..9_100 * MS).contains(&late.recovered.unwrap()), "{late:?}");
+    assert!(late.slow_ns > Some(4_000 * MS), "{late:?}");
+    let few_writes =
+        ["n2", "n3"].iter().fold(Run::new(), |run, it| run.refusing(it, "write", 3.0..31.0));
+    assert!(incidents(few_writes)[0].degraded, "two thirds of all operations succeed");
     let [never] = &incidents(Run::new().slow(3.0..31.0))[..] else { panic!() };
     assert_eq!((never.recovered, never.degraded), (None, true));
     let [early] = &Run::new().kill("n2", 0.2..3.0).slow(3.0..31.0).check().incidents[..] else {

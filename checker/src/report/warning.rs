@@ -46,8 +46,8 @@ pub enum WarningKind {
     Degraded,
     /// No write was acknowledged before the last fault began, so there was no data to lose.
     NoWriteBeforeFaults,
-    /// The run tested little: operations succeeded at less than a tenth of `clients.rate`, and
-    /// fewer than ten per second.
+    /// The run tested little: the clients reached less than a tenth of `clients.rate`, and fewer
+    /// than ten operations per second.
     LowRate,
     /// A client read no value after a write of 0. Say with `workload.zero` whether the system
     /// stores 0 as a value.

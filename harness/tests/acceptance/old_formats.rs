@@ -91,6 +91,11 @@ fn assert_kept(then: &Value, now: &Value, path: &str) {
                 assert_kept(check, kept, &format!("{path}.{name}"));
             }
         }
+        (Value::Array(then), Value::Array(now)) if path.ends_with(".warnings") => {
+            // Earlier releases gave `low-rate` also to runs that had tested enough.
+            let is_kept = |it: &&Value| it["name"] != "low-rate" || now.contains(it);
+            assert_eq!(Vec::from_iter(then.iter().filter(is_kept)), Vec::from_iter(now), "{path}");
+        }
         (Value::Array(then), Value::Array(now))
             if path.ends_with(r#""linearizable".violations"#) =>
         {

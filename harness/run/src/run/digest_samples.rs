@@ -59,15 +59,14 @@ impl Sampler {
                 continue;
             }
             let began = Instant::now();
-            let pair = self.two_digests().await;
-            // A request that got no response may have waited for a fault, and not for its hash.
-            rests_until = Instant::now() + began.elapsed() * if pair.is_some() { REST } else { 1 };
+            let Some((first, second, time)) = self.two_digests().await else {
+                rests_until = Instant::now() + began.elapsed();
+                continue;
+            };
+            rests_until = Instant::now() + 2 * REST * time;
             // A write may come between the hash and the index of one response, but then the next
             // response differs.
-            if let Some((first, second)) = pair
-                && first == second
-                && last.as_ref() != Some(&first)
-            {
+            if first == second && last.as_ref() != Some(&first) {
                 let value = json!({ "digest": first.value, "applied": first.index });
                 let line = Line::nemesis(DIGEST_SAMPLE, value);
                 self.recorder.record(Line { node: Some(self.node.clone()), ..line });
@@ -76,8 +75,12 @@ impl Sampler {
         }
     }
 
-    async fn two_digests(&mut self) -> Option<(StateDigest, StateDigest)> {
-        Some((self.digest().await?, self.digest().await?))
+    /// Also returns how long the quicker one took. The other may have waited for a fault to end.
+    async fn two_digests(&mut self) -> Option<(StateDigest, StateDigest, Duration)> {
+        let began = Instant::now();
+        let (first, between) = (self.digest().await?, Instant::now());
+        let second = self.digest().await?;
+        Some((first, second, (between - began).min(between.elapsed())))
     }
 
     /// Returns None if a node does not respond, or may still be loading its state.

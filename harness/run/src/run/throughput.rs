@@ -45,28 +45,42 @@ impl TestBed {
             (self.recorder.now(), Counted::ALL.map(|of| self.recorder.successes(of)));
         let deadline = self.recorder.slow.deadline(recovery_wait(workload));
         while self.is_as_before_faults() && !stop.is_cancelled() {
-            let Some((of, baseline)) = self.missed_baseline(share) else {
+            if self.is_back(share) {
                 return Throughput::Reached { baseline };
-            };
+            }
             // A system that is back at the last moment needs one more window to show it.
             if deadline.has_passed_by(Baseline::WINDOW) {
-                let waited_ns = (self.recorder.now() - began).as_nanos() as u64;
-                let successes = self.recorder.successes(of) - before[of as usize];
-                return Throughput::Below { of, baseline, successes, waited_ns };
+                return self.lowest_rate(self.recorder.now() - began, before);
             }
             self.injector.while_alive(sleep(PAUSE)).await;
         }
         Throughput::NotComparable
     }
 
-    /// Returns a rate that is not back since the system is whole again, with its baseline.
-    fn missed_baseline(&mut self, share: f64) -> Option<(Counted, Baseline)> {
+    /// Whether every rate is back since the system is whole again.
+    fn is_back(&mut self, share: f64) -> bool {
         let since = self.injector.unchanged_since();
-        Counted::ALL.into_iter().find_map(|of| {
-            let (baseline, recent) =
-                (self.recorder.baseline(of)?, self.recorder.recent_successes(of, since));
-            (!baseline.is_reached(share, recent, Baseline::WINDOW)).then_some((of, baseline))
+        self.baselines().all(|(of, baseline)| {
+            baseline.is_reached(share, self.recorder.recent_successes(of, since), Baseline::WINDOW)
         })
+    }
+
+    /// Describes the rate that was furthest below its baseline during a wait, given the successes
+    /// before that.
+    fn lowest_rate(&self, waited: Duration, before: [u64; 2]) -> Throughput {
+        let successes = |of: Counted| self.recorder.successes(of) - before[of as usize];
+        let share = |(of, baseline): &(Counted, Baseline)| successes(*of) as f64 / baseline.rate();
+        let lowest = self.baselines().min_by(|a, b| share(a).total_cmp(&share(b)));
+        lowest.map_or(Throughput::NoBaseline, |(of, baseline)| Throughput::Below {
+            of,
+            baseline,
+            successes: successes(of),
+            waited_ns: waited.as_nanos() as u64,
+        })
+    }
+
+    fn baselines(&self) -> impl Iterator<Item = (Counted, Baseline)> {
+        Counted::ALL.into_iter().filter_map(|of| Some((of, self.recorder.baseline(of)?)))
     }
 
     /// Waits for the nodes that still start, because the return of one may be what does the harm.

@@ -24,6 +24,10 @@ pub(super) struct End {
 }
 
 impl End {
+    fn at(time: u64) -> Self {
+        Self { served: Some(time), recovered: Some(time) }
+    }
+
     /// Returns for how long the system served below its baseline before it recovered, if that was
     /// long enough to measure.
     pub(super) fn slow_time(self) -> Option<u64> {
@@ -63,13 +67,11 @@ impl Recovery {
 
     /// Returns how an incident ends after its heal, and before the `next` fault.
     pub(super) fn after(&self, heal: u64, next: u64) -> End {
-        let Self::ByRequests { writes, all, rates } = self else {
-            return End { served: Some(heal), recovered: Some(heal) };
-        };
+        let Self::ByRequests { writes, all, rates } = self else { return End::at(heal) };
         let served = match (writes.since(heal), all.since(heal)) {
             (Service::Served(time), _) => time,
-            // No client writes any more, so any operation counts.
-            (Service::NotRequested, Service::Served(time)) => time,
+            // No client writes any more, so any operation counts, and the rates mean nothing.
+            (Service::NotRequested, Service::Served(time)) => return End::at(time),
             // Reads do not make up for writes: a replica without a leader serves them too.
             (Service::NeverServed | Service::NotRequested, _) => return End::default(),
         };

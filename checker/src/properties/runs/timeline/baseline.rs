@@ -67,7 +67,8 @@ impl Baseline {
         successes as f64 >= (share * self.0 * length.as_secs_f64()).floor().max(1.0)
     }
 
-    pub(crate) fn rate(self) -> f64 {
+    /// Returns the successes per second.
+    pub fn rate(self) -> f64 {
         self.0
     }
 }

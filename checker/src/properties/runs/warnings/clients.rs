@@ -17,8 +17,8 @@ use crate::text::seconds;
 /// more. It is the reference node's default for `progress`.
 const OUTAGE_MAX: u64 = 5_000_000_000;
 
-/// A run tests too little if it reaches neither this share of the requested rate, nor so many
-/// successes per second. Outages, refusals of followers and a busy host explain a smaller deficit.
+/// A run tests too little if its clients reach neither this share of the requested rate, nor so
+/// many operations per second. Waiting during faults and a busy host explain a smaller deficit.
 const RATE_SHARE_MIN: f64 = 0.1;
 const RATE_ENOUGH: f64 = 10.0;
 
@@ -71,11 +71,13 @@ pub(super) fn no_write_before_faults(run: &Run<'_>) -> Option<String> {
 pub(super) fn low_rate(run: &Run<'_>) -> Option<String> {
     let (drive, heal) = (run.history.phase("drive")?, run.history.phase("heal")?);
     let length = heal.time.checked_sub(drive.time)? as f64 / 1e9;
-    let (served, requested) = (driven(run.history)?.filter(is_served).count(), run.demands.rate);
+    let (begun, requested) = (driven(run.history)?.count() as f64, run.demands.rate);
     let enough = (RATE_SHARE_MIN * requested).min(RATE_ENOUGH) * length;
-    ((served as f64) < enough.floor()).then(|| {
-        let reached = served as f64 / length;
-        format!("only {reached:.1} of the requested {requested} operations per second succeeded")
+    (begun < enough.floor()).then(|| {
+        let reached = begun / length;
+        format!(
+            "the clients reached {reached:.1} of the requested {requested} operations per second"
+        )
     })
 }
 

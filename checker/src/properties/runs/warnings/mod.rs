@@ -78,7 +78,7 @@ const WARNINGS: &[Row] = &[
     Row {
         kind: Kind::LowRate,
         find: Find::WithClients(clients::low_rate),
-        advice: "fix the most common error, raise `clients.count`, or lower `clients.timeout`",
+        advice: "raise `clients.count`, or lower `clients.timeout` or `clients.rate`",
     },
     Row {
         kind: Kind::ZeroAsMissing,

@@ -161,17 +161,12 @@ fn long_outage_of_writes_is_a_warning_unless_a_limit_decides() {
 fn faults_without_data_and_a_low_rate_are_warnings() {
     let late = Run::new().refusing("", "write", 0.0..3.0).kill("n2", 2.0..3.0);
     assert_eq!(late.warnings(), ["no-write-before-faults"]);
-    // Two operations succeed per second in the one, and sixty in the other.
-    let asking =
-        |run: Run, rate: u64| run.note(0.0, "workload", "", json!({ "rate": rate })).warnings();
-    let slow = || {
-        (0..20).fold(Run::new(), |run, second| {
-            let second = f64::from(second);
-            run.refusing("", "", second + 0.05..second + 0.95)
-                .refusing("n2", "", 0.0..20.0)
-                .refusing("n3", "", 0.0..20.0)
-        })
+    let asking = |every, rate: u64| {
+        let mut run = Run::new().note(0.0, "workload", "", json!({ "rate": rate }));
+        run.every = every;
+        run.warnings()
     };
-    assert_eq!([asking(slow(), 20), asking(slow(), 21)], [vec![], vec!["low-rate"]]);
-    assert!(asking(Run::new(), 100_000).is_empty());
+    // Every seventh operation leaves 8.6 per second, and every fifth 12.
+    assert_eq!([asking(7, 85), asking(7, 90)], [vec![], vec!["low-rate"]]);
+    assert!(asking(5, 100_000).is_empty());
 }

@@ -15,12 +15,15 @@ pub(super) struct Run {
     pub(super) cause: &'static str,
     pub(super) has_transactions: bool,
     pub(super) expect: Value,
+    /// Clients send only one of so many operations.
+    pub(super) every: usize,
 }
 
 impl Run {
     pub(super) fn new() -> Self {
         let (lines, refusals, expect) = (Vec::new(), Vec::new(), json!({}));
-        let run = Self { lines, refusals, expect, cause: "error", has_transactions: false };
+        let run =
+            Self { lines, refusals, expect, cause: "error", has_transactions: false, every: 1 };
         let phases = [(0.0, "drive"), (20.0, "heal"), (30.0, "final-reads"), (30.0, "end")];
         let run = phases.iter().fold(run, |run, (time, phase)| {
             run.note(*time, "phase", "", json!({ "phase": phase }))
@@ -100,7 +103,7 @@ impl Run {
     }
 
     pub(super) fn check(mut self) -> RunVerdict {
-        (0..1_800).for_each(|number| self.add_operation(number));
+        (0..1_800).step_by(self.every).for_each(|number| self.add_operation(number));
         self.lines.sort_by(|a, b| a.0.total_cmp(&b.0));
         let text = |(index, (time, mut line)): (usize, (f64, Value))| {
             (line["index"], line["time"]) = (json!(index), json!((time * 1e9).round() as u64));

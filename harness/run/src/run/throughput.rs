@@ -44,12 +44,14 @@ impl TestBed {
         let (began, before) =
             (self.recorder.now(), Counted::ALL.map(|of| self.recorder.successes(of)));
         let deadline = self.recorder.slow.deadline(recovery_wait(workload));
+        let mut windows = Windows::default();
         while self.is_as_before_faults() && !stop.is_cancelled() {
-            if self.is_back(share) {
+            let (since, now) = (self.injector.unchanged_since(), self.recorder.now());
+            if windows.show_recovery(self.is_back(share, since), since, now) {
                 return Throughput::Reached { baseline };
             }
-            // A system that is back at the last moment needs one more window to show it.
-            if deadline.has_passed_by(Baseline::WINDOW) {
+            // A system that is back at the last moment needs its windows to show it.
+            if deadline.has_passed_by(windows.time_needed()) {
                 return self.lowest_rate(self.recorder.now() - began, before);
             }
             self.injector.while_alive(sleep(PAUSE)).await;
@@ -58,8 +60,7 @@ impl TestBed {
     }
 
     /// Whether every rate is back since the system is whole again.
-    fn is_back(&mut self, share: f64) -> bool {
-        let since = self.injector.unchanged_since();
+    fn is_back(&self, share: f64, since: Duration) -> bool {
         self.baselines().all(|(of, baseline)| {
             baseline.is_reached(share, self.recorder.recent_successes(of, since), Baseline::WINDOW)
         })
@@ -100,5 +101,51 @@ impl TestBed {
         !self.recorder.has_active_fault()
             && self.injector.cluster().running().len() == self.names.len()
             && self.suite.as_ref().is_none_or(|suite| suite.repeats_all_drivers())
+    }
+}
+
+/// What the windows after the heal have shown so far.
+#[derive(Default)]
+struct Windows {
+    /// Whether a whole window was below the baseline.
+    has_missed: bool,
+    /// When the first one ended that was not.
+    first_back: Option<Duration>,
+}
+
+impl Windows {
+    /// Notes the window that ends `now`, on a system that has been whole `since` a time. After a
+    /// miss it takes two separate windows, because a long wait gives one by luck.
+    fn show_recovery(&mut self, is_back: bool, since: Duration, now: Duration) -> bool {
+        if !is_back {
+            self.has_missed |= now >= since + Baseline::WINDOW;
+            return false;
+        }
+        !self.has_missed || now >= *self.first_back.get_or_insert(now) + Baseline::WINDOW
+    }
+
+    fn time_needed(&self) -> Duration {
+        Baseline::WINDOW * if self.first_back.is_some() { 2 } else { 1 }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the first second with a recovery, given whether each second's window is back.
+    fn recovery(seconds: &[bool]) -> Option<usize> {
+        let mut windows = Windows::default();
+        (0..seconds.len()).find(|second| {
+            let now = Duration::from_secs(*second as u64);
+            windows.show_recovery(seconds[*second], Duration::ZERO, now)
+        })
+    }
+
+    #[test]
+    fn one_lucky_window_after_a_miss_is_no_recovery() {
+        assert_eq!(recovery(&[false, true]), Some(1));
+        assert_eq!(recovery(&[false, false, false, true, true, false, false]), None);
+        assert_eq!(recovery(&[false, false, false, true, true, true]), Some(5));
     }
 }

@@ -1,9 +1,9 @@
 //! Decides whether an execution ran in the *grace period* of its command, in which
 //! `drivers_may_fail: during-incidents` allows it to fail.
 //!
-//! An incident ends with the first success after the heal. The grace period begins with it, but
-//! lasts until the command has succeeded again on each of its nodes: n2 may serve while n1 still
-//! replays its log.
+//! The grace period begins with a fault, and lasts until the command has succeeded again on each of
+//! its nodes: n2 may serve while n1 still replays its log. It does not depend on the rate of
+//! successes, so a system that stays slow is not excused for longer.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

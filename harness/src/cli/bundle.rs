@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use checker::judge::RunVerdict;
-use checker::report::check_of;
+use checker::report::{check_of, without_signature};
 use checker::verdict::ExitCode;
 use clap::Args;
 use faultline_base::console::{err, out};
@@ -13,7 +13,7 @@ use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize::{self, secrets};
 use faultline_results::bundle::{About, Bundle, Repetition, SYSTEM, bundled_run, refuse_links};
 use faultline_search::search::Finding;
-use faultline_search::shrink::{Case, Failure, Found, Rate, Shrinker, wanted};
+use faultline_search::shrink::{Case, Failure, Found, Rate, Reproduction, Shrinker, wanted};
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::Secret;
 use faultline_systems::system_file::file::SystemFile;
@@ -91,7 +91,7 @@ pub(super) fn of_finding(run: &Path, finding: &Finding, file: &Path) -> anyhow::
     let recording =
         Recording::read(run, Trust::Copies, &arguments.limits).map_err(anyhow::Error::msg)?;
     refuse_links(&recording.dir)?;
-    let violations = [check_of(&finding.fingerprint).to_string()].into();
+    let violations = [kind_of(&finding.fingerprint)].into();
     let measured = Some(finding.reproduced).filter(|rate| rate.runs > 0);
     let request =
         Request { arguments: &arguments, recording, violations, may_run: false, measured };
@@ -126,8 +126,7 @@ impl<'a> Request<'a> {
         refuse_links(&recording.dir).map_err(|error| format!("{error:#}"))?;
         let judgement = recording.comparable_judgement(&arguments.limits)?;
         let violations = wanted(&judgement, arguments.violation.as_deref())?;
-        // Each run may show another violation of the same promise.
-        let violations = violations.iter().map(|it| check_of(it).to_string()).collect();
+        let violations = violations.iter().map(|it| kind_of(it)).collect();
         let is_known = arguments.trust || recording.workload.system.is_reference();
         if !is_known && arguments.tries > 0 {
             err!(
@@ -193,7 +192,10 @@ impl<'a> Request<'a> {
             }
             (None, None) => evidence.case.text(),
         };
-        bundle.add_workload(&format!("name: {}\n{text}", info.workload))?;
+        let mut shown = evidence.judgement.fingerprints();
+        shown.retain(|fingerprint| self.violations.contains(&kind_of(fingerprint)));
+        let reproduces = Reproduction::key(&shown);
+        bundle.add_workload(&format!("name: {}\n{text}{reproduces}", info.workload))?;
         let Evidence { directory, info, judgement, .. } = &evidence;
         let command = bundled_run(&failure, seed).command();
         let recorded = bundle.add_recording(directory, info, judgement, &command)?;
@@ -329,6 +331,13 @@ impl<'a> Request<'a> {
         }
         out!("bundle       {} ({} KiB)", sanitize::line(&file.display()), bytes.div_ceil(1024));
     }
+}
+
+/// Returns what counts as the violation of a bundle. One bug shows as several anomalies of its
+/// check, but a crash with another signature is another bug.
+fn kind_of(fingerprint: &str) -> String {
+    let is_crash = without_signature(fingerprint) != fingerprint;
+    if is_crash { fingerprint } else { check_of(fingerprint) }.into()
 }
 
 /// Reads the secrets for the runs of the bundle, which has no `env_file`.

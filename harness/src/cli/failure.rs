@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use checker::history::History;
 use faultline_base::console::err;
 use faultline_run::simulation;
 use faultline_search::runner::Variant;
-use faultline_search::shrink::{Case, Failure, as_rules};
+use faultline_search::shrink::{Case, Failure, Timeline, as_rules};
 use faultline_spec::workload::MaelstromProgram;
 use faultline_systems::maelstrom::program_path;
 
@@ -38,7 +39,9 @@ pub(super) fn read(
     let original = moved.unwrap_or(original);
     let rules = as_rules(&recording.schedule_text, workload.duration);
     let objection = simulation::objections(&recording.dir, workload);
+    let history = History::read(&recording.dir.join("history.jsonl")).ok();
     Ok(Failure {
+        timeline: history.and_then(|it| Timeline::of(&it, &recording.judgement, &violations)),
         name: info.workload.clone(),
         seed: info.seed,
         violations,

@@ -127,6 +127,9 @@ impl ReportOutput {
             // Standard error has the reason.
             Outcome::Failed(_) => {}
         }
+        if let Some(reproduction) = &run.reproduction {
+            err!("faultline: the run {}", sanitize::line(reproduction));
+        }
     }
 
     /// Prints a table of several runs.

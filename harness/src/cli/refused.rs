@@ -32,6 +32,7 @@ impl Refused {
             outcome: Outcome::Failed(sanitize::line(&reason)),
             earlier: Vec::new(),
             denies_warnings: false,
+            reproduction: None,
         }
     }
 

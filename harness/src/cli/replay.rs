@@ -13,6 +13,7 @@ use faultline_base::sanitize;
 use faultline_os::processes::Programs;
 use faultline_results::report::Outcome;
 use faultline_run::Options;
+use faultline_search::shrink::Reproduction;
 use serde_json::json;
 
 use super::check::LimitArguments;
@@ -59,7 +60,8 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Exit {
     let only = std::iter::once(&recording.workload);
     super::trust::ask_before_faults(only, arguments.trust)?;
     own_namespaces(workload)?;
-    Ok(runtime()?.block_on(replay_all(arguments, &recording, &programs)))
+    Ok(runtime(recording.workload.clients.rate)?
+        .block_on(replay_all(arguments, &recording, &programs)))
 }
 
 /// Reads the recording that is to be replayed, and chooses the programs for it.
@@ -93,7 +95,7 @@ async fn replay_all(
     let interrupt = interrupt_on_signals();
     let Recording { info, workload, judgement, .. } = recording;
     let mut code = ExitCode::Valid;
-    let (mut same, mut done) = (0, 0);
+    let (mut same, mut others, mut done) = (0, 0, 0);
     for time in 1..=arguments.times {
         if interrupt.is_cancelled() {
             return code.merge(ExitCode::Undecided);
@@ -103,20 +105,25 @@ async fn replay_all(
         let options = options(arguments, recording, programs);
         let file = recording.dir.join("workload.yaml");
         let run = perform(workload, (&file, info.seed), &options, &interrupt, &mut None).await;
+        // The first violation is the one that a report shows.
+        let run = run.reproducing(judgement.first_fingerprint().as_slice());
         arguments.output.show(&run);
         code = code.merge(run.exit_code());
         done += 1;
         if let Outcome::Judged { directory, judgement: now, .. } = &run.outcome {
+            let is_other = matches!(run.reproduction, Some(Reproduction::Other(_)));
             same += u64::from(came_back(judgement, now));
+            others += u64::from(is_other);
             if arguments.output.is_verbose() {
                 tell_unmatched(directory);
             }
         }
     }
     let found = sanitize::line(&named(judgement)).to_string();
-    let summary = json!({ "came_back": same, "runs": done, "recorded": judgement.verdict });
+    let summary = json!({ "came_back": same, "other_violations": others, "runs": done, "recorded": judgement.verdict });
     if !arguments.output.json(&summary) {
-        out!("replay: {found} reproduced in {same} of {done} runs");
+        let others = (others > 0).then(|| format!("; {others} had another fingerprint"));
+        out!("replay: {found} reproduced in {same} of {done} runs{}", others.unwrap_or_default());
     }
     code
 }
@@ -144,6 +151,7 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
         limits: arguments.limits.limits(),
         packs: false,
         reports_passes: true,
+        tests_mutants: true,
         progress: arguments.output.is_verbose(),
         simulated: false,
         schedule: (!recording.workload.is_reactive()).then(|| recording.schedule.clone()),

@@ -109,6 +109,9 @@ pub(super) struct RunOptions {
     /// If a run fails, keep its cluster alive until Ctrl-C, for `faultline status` and `exec`
     #[arg(long)]
     hold: bool,
+    /// Do not measure the mutation score, which a search does not report
+    #[arg(long, hide = true)]
+    no_notices: bool,
     /// The directory in which the runs of a campaign share prepared clusters
     #[arg(long, value_name = "DIR", hide = true)]
     prepared: Option<PathBuf>,
@@ -268,6 +271,7 @@ pub(super) async fn perform(
         outcome,
         earlier: Vec::new(),
         denies_warnings: false,
+        reproduction: None,
     };
     match report::write_junit_of_run(&run) {
         Ok(()) => run,
@@ -313,7 +317,8 @@ impl RunOptions {
     /// Runs workloads with their seeds, one after the other.
     pub(super) fn run(&self, request: &Request<'_>) -> Exit {
         self.prepare(request)?;
-        runtime()?.block_on(self.run_all(request))
+        let rates = request.workloads.iter().map(|(_, workload)| workload.clients.rate);
+        runtime(rates.fold(0.0, f64::max))?.block_on(self.run_all(request))
     }
 
     /// Returns the flags that a repetition of a run needs, each after a space.
@@ -399,6 +404,7 @@ impl RunOptions {
             let run = perform(workload, case, options, interrupt, held).await;
             let has_retries = earlier.len() < self.retries.into() && !interrupt.is_cancelled();
             if !has_retries || !run.may_repeat() {
+                let run = run.reproducing(&workload.reproduces);
                 return RunRecord { earlier, denies_warnings: self.warnings.deny_warnings, ..run };
             }
             let (number, reason) = (earlier.len() + 1, sanitize::line(&run.reason()));
@@ -439,6 +445,7 @@ impl RunOptions {
             limits: request.limits,
             packs: self.packed && !self.unpacked,
             reports_passes: !self.report_failures_only,
+            tests_mutants: !self.no_notices,
             progress: self.output.is_verbose(),
             simulated: false,
             schedule: None,
@@ -458,9 +465,14 @@ async fn hold(held: Held, interrupt: &CancellationToken) {
     held.keep_until(&release).await;
 }
 
-pub(super) fn runtime() -> Result<tokio::runtime::Runtime, ExitCode> {
+/// Returns the runtime for clients that send so many operations per second.
+pub(super) fn runtime(rate: f64) -> Result<tokio::runtime::Runtime, ExitCode> {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
-    builder.worker_threads(2).enable_all().build().map_err(run_failed)
+    builder
+        .worker_threads(if std::env::var_os("ONE").is_some() && rate <= 300.0 { 1 } else { 2 })
+        .enable_all()
+        .build()
+        .map_err(run_failed)
 }
 
 fn explain_failure(error: &anyhow::Error, command: &str) {

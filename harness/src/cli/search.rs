@@ -1,11 +1,11 @@
 //! `faultline search SYSTEM`
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::report::Warning;
+use checker::report::{Warning, check_of};
 use checker::verdict::{ExitCode, Verdict};
 use clap::Args;
 use faultline_base::bounded_file::read_text;
@@ -21,6 +21,7 @@ use faultline_search::campaign::{Known, Shard};
 use faultline_search::nights::{Compared, Nights};
 use faultline_search::runner::{Conclusion, MESSAGES, RunPlan, Runner, Variant, default_jobs};
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
+use faultline_search::shrink::Reproduction;
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
 use faultline_systems::system_file::file::SystemFile;
@@ -223,8 +224,9 @@ fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyho
     let [file, bundle] =
         ["yaml", "tar.gz"].map(|end| Path::new(FINDINGS).join(format!("finding-{number}.{end}")));
     let workload = folder.join(&file);
+    let text = finding.workload.clone() + &Reproduction::key(&fingerprints(folder, finding));
     let written = std::fs::create_dir_all(folder.join(FINDINGS))
-        .and_then(|()| output_file::write_text(&workload, &finding.workload));
+        .and_then(|()| output_file::write_text(&workload, &text));
     written.with_context(|| format!("cannot write {}", workload.display()))?;
     finding.workload_file = Some(file);
     let Some(run) = finding.run.as_ref().map(|run| folder.join(run)) else { return Ok(()) };
@@ -239,4 +241,15 @@ fn write_finding(archive: &Archive, finding: &mut Finding, number: u64) -> anyho
         ),
     }
     Ok(())
+}
+
+/// Returns the fingerprints that a finding has in a run. The search has its own for outages.
+fn fingerprints(folder: &Path, finding: &Finding) -> BTreeSet<String> {
+    if !finding.is_outage {
+        return finding.also.iter().chain([&finding.fingerprint]).cloned().collect();
+    }
+    let check = check_of(&finding.fingerprint);
+    let verdict = finding.run.as_ref().and_then(|run| read_judgement(&folder.join(run)).ok()?);
+    let violated = verdict.and_then(|verdict| verdict.check(check)?.fingerprints().pop());
+    [violated.unwrap_or_else(|| check.into())].into()
 }

@@ -12,7 +12,9 @@ use clap::Args;
 use faultline_base::console::out;
 use faultline_base::{output_file, sanitize};
 use faultline_search::runner::RunPlan;
-use faultline_search::shrink::{Failure, Found, Journal, Shrinker, wanted, words};
+use faultline_search::shrink::{
+    Failure, Found, Journal, Reproduction, Shrinker, unchecked_outage, wanted, words,
+};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -32,7 +34,7 @@ use super::{Exit, failure, run_failed, usage};
         themselves failed"
 )]
 pub(super) struct ShrinkArguments {
-    /// The directory of a run with a violation
+    /// The directory of a run with a violation or an outage
     #[arg(value_name = "RUN_DIR")]
     run: PathBuf,
     /// Time limit for shrinking, excluding the final runs that measure the result
@@ -41,6 +43,9 @@ pub(super) struct ShrinkArguments {
     /// Run each workload up to N times, each with the next seed
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=1000))]
     times: u32,
+    /// Maximum number of parallel clusters [default: as many as CPU, memory and disk allow]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
+    jobs: Option<u16>,
     /// The violation to reproduce, as a check or a prefix of its fingerprint [default: the first
     /// one in the report]
     #[arg(long, value_name = "PREFIX")]
@@ -77,7 +82,10 @@ fn read(arguments: &ShrinkArguments) -> Result<(Recording, BTreeSet<String>), St
         return Err(why.into());
     }
     let judgement = recording.comparable_judgement(&arguments.limits)?;
-    let violations = wanted(&judgement, arguments.violation.as_deref())?;
+    let violations = match unchecked_outage(&judgement).filter(|_| arguments.violation.is_none()) {
+        Some(outage) => [outage].into(),
+        None => wanted(&judgement, arguments.violation.as_deref())?,
+    };
     Ok((recording, violations))
 }
 
@@ -103,6 +111,7 @@ fn execute(arguments: &ShrinkArguments) -> anyhow::Result<ExitCode> {
     let (budget, is_verbose) = ((arguments.time, arguments.times), arguments.output.is_verbose());
     let stop = interrupt_in_background()?;
     let shrinker = Shrinker::new(&failure, place.path(), budget, is_verbose, stop);
+    let shrinker = shrinker.with_jobs(arguments.jobs.map(usize::from));
     let (found, journal) = (shrinker.smallest(&file)?, &shrinker.journal);
     journal.close();
     match found {
@@ -143,10 +152,11 @@ fn finish(
     let again = sanitize::line(&plan.command()).to_string();
     let text = format!(
         "# Made smaller by `faultline shrink`: {} with {before}.\n\
-         # {violations}: {} of\n#   {again}\n{}seed: {seed}\n",
+         # {violations}: {} of\n#   {again}\n{}seed: {seed}\n{}",
         failure.name,
         found.rate,
-        after.text()
+        after.text(),
+        Reproduction::key(&failure.violations)
     );
     output_file::write_text(file, &text)
         .with_context(|| format!("cannot write {}", file.display()))?;

@@ -99,8 +99,9 @@ impl SimulateArguments {
         // A simulation starts no processes, so a signal may end it at once.
         let runner = Runner::new(None, CancellationToken::new());
         let ended = runner.run_in_order(seeds, simulate, |(run, seed, options, took)| {
-            let kept =
-                run.and_then(|run| self.keep(file, (seed, took), &options, run, &mut summary));
+            let kept = run.and_then(|run| {
+                self.keep((file, workload), (seed, took), &options, run, &mut summary)
+            });
             kept.inspect_err(|_| {
                 err!("faultline: again with: {}", sanitize::line(&options.command))
             })
@@ -118,7 +119,7 @@ impl SimulateArguments {
     /// Counts a run, and shows or removes it.
     fn keep(
         &self,
-        file: &Path,
+        (file, workload): (&Path, &Workload),
         (seed, took): (u64, Duration),
         options: &Options,
         simulated: Simulated,
@@ -142,12 +143,14 @@ impl SimulateArguments {
             took,
             earlier: Vec::new(),
             denies_warnings: self.warnings.deny_warnings,
+            reproduction: None,
             outcome: Outcome::Judged {
                 directory: directory.path().into(),
                 info: info.into(),
                 judgement,
             },
         };
+        let run = run.reproducing(&workload.reproduces);
         report::write_junit_of_run(&run)?;
         self.output.show(&run);
         Ok(())
@@ -167,6 +170,7 @@ impl SimulateArguments {
             limits: self.limits.limits(),
             packs: false,
             reports_passes: !self.report_failures_only,
+            tests_mutants: !self.report_failures_only,
             progress: false,
             simulated: true,
             schedule: None,

@@ -137,7 +137,7 @@ pub trait System: Debug + Send + Sync {
     fn monitor(&self, node: &str) -> Box<dyn Monitor>;
 
     /// Starts to check the invariants over the status of the nodes, if there are any.
-    fn sample_status(&self, _recorder: &Arc<Recorder>) -> Option<Sampler> {
+    fn sample_status(&self, _recorder: &Arc<Recorder>, _least_pause: Duration) -> Option<Sampler> {
         None
     }
 

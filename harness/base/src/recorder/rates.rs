@@ -38,8 +38,16 @@ impl Recorder {
         self.lock().rates.counts[of as usize].successes
     }
 
-    /// Counts those since a moment, as far as they are within the last window.
-    pub fn recent_successes(&self, of: Counted, since: Duration) -> usize {
+    /// Whether every rate that has a baseline has reached a share of it since a moment.
+    pub fn is_back_at_baseline(&self, share: f64, since: Duration) -> bool {
+        Counted::ALL.into_iter().all(|of| {
+            let successes = self.recent_successes(of, since);
+            self.baseline(of).is_none_or(|it| it.is_reached(share, successes, Baseline::WINDOW))
+        })
+    }
+
+    /// Counts the successes since a moment, as far as they are within the last window.
+    fn recent_successes(&self, of: Counted, since: Duration) -> usize {
         let since = since.max(self.now().saturating_sub(Baseline::WINDOW)).as_nanos() as u64;
         let recent = &self.lock().rates.counts[of as usize].recent;
         recent.len() - recent.partition_point(|time| *time < since)

@@ -24,7 +24,7 @@ use self::processors::Waits;
 pub use self::usage::{Meter, Usage};
 
 /// Duration of each sleep.
-const NAP: Duration = Duration::from_millis(5);
+const NAP: Duration = Duration::from_millis(10);
 /// Pause between two syncs.
 const SYNC_PAUSE: Duration = Duration::from_millis(250);
 /// The data written before each sync, less than a block.

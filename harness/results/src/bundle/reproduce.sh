@@ -65,9 +65,14 @@ for seed in ${*:-$seeds}; do
     # shellcheck disable=SC2086 # these are several arguments
     faultline $arguments "--seed=$seed" ${node:+"--node-bin=$(command -v "$node")"} --json >result.json
     case $? in 2 | 4) exit 4 ;; esac
-    if grep -q "\"name\":\"$check\",\"verdict\":\"invalid\"" result.json; then
+    if grep -q '"violation":"same"' result.json; then
         echo "Reproduced in run $runs: see runs/latest/report.html"
         exit 1
+    elif grep -q "\"name\":\"$check\",\"verdict\":\"invalid\"" result.json; then
+        echo "Run $runs has another violation of $check: see runs/latest/report.html"
+        exit 1
+    elif grep -q '"violation":"other"' result.json; then
+        echo "Run $runs has only a violation of another check: see runs/latest/report.html"
     fi
 done
 echo "Not reproduced in $runs runs. $before"

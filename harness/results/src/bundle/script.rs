@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use checker::report::check_of;
 use faultline_base::script_files::interpreter;
 use faultline_search::runner::{RunPlan, Variant};
 use faultline_search::shrink::{Failure, Rate};
@@ -62,7 +63,7 @@ impl Repetition {
         Self {
             arguments: arguments.into_iter().filter(|word| !word.starts_with("--seed")).collect(),
             seeds: [seed].into_iter().chain(others.filter(|other| *other != seed)).collect(),
-            check: failure.violations.first().cloned().unwrap_or_default(),
+            check: failure.violations.first().map_or("", |it| check_of(it)).into(),
             node: node.into(),
             programs,
             install: system_file.and_then(|file| file.install.clone()).unwrap_or_default(),

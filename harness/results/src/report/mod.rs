@@ -93,6 +93,7 @@ fn recorded(directory: &Path, judgement: &RunVerdict) -> anyhow::Result<RunRecor
         took: Duration::from_nanos(took),
         earlier: Vec::new(),
         denies_warnings: false,
+        reproduction: None,
         outcome: Outcome::Judged {
             directory: directory.to_path_buf(),
             info: Box::new(info),

@@ -10,6 +10,7 @@ use faultline_base::console::Screen;
 use faultline_base::run_directory::RunInfo;
 use faultline_base::sanitize;
 use faultline_search::runner::{Conclusion, may_repeat};
+use faultline_search::shrink::Reproduction;
 use serde_json::{Value, json};
 
 use super::terminal::painted_rows;
@@ -34,6 +35,8 @@ pub struct RunRecord {
     pub earlier: Vec<Self>,
     /// Whether a warning changes the exit code (`--deny-warnings`).
     pub denies_warnings: bool,
+    /// What it found, if it was meant to reproduce a violation.
+    pub reproduction: Option<Reproduction>,
 }
 
 /// How a run ended.
@@ -51,6 +54,12 @@ pub enum Outcome {
 }
 
 impl RunRecord {
+    /// Notes whether the run has found one of these fingerprints, if there are any.
+    pub fn reproducing(self, wanted: &[String]) -> Self {
+        let verdict = self.judgement().filter(|_| !wanted.is_empty());
+        Self { reproduction: verdict.map(|it| Reproduction::of(wanted, it)), ..self }
+    }
+
     pub(super) fn judgement(&self) -> Option<&RunVerdict> {
         let Outcome::Judged { judgement, .. } = &self.outcome else { return None };
         Some(judgement)
@@ -152,6 +161,9 @@ impl RunRecord {
             }
             Outcome::Failed(reason) => record["error"] = reason.clone().into(),
         }
+        if let Some(reproduction) = &self.reproduction {
+            record["reproduction"] = json!(reproduction);
+        }
         if !self.earlier.is_empty() {
             record["flaky"] = self.is_flaky().into();
             record["earlier"] = self.earlier.iter().map(Self::json).collect();
@@ -205,6 +217,7 @@ pub(super) mod tests {
             outcome,
             earlier: Vec::new(),
             denies_warnings: false,
+            reproduction: None,
         }
     }
 

@@ -116,8 +116,7 @@ pub(super) fn warnings(summary: &Summary) -> Option<Section<'_>> {
 /// Returns the sections after the findings. A page with charts needs no `figures`.
 pub(super) fn lists(summary: &Summary, figures: bool) -> Vec<Section<'_>> {
     let list = |title: &str, items| Section { title: title.into(), items, listing: None };
-    let mut sections =
-        vec![list("Suspicions, which do not fail the search", notes(&summary.suspicions))];
+    let mut sections = vec![list("Suspicions, which are no findings", notes(&summary.suspicions))];
     if !summary.coverage.is_empty() {
         sections.push(list("Covered", covered(summary, figures).into_iter().map(plain).collect()));
         sections.push(list("Skipped", summary.skipped.iter().cloned().map(plain).collect()));
@@ -138,7 +137,8 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
     let finding = variants[0];
     let first = variants.iter().map(|it| it.first_seconds as u64).min().unwrap_or_default();
     let first = humantime::format_duration(Duration::from_secs(first));
-    let also = BTreeSet::from_iter(variants.iter().flat_map(|it| &it.also));
+    let all = variants.iter().flat_map(|it| it.also.iter().chain([&it.fingerprint]));
+    let also = BTreeSet::from_iter(all.filter(|it| !finding.title.starts_with(*it)));
     let mut items = vec![plain(finding.summary.clone())];
     items.extend(also.iter().map(|also| plain(format!("also: {also}"))));
     items.extend([
@@ -150,7 +150,13 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
         items.extend(path.as_deref().map(|path| Item { path: Some(path), ..plain(text.into()) }));
     }
     items.extend(variants[1..].iter().map(|it| Item {
-        text: format!("variant{}: {}; {}", known(it), faults(it), repeats(it)),
+        text: format!(
+            "variant{}: {}{}; {}",
+            known(it),
+            difference(it, finding),
+            faults(it),
+            repeats(it)
+        ),
         path: it.run.as_deref(),
         again: it.command.as_deref(),
     }));
@@ -158,6 +164,12 @@ pub(super) fn finding<'a>(variants: &[&'a Finding], number: u64) -> Section<'a> 
     // A workload that was not shrunk fills pages, and one below other variants would seem theirs.
     let is_listed = finding.shrunk && variants.len() == 1;
     Section { title, items, listing: is_listed.then_some(&finding.workload) }
+}
+
+/// Says what a variant shows, unless the first one has said it. Outages differ only in that.
+fn difference(variant: &Finding, first: &Finding) -> String {
+    let is_same = variant.fingerprint == first.fingerprint && !variant.is_outage;
+    if is_same { String::new() } else { format!("{}; ", variant.summary) }
 }
 
 fn known(finding: &Finding) -> &str {

@@ -44,6 +44,9 @@ pub struct ClientProcess {
     is_served: bool,
     /// Whether the router has no node for the next attempt.
     lacks_leader: bool,
+    reroute_after: Option<Duration>,
+    /// When the first of the operations ended that were not served since.
+    unserved_since: Option<Instant>,
     /// The number of the client, which does not change.
     index: usize,
     /// The share of reads that go to what another client has just changed.
@@ -83,6 +86,8 @@ impl ClientProcess {
             router: pool.router.clone(),
             is_served: false,
             lacks_leader: false,
+            reroute_after: workload.clients.reroute_after,
+            unserved_since: None,
             index,
             read_after_write: workload.clients.read_after_write,
             recent_writes: pool.recent_writes.clone(),
@@ -197,7 +202,8 @@ impl ClientProcess {
         match self.routing {
             // Some brokers know a delivery on its own connection only.
             Routing::Any if matches!(operation.action, Action::Ack(_)) => {}
-            Routing::Any => self.target = self.random.below(self.nodes.len() as u64) as usize,
+            Routing::Any => self.turn_to_any(),
+            Routing::Leader if self.has_lost_leader() => self.turn_to_any(),
             Routing::Near if is_read(operation) => self.target = self.home,
             Routing::Near => {
                 self.target = self.leader;
@@ -207,6 +213,14 @@ impl ClientProcess {
             Routing::Pinned => {}
         }
         self.target
+    }
+
+    fn turn_to_any(&mut self) {
+        self.target = self.random.below(self.nodes.len() as u64) as usize;
+    }
+
+    fn has_lost_leader(&self) -> bool {
+        self.unserved_since.zip(self.reroute_after).is_some_and(|(at, limit)| at.elapsed() >= limit)
     }
 
     /// Turns to the router's leader, unless the current node leads and serves.
@@ -298,6 +312,8 @@ impl ClientProcess {
     /// answer.
     fn follow(&mut self, outcome: &Outcome) {
         self.is_served = outcome.ending == Ending::Answered;
+        let since = self.unserved_since.unwrap_or_else(Instant::now);
+        self.unserved_since = (!self.is_served).then_some(since);
         let named =
             outcome.leader.as_ref().and_then(|leader| self.nodes.iter().position(|n| n == leader));
         match (named, outcome.ending) {

@@ -1,4 +1,4 @@
-//! What a run asks of its clients around the heal, beyond their plans.
+//! What a run asks of its clients around a heal, beyond their plans.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -8,6 +8,7 @@ use std::time::Duration;
 use checker::history::{Access, operation_kind};
 use faultline_base::recorder::Recorder;
 use faultline_spec::plan::Operation;
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 /// How long a heal waits for the writes in flight. One that hangs in the fault would never end.
@@ -17,6 +18,7 @@ const PAUSE: Duration = Duration::from_millis(5);
 /// Shared by all clients of a run.
 #[derive(Debug, Default)]
 pub(crate) struct Steering {
+    is_paused: watch::Sender<bool>,
     holds_writes: AtomicBool,
     open_writes: AtomicUsize,
     /// The kinds of operations that the verdict needs after the heal.
@@ -24,6 +26,19 @@ pub(crate) struct Steering {
 }
 
 impl Steering {
+    /// Lets clients wait before their next operation, or go on.
+    pub(crate) fn set_paused(&self, is_paused: bool) {
+        self.is_paused.send_replace(is_paused);
+    }
+
+    pub(crate) fn is_paused(&self) -> bool {
+        *self.is_paused.borrow()
+    }
+
+    pub(super) async fn resumed(&self) {
+        let _ = self.is_paused.subscribe().wait_for(|is_paused| !is_paused).await;
+    }
+
     /// Lets clients skip their writes, and waits for those in flight.
     pub(crate) async fn hold_writes(&self) {
         self.holds_writes.store(true, Ordering::SeqCst);

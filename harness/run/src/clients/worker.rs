@@ -79,6 +79,10 @@ impl Worker {
             } else if stop.is_cancelled() {
                 return;
             }
+            if steering.is_paused() && stop.run_until_cancelled(steering.resumed()).await.is_none()
+            {
+                return;
+            }
             pace.begin(start.elapsed());
             let operation = self.wanted_instead_of(&operation).unwrap_or(operation);
             steering.unless_held(operation.f(), self.perform(operation)).await;

@@ -102,6 +102,9 @@ impl FaultInjector {
                 && self.system.cluster.had_errors(exit.pid)
                 && (exit.status == ProcessEnd::COULD_NOT_GO_ON || !follows_contract);
             self.ended_late.extend(is_late.then(|| exit.clone()));
+            if !is_late && !self.has_operator() {
+                self.has_lost_node.cancel();
+            }
         }
         self.note_conditions();
     }

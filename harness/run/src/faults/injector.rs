@@ -77,6 +77,8 @@ pub(crate) struct FaultInjector {
     pub(super) suspensions: Vec<CancellationToken>,
     /// Cancelled once the first fault was injected, or could not be.
     pub(crate) has_begun: CancellationToken,
+    /// Cancelled once a node has died that nobody will start again.
+    pub(crate) has_lost_node: CancellationToken,
     actions: watch::Sender<Vec<FaultSummary>>,
     /// The nodes that run, for the scheduler.
     pub(super) running: watch::Sender<Vec<String>>,
@@ -158,6 +160,7 @@ impl FaultInjector {
             inbox: Inbox::default(),
             suspensions: Vec::new(),
             has_begun: CancellationToken::new(),
+            has_lost_node: CancellationToken::new(),
             actions: watch::Sender::new(Vec::new()),
             running: watch::Sender::new(Vec::new()),
         }

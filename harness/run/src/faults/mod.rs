@@ -17,6 +17,7 @@ mod effect;
 mod event_loop;
 mod event_stream;
 mod events;
+mod full_recovery;
 mod hook;
 mod injection;
 mod injector;
@@ -39,6 +40,7 @@ mod scheduler;
 mod system;
 mod transfer;
 
+pub(crate) use self::full_recovery::FullRecovery;
 pub(crate) use self::injector::FaultInjector;
 pub(crate) use self::operator::OperatorActions;
 pub(crate) use self::requests::Requests;

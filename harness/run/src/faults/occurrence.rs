@@ -8,9 +8,10 @@ use faultline_base::random::stream;
 use faultline_base::recorder::Line;
 use faultline_spec::plan::{Condition, Occurrence, PlannedFault, Step};
 use faultline_spec::workload::{Lasts, Served, Target, Trigger, duration_words};
+use scopeguard::ScopeGuard;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::event_stream::{Arrival, EventStream};
 use super::events::{Events, TARGET_LIMIT, WaitOutcome};
@@ -82,28 +83,37 @@ impl OccurrenceTask {
     pub(super) async fn run_after_recovery(
         mut self,
         occurrence: Occurrence,
-        RecoveryWait { limit, is_strict }: RecoveryWait,
+        wait: &RecoveryWait,
     ) -> bool {
         self.rule = rule_of(&occurrence);
-        let (events, began) = (&self.events, Instant::now());
-        let recovery = async {
-            if occurrence.after_start {
-                return WaitOutcome::Happened;
-            }
+        let began = Instant::now();
+        let recovery = if occurrence.after_start { Ok(()) } else { self.recovery(wait).await };
+        let waited = FaultLine::default().waited_ns(began.elapsed());
+        if let Err(what) = recovery {
+            self.record(Note::NoRecovery, waited.what(what));
+            return false;
+        }
+        self.record(Note::RuleStarted, waited);
+        self.rounds(occurrence).await;
+        self.record(Note::RuleEnded, FaultLine::default());
+        !(wait.is_strict && self.has_stalled)
+    }
+
+    /// Waits until the cluster has recovered, or says what it lacks.
+    async fn recovery(&self, wait: &RecoveryWait) -> Result<(), &'static str> {
+        let (events, end) = (&self.events, Instant::now() + wait.limit);
+        let serves = async {
             events.started(&Target::All, 0).await;
-            if is_strict {
+            if wait.is_strict {
                 events.ready(&Target::All, 0).await;
             }
             events.wait(&Condition::Event(Trigger::Served(RECOVERED)), 0).await
         };
-        let has_recovered = timeout(limit, recovery).await.is_ok();
-        let waited = FaultLine::default().waited_ns(began.elapsed());
-        self.record(if has_recovered { Note::RuleStarted } else { Note::NoRecovery }, waited);
-        if has_recovered {
-            self.rounds(occurrence).await;
-            self.record(Note::RuleEnded, FaultLine::default());
-        }
-        has_recovered && !(is_strict && self.has_stalled)
+        timeout_at(end, serves).await.map_err(|_| "the healed cluster was slow to recover")?;
+        let Some(full) = &wait.full else { return Ok(()) };
+        let is_back = timeout_at(end, full.await_baseline(events.start())).await;
+        is_back.map_err(|_| "the healed cluster was slow to return to its baseline")?;
+        full.replicas_agree().await.then_some(()).ok_or("the replicas were slow to agree")
     }
 
     async fn rounds(&mut self, occurrence: Occurrence) {
@@ -213,16 +223,22 @@ impl OccurrenceTask {
         limit: Option<Duration>,
     ) -> Result<Arrival, String> {
         let Some(limit) = limit else { return Ok(stream.next().await) };
-        let began = Instant::now();
+        let (event, began) = (stream.trigger().clone(), Instant::now());
+        let line = || FaultLine::default().event(&event).waited_ns(began.elapsed());
+        // The task is dropped when the faults end, and an outage may be in progress then.
+        let cut_short = scopeguard::guard((), |()| {
+            let missed =
+                format!("was still waiting for {} when the faults ended", event.describe());
+            self.record(Note::Waited, line().missed(&missed).cut_short(true));
+        });
         let arrival = timeout(limit, stream.next()).await;
-        let (event, waited) = (stream.trigger(), began.elapsed());
+        ScopeGuard::into_inner(cut_short);
         let missed =
             |_| format!("waited {} in vain for {}", duration_words(limit), event.describe());
         let arrival = arrival.map_err(missed);
-        let line = FaultLine::default().event(event).waited_ns(waited);
         let line = match &arrival {
-            Ok(_) => line.detail("missed", ()),
-            Err(missed) => line.missed(missed),
+            Ok(_) => line().detail("missed", ()),
+            Err(missed) => line().missed(missed),
         };
         self.record(Note::Waited, line);
         arrival

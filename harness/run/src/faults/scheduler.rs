@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::effect::Effect;
 use super::events::Events;
+use super::full_recovery::FullRecovery;
 use super::occurrence::OccurrenceTask;
 use super::roles::Roles;
 
@@ -81,11 +82,12 @@ pub(super) struct Unmet {
 }
 
 /// What the cluster must do before a rule with `after`.
-#[derive(Clone, Copy, Debug)]
+#[derive(Debug)]
 pub(crate) struct RecoveryWait {
     pub(crate) limit: Duration,
     /// Whether every node must pass its probe, and no earlier rule may have stalled.
     pub(crate) is_strict: bool,
+    pub(crate) full: Option<FullRecovery>,
 }
 
 /// The tasks that follow the schedule. They end when dropped.
@@ -144,7 +146,7 @@ impl Scheduler {
         if !chain.is_empty() {
             tasks.spawn(async move {
                 for (task, occurrence) in chain {
-                    if !task.run_after_recovery(occurrence, recovery).await {
+                    if !task.run_after_recovery(occurrence, &recovery).await {
                         break;
                     }
                 }

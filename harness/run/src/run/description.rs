@@ -183,6 +183,7 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         notices: _,
         // These only say how long the harness waits.
         stall_limit: _,
+        recovers_between_rules: _,
         drains_within: _,
     } = &workload.expect;
     let progress = match progress {

@@ -1,6 +1,7 @@
 //! Performs one run in phases: prepare, start, settle, drive, heal, final reads, stop, judge.
 
 mod catch_up;
+mod chain;
 mod description;
 mod digest_samples;
 mod digests;
@@ -82,6 +83,8 @@ pub struct Options {
     pub packs: bool,
     /// Whether runs that pass get a report page, too.
     pub reports_passes: bool,
+    /// Whether to measure the mutation score of a run that passes.
+    pub tests_mutants: bool,
     /// Whether to show progress on standard error.
     pub progress: bool,
     /// Whether the cluster is simulated. The run must then have a runtime whose clock is paused.
@@ -149,8 +152,8 @@ async fn run_on(
 ) -> anyhow::Result<Finished> {
     let (directory, mut info) = record_run(disks, workload, seed, options, interrupt, held).await?;
     let path = directory.path().to_path_buf();
-    let question =
-        JudgeOptions { limits: options.limits, measure_power: true, ..JudgeOptions::default() };
+    let (limits, measure_power) = (options.limits, options.tests_mutants);
+    let question = JudgeOptions { limits, measure_power, ..JudgeOptions::default() };
     let judged = tokio::task::spawn_blocking(move || {
         let judgement = judge_run(&path, &mut info, &question)?;
         anyhow::Ok((info, judgement))
@@ -287,7 +290,8 @@ async fn record(
     let mut bed = bed.map_err(|error| with_unsupported(error, &recorder))?;
     // A test has the terminal to itself.
     let progress = (options.progress && !workload.is_test()).then(|| bed.show_progress(workload));
-    let sampler = bed.system.sample_status(&recorder);
+    let sampler =
+        bed.system.sample_status(&recorder, workload.system.status_pause.unwrap_or_default());
     let suite_watch = options.fail_fast.then(|| bed.stop_at_failure(&stop)).flatten();
     let ran = run_phases(&mut bed, workload, seed, (schedule, options), &stop).await;
     let ran = ran.and_then(|()| bed.system.check_port_conflicts().map_err(anyhow::Error::msg));

@@ -27,7 +27,6 @@ use super::limits::{
 };
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
-use crate::faults::RecoveryWait;
 
 /// How long to wait for a restarted node before the operator looks at the cluster again.
 const JOINED_LIMIT: Duration = Duration::from_secs(2);
@@ -131,10 +130,8 @@ impl TestBed {
             })
         });
         let end = Instant::now() + workload.duration;
-        let recovery = RecoveryWait {
-            limit: recovery_wait(workload),
-            is_strict: workload.expect.stall_limit.is_some(),
-        };
+        let (recovery, _watch) =
+            (self.wait_between_rules(workload), self.end_after_crash(workload, &faults_end));
         let catch_up = self.start_catch_up(workload, &schedule, interrupt);
         let _digest_samples = self.sample_digests(workload);
         self.injector.run(schedule, end, recovery, &faults_end).await;
@@ -173,7 +170,7 @@ impl TestBed {
         self.suite.iter().for_each(|suite| suite.note_heal());
         phase(&self.recorder, "heal");
         self.behind_since = self.finish_catch_up(driving.catch_up.take()).await;
-        if self.behind_since.is_none() {
+        if !self.has_lagging_replica() {
             self.await_service(workload, &passed, interrupt).await;
         }
         driving.stop.cancel();
@@ -223,9 +220,14 @@ impl TestBed {
     pub(super) fn has_stalled(&self, workload: &Workload) -> bool {
         workload.expect.stall_limit.is_some()
             && self.suite.is_none()
-            && self.behind_since.is_none()
+            && !self.has_lagging_replica()
             && workload.clients.rate > 0.0
             && !self.serves_again(workload)
+    }
+
+    /// Whether clients no longer write, so that the checks see a replica that has stayed behind.
+    fn has_lagging_replica(&self) -> bool {
+        self.behind_since.is_some() || self.clients.steering.is_paused()
     }
 
     /// Ends a stalled run. A cluster that has not had its time to recover violates no limit.

@@ -39,7 +39,7 @@ pub fn simulate(workload: &Workload, seed: u64, options: &Options) -> anyhow::Re
     // Thousands of trials without a report are not the place to measure each.
     let question = JudgeOptions {
         limits: options.limits,
-        measure_power: options.reports_passes,
+        measure_power: options.tests_mutants,
         ..JudgeOptions::default()
     };
     let judgement = judge_run(directory.path(), &mut info, &question)?;

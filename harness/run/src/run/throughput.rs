@@ -47,7 +47,7 @@ impl TestBed {
         let mut windows = Windows::default();
         while self.is_as_before_faults() && !stop.is_cancelled() {
             let (since, now) = (self.injector.unchanged_since(), self.recorder.now());
-            if windows.show_recovery(self.is_back(share, since), since, now) {
+            if windows.show_recovery(self.recorder.is_back_at_baseline(share, since), since, now) {
                 return Throughput::Reached { baseline };
             }
             // A system that is back at the last moment needs its windows to show it.
@@ -57,13 +57,6 @@ impl TestBed {
             self.injector.while_alive(sleep(PAUSE)).await;
         }
         Throughput::NotComparable
-    }
-
-    /// Whether every rate is back since the system is whole again.
-    fn is_back(&self, share: f64, since: Duration) -> bool {
-        self.baselines().all(|(of, baseline)| {
-            baseline.is_reached(share, self.recorder.recent_successes(of, since), Baseline::WINDOW)
-        })
     }
 
     /// Describes the rate that was furthest below its baseline during a wait, given the successes

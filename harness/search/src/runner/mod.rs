@@ -51,6 +51,11 @@ pub(crate) trait Planner<Plan = RunPlan, Output = Run> {
         true
     }
 
+    /// Whether a run that passes should measure that, which takes a tenth of its CPU time.
+    fn needs_mutation_score(&self) -> bool {
+        true
+    }
+
     /// Whether to interrupt the runs in progress, and start no more.
     fn is_done(&self) -> bool {
         false

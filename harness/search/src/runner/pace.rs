@@ -28,12 +28,14 @@ impl Runner {
     ) -> anyhow::Result<()> {
         let pace =
             Pace { capacity: self.fits_host.then(|| Capacity::new(out)), ..Pace::new(self.jobs) };
-        let (again, pending) = Default::default();
+        let ((again, pending), tests_mutants) =
+            (Default::default(), planner.needs_mutation_score());
         let mut paced = Paced { planner, runner: self, pace, running: 0, again, pending };
         // No cluster outlives a command: libraries may change, or the host may crash.
         let forget_clusters = || drop(std::fs::remove_dir_all(out.join(PREPARED)));
         forget_clusters();
-        let ran = self.run(&mut paced, |plan: RunPlan, stop| Ok(plan.execute(out, stop)?));
+        let ran = self
+            .run(&mut paced, |plan: RunPlan, stop| Ok(plan.execute(out, tests_mutants, stop)?));
         forget_clusters();
         // The runner has stopped before it repeated these.
         let recorded = paced.pending.into_values().try_for_each(|run| paced.planner.record(run));

@@ -30,7 +30,7 @@ pub(super) const PREPARED: &str = "prepared";
 /// The file beside a run directory with the standard error of its process.
 pub const MESSAGES: &str = "messages.txt";
 /// How often to look whether a run has ended.
-const POLL: Duration = Duration::from_millis(10);
+const POLL: Duration = Duration::from_millis(50);
 /// How much of the messages of a failed run is read, in bytes.
 const MESSAGES_MAX: u64 = 4096;
 /// The host counts as slow for a run that lost this share of its time.
@@ -85,11 +85,16 @@ impl RunPlan {
     /// When `stop` is cancelled, the run heals its faults and is judged on what it has. If this
     /// process is killed, the run and its nodes end with it. Errors are those of starting the
     /// process and of its files.
-    pub(crate) fn execute(self, out: &Path, stop: &CancellationToken) -> io::Result<Run> {
+    pub(crate) fn execute(
+        self,
+        out: &Path,
+        tests_mutants: bool,
+        stop: &CancellationToken,
+    ) -> io::Result<Run> {
         let folder = out.join(self.id());
         std::fs::create_dir_all(&folder)?;
         let [output, messages] = ["result.json", MESSAGES].map(|name| folder.join(name));
-        let mut command = self.child(&folder, &out.join(PREPARED))?;
+        let mut command = self.child(&folder, &out.join(PREPARED), tests_mutants)?;
         command.stdout(File::create(&output)?).stderr(File::create(&messages)?);
         let clock = Instant::now();
         let status = wait(command.spawn()?, stop)?;
@@ -113,7 +118,7 @@ impl RunPlan {
         Ok(Run { plan: self, exit_code, took, earlier, folder, result, error, was_interrupted })
     }
 
-    fn child(&self, folder: &Path, prepared: &Path) -> io::Result<Command> {
+    fn child(&self, folder: &Path, prepared: &Path, tests_mutants: bool) -> io::Result<Command> {
         let mut arguments = self.arguments();
         // A run that passed leaves one line.
         arguments.extend(["--json".into(), "--report-failures-only".into()]);
@@ -122,6 +127,7 @@ impl RunPlan {
             let hash = fingerprint(Path::new(OURSELVES)).map_err(io::Error::other)?;
             arguments.push(format!("--trial={hash}"));
             arguments.push(format!("--prepared={}", prepared.display()));
+            arguments.extend((!tests_mutants).then(|| "--no-notices".into()));
         }
         let mut command = guarded(Path::new(OURSELVES), arguments);
         command.envs(sanitize::secrets::variables());

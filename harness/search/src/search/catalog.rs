@@ -18,8 +18,8 @@ use super::subject::Subject;
 use super::timing::Timing;
 use crate::shrink::{FAULT_KEYS, list};
 
-/// Returns the scenarios that the system supports. `points` is None while it is not known that the
-/// nodes run with their file operations intercepted.
+/// Returns the scenarios that the system supports. `points` is None until a run has observed the
+/// file operations of its nodes.
 pub(super) fn scenarios(
     subject: &Subject,
     timing: &Timing,
@@ -40,10 +40,7 @@ pub(super) fn scenarios(
         crash_points::scenarios(usual, points.unwrap_or_default()),
     ]
     .concat();
-    let has_disks = crash_points::has_disk_faults(usual, points);
-    let swarm = |name: &str| usual.scenario(Family::Swarm, name.into(), vec![]);
-    let uses_disks = |name: &&str| name.contains("power") || name.contains("disks");
-    all.extend(subject.swarms().into_iter().filter(|it| has_disks || !uses_disks(it)).map(swarm));
+    all.extend(subject.swarms().into_iter().map(|name| swarm(usual, name)));
     for writer in &writers[1..] {
         let resized = |scenario: Scenario| {
             let name = format!("{} nodes: {}", writer.nodes, scenario.name);
@@ -54,14 +51,12 @@ pub(super) fn scenarios(
         );
     }
     all.retain(|scenario| {
-        let uses_disks = scenario.needs.kinds().any(|kind| ["disk", "power_loss"].contains(&kind));
         let sets_version = scenario.setup.0.contains_key(VERSION);
         scenario.needs.kinds().all(|kind| subject.allows(kind))
-            && (has_disks || !uses_disks)
             && (!sets_version || subject.options.contains_key(VERSION))
     });
     if points.is_some_and(crash_points::never_syncs) {
-        without_syncs(&mut all);
+        all.iter_mut().filter(|it| is_about_syncs(it)).for_each(Scenario::postpone);
     }
     all
 }
@@ -72,12 +67,19 @@ pub(super) fn supported(writer: &Writer<'_>, mut all: Vec<Scenario>) -> Vec<Scen
     all
 }
 
-/// Drops the faults on `fsync`, and postpones power losses. Either the first one loses data
-/// already, or every write is synchronous.
-fn without_syncs(all: &mut Vec<Scenario>) {
+fn swarm(writer: &Writer<'_>, name: &str) -> Scenario {
+    let mut scenario = writer.scenario(Family::Swarm, name.into(), vec![]);
+    let kinds = [("power", "power_loss"), ("disks", "disk")].into_iter();
+    let kinds = kinds.filter(|(word, _)| name.contains(word)).map(|(_, kind)| kind);
+    scenario.setup = scenario.setup.prepared_for(kinds);
+    scenario
+}
+
+/// Whether a scenario needs syncs to be of interest. Without them, either the first power loss
+/// loses data already, or every write is synchronous.
+fn is_about_syncs(scenario: &Scenario) -> bool {
     let is_on_fsync = |step: &Value| {
         FAULT_KEYS.iter().flat_map(|key| list(&step[key])).any(|it| it["disk"]["on"] == "fsync")
     };
-    all.retain(|scenario| !scenario.steps.iter().any(is_on_fsync));
-    all.iter_mut().filter(|it| it.needs.has("power_loss")).for_each(|it| it.weight /= 20.0);
+    scenario.needs.has("power_loss") || scenario.steps.iter().any(is_on_fsync)
 }

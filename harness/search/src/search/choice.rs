@@ -36,7 +36,7 @@ impl Chooser<'_> {
         for entry in self.catalog.iter().filter(|(scenario, _)| self.is_available(scenario)) {
             families.entry(entry.0.family).or_default().push(entry);
         }
-        families.extend((!self.catalog.is_empty()).then_some((Family::Random, Vec::new())));
+        families.extend(self.jobs.knows_timing().then_some((Family::Random, Vec::new())));
         families.retain(|family, _| self.seconds_each(*family) <= left);
         let rank = |(family, open): (Family, Vec<_>)| {
             (self.attempts(family), self.share_used(family, &open), family, open)
@@ -80,13 +80,13 @@ impl Chooser<'_> {
     }
 
     fn is_available(&self, scenario: &Scenario) -> bool {
+        let choices = Vec::from_iter(scenario.requirements().choices());
+        let is_given_up = |choice: &String| self.uses(choice).and_then(Uses::failure).is_some();
         // If its cluster never serves, that must be due to its faults.
-        (!scenario.is_first || scenario.setup.choices().all(|it| self.works(&it)))
+        (!scenario.is_first || choices.iter().all(|it| self.works(it)))
+            && (scenario.family.is_simple() || self.jobs.knows_timing())
             && !self.jobs.is_running(scenario)
-            && scenario
-                .setup
-                .choices()
-                .all(|it| self.uses(&it).is_none_or(|it| it.failure().is_none()))
+            && !choices.iter().any(is_given_up)
     }
 
     fn uses(&self, choice: &str) -> Option<&Uses> {
@@ -145,7 +145,9 @@ impl Chooser<'_> {
     /// Chooses the client and the options that these scenarios have seen least. At most one choice
     /// is new, so that it is clear what to avoid if the cluster fails.
     fn setup(&self, scenarios: &[Scenario]) -> Setup {
-        let (mut setup, family) = (scenarios[0].setup.clone(), scenarios[0].family);
+        let kinds = scenarios.iter().flat_map(|scenario| scenario.needs.kinds());
+        let (mut setup, family) =
+            (scenarios[0].setup.clone().prepared_for(kinds), scenarios[0].family);
         // The swarms of the reference node draw their own.
         if family == Family::Swarm && self.jobs.subject.file.is_none() {
             return Setup::default();

@@ -47,10 +47,10 @@ fn most_urgent(jobs: &Jobs<'_>, is_affordable: impl Fn(&Group) -> bool) -> Optio
     Some(jobs.of_workload(Purpose::Confirm, workload))
 }
 
-/// Without a finding, a stall that was not repeated leaves the search unknown. So no budget applies
+/// Without a finding, a stall that is only suspected leaves the search unknown. So no budget applies
 /// to it, except the end of the search.
 fn decides_exit_code(jobs: &Jobs<'_>, group: &Group) -> bool {
-    has_decisive_stall(group) && !jobs.has_finding() && jobs.left > 0.0
+    has_decisive_stall(group) && group.awaits_repetition() && !jobs.has_finding() && jobs.left > 0.0
 }
 
 fn has_decisive_stall(group: &Group) -> bool {
@@ -130,12 +130,7 @@ fn may_become_finding(jobs: &Jobs<'_>, group: &Group) -> bool {
         return false;
     }
     // A stall that is no outage stays a suspicion, however often it repeats.
-    if group.stall().is_some_and(|stall| !stall.is_outage()) {
-        return false;
-    }
-    // A timeout in the run of a violation, or after the same faults, is probably its consequence.
-    let mut violations = jobs.state.findings.groups().iter().filter(|other| !other.is_timeout);
-    !violations.any(|other| other.first == group.first || other.needs == group.needs)
+    group.stall().is_none_or(Stall::is_outage)
 }
 
 /// Returns the groups that need a run, the most urgent first. Kinds of violation take turns, so

@@ -131,12 +131,6 @@ pub(super) fn ever_executes(points: &[CrashPoint], operation: &str) -> bool {
     points.iter().any(|point| point.on == operation)
 }
 
-/// Whether the nodes are known to run on faulty disks. Without a tour, there is nothing to wait
-/// for.
-pub(super) fn has_disk_faults(writer: &Writer<'_>, points: Option<&[CrashPoint]>) -> bool {
-    points.is_some() || tour(writer).is_empty()
-}
-
 /// A way to fail at a point.
 #[derive(Clone, Copy)]
 struct Crash<'a> {

@@ -5,20 +5,19 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::fmt::Display;
 use std::path::PathBuf;
 
-use checker::report::{as_released, without_signature};
+use checker::report::without_signature;
 use serde_json::Value;
 
-use super::data_loss::{DATA_LOSS, of_checker};
+use super::data_loss::of_checker;
 use super::needs::Needs;
 use super::record::{Outcome, Purpose, Record, Sighting};
 use super::smaller::{smaller, with_rules};
-use super::stalls::Stall;
+use super::stalls::{Certainty, Observation, Stall};
 use crate::campaign::Known;
-use crate::shrink::{Rate, list, reduce};
+use crate::shrink::{Rate, list};
 
 /// How often a workload may fail to show a violation before the next one is tried.
 const TRIES: u32 = 3;
@@ -44,6 +43,7 @@ struct Seen {
     fingerprint: String,
     alias: Option<String>,
     is_timeout: bool,
+    observation: Observation,
     needs: Needs,
     example: Example,
     /// The seconds into the search.
@@ -84,10 +84,13 @@ pub(super) enum Stage {
 #[derive(Clone, Debug)]
 pub(super) struct Group {
     pub(super) fingerprint: String,
+    /// The fingerprint of the worst violation with the same cause.
+    pub(super) title: String,
     /// The other fingerprint of a crash that has two.
-    alias: Option<String>,
+    pub(super) alias: Option<String>,
     /// Whether it only exceeds a time limit that the search has chosen.
     pub(super) is_timeout: bool,
+    pub(super) observation: Observation,
     /// The fingerprints that come with it.
     pub(super) also: BTreeSet<String>,
     pub(super) needs: Needs,
@@ -122,8 +125,9 @@ impl Findings {
             trial.runs += 1;
             trial.has_served |= !matches!(record.outcome, Outcome::Failed(_));
             trial.has_verdict |= record.outcome == Outcome::Checked;
-            let distinct: BTreeMap<_, _> =
-                record.violations.iter().map(|it| (&it.fingerprint, it)).collect();
+            let all = record.violations.iter();
+            let certain = all.filter(|it| it.observation.certainty != Certainty::Unexplained);
+            let distinct = BTreeMap::from_iter(certain.map(|it| (&it.fingerprint, it)));
             for (fingerprint, sighting) in distinct {
                 let hits = trial.hits.entry(fingerprint.clone());
                 hits.or_insert_with(|| (0, example(sighting))).0 += 1;
@@ -135,7 +139,9 @@ impl Findings {
                 Some(seen) => {
                     seen.count += count;
                     // That an earlier outage ended says nothing about this one.
-                    if count > 0 && Stall::of(&seen.fingerprint).is_some_and(Stall::is_decisive) {
+                    let is_open = seen.observation.certainty == Certainty::Suspected
+                        && Stall::of(&seen.fingerprint).is_some_and(Stall::is_decisive);
+                    if count > 0 && is_open {
                         seen.workloads.extend(reproducers(record, sighting));
                     }
                 }
@@ -143,6 +149,7 @@ impl Findings {
                     fingerprint: sighting.fingerprint.clone(),
                     alias: sighting.alias.clone(),
                     is_timeout: sighting.is_timeout,
+                    observation: sighting.observation,
                     needs: sighting.needs.clone(),
                     example: example(sighting),
                     first: record.ended,
@@ -158,10 +165,11 @@ impl Findings {
         let groups = self.groups();
         let trial = self.trial(&record.workload);
         let is_new = |sighting: &Sighting| {
-            let Sighting { fingerprint, needs, .. } = sighting;
+            let Sighting { fingerprint, needs, observation, .. } = sighting;
             let earlier = self.seen.iter().filter(|seen| seen.fingerprint == *fingerprint);
-            !groups.iter().any(|group| group.is_reproduced() && group.explains(fingerprint, needs))
-                && !self.seen.iter().any(|seen| seen.is(sighting))
+            !groups.iter().any(|group| {
+                group.is_reproduced() && group.explains(fingerprint, needs, *observation)
+            }) && !self.seen.iter().any(|seen| seen.is(sighting))
                 && earlier.filter(|seen| seen.example.directory.is_some()).count() < EXAMPLES_MAX
         };
         record.violations.iter().any(|it| match record.purpose {
@@ -178,59 +186,20 @@ impl Findings {
     fn regroup(&self) -> Vec<Group> {
         let mut groups: Vec<Group> = Vec::new();
         for seen in &self.seen {
-            // One that did not reproduce says nothing about the next.
-            let may_explain = |it: &&mut Group| it.is_reproduced() || it.awaits_repetition();
+            // One that did not reproduce says nothing about the next. Nor do the last faults of an
+            // outage, which may be due to earlier ones.
+            let may_explain = |it: &&mut Group| {
+                it.is_reproduced()
+                    || it.awaits_repetition() && it.observation.certainty == Certainty::Suspected
+            };
             let mut earlier = groups.iter_mut().filter(may_explain);
-            match earlier.find(|it| it.explains(&seen.fingerprint, &seen.needs)) {
+            match earlier.find(|it| it.explains(&seen.fingerprint, &seen.needs, seen.observation)) {
                 Some(group) => group.count += seen.count,
                 None => add_group(&mut groups, self.group(seen)),
             }
         }
         groups.sort_by(|a, b| a.first.total_cmp(&b.first));
         groups
-    }
-
-    /// Returns the groups for a reader. Groups are merged if they need the same faults and show in
-    /// the same runs, or if they have one fingerprint, were never reproduced, and their faults can
-    /// lose data in the same ways.
-    pub(super) fn merged(&self, known: &Known) -> Vec<Group> {
-        let mut merged: Vec<Group> = Vec::new();
-        for group in self.groups().iter().cloned() {
-            let is_alike = |it: &Group| {
-                let kind = |it: &Group| (it.is_timeout, it.stall(), it.is_known(known));
-                let would_hide_loss = group.fingerprint == DATA_LOSS && it.fingerprint != DATA_LOSS;
-                kind(it) == kind(&group) && !would_hide_loss && !it.has_other_crash_than(&group)
-            };
-            let has_it = |it: &Group| {
-                it.fingerprint == group.fingerprint || it.also.contains(&group.fingerprint)
-            };
-            let is_same = |it: &Group| {
-                !it.is_reproduced()
-                    && !group.is_reproduced()
-                    && has_it(it)
-                    && it.needs.losses() == group.needs.losses()
-            };
-            match merged
-                .iter_mut()
-                .find(|it| is_alike(it) && (is_same(it) || self.come_together(it, &group)))
-            {
-                Some(first) if has_it(first) => {
-                    first.count += group.count;
-                    let next = first.next.take().into_iter().chain(group.next);
-                    first.next = next.min_by_key(|(stage, _)| *stage);
-                }
-                Some(first) => drop(first.also.insert(group.fingerprint)),
-                None => merged.push(group),
-            }
-        }
-        merged
-    }
-
-    fn come_together(&self, first: &Group, other: &Group) -> bool {
-        let (run, other_run) = (&first.example.directory, &other.example.directory);
-        first.needs == other.needs
-            && (run.is_some() && run == other_run
-                || self.rate(&first.workload, &other.fingerprint).hits > 0)
     }
 
     fn trial(&self, workload: &Value) -> Option<&Trial> {
@@ -244,12 +213,14 @@ impl Findings {
 
     /// Follows the trials from a violation to its smallest workload so far.
     fn group(&self, seen: &Seen) -> Group {
-        let Seen { fingerprint, alias, is_timeout, needs, example, first, count, workloads } = seen;
+        let Seen { fingerprint, alias, needs, example, first, count, workloads, .. } = seen;
         let whole = workloads.last().cloned().unwrap_or_default();
         let mut group = Group {
             fingerprint: fingerprint.clone(),
+            title: fingerprint.clone(),
             alias: alias.clone(),
-            is_timeout: *is_timeout,
+            is_timeout: seen.is_timeout,
+            observation: seen.observation,
             also: BTreeSet::new(),
             needs: needs.clone(),
             first: *first,
@@ -267,58 +238,72 @@ impl Findings {
     }
 
     fn follow(&self, group: &mut Group, reproducers: &[Value]) {
-        let (fingerprint, is_stall) = (&group.fingerprint.clone(), group.stall().is_some());
+        let (fingerprint, stall) = (&group.fingerprint.clone(), group.stall());
         let hit = |workload: &Value| self.trial(workload)?.hits.get(fingerprint);
-        let Some(first) = reproducers.iter().find(|it| hit(it).is_some()) else {
+        let Some(place) = reproducers.iter().position(|it| hit(it).is_some()) else {
             self.count_runs(group, reproducers);
-            // Each run with a stall costs a minute, so it needs one repetition, and is not shrunk.
-            let tries = if is_stall { 1 } else { TRIES };
-            let next = self.least_tried(reproducers, tries, reproducers.last());
-            // Which majority is left depends on the elections, so that gets more if there is time.
-            let more = (group.stall() == Some(Stall::Majority))
-                .then(|| self.least_tried(reproducers, TRIES, None));
-            let more = more.flatten().map(|it| (Stage::Measure, it));
-            group.next = next.map(|it| (Stage::Reproduce, it)).or(more);
+            group.next = self.next_repetition(stall, reproducers);
             return;
         };
+        // A stall that stays a suspicion is not worth a minute for each smaller workload.
+        let (first, shrinks) = (&reproducers[place], stall.is_none_or(Stall::is_outage));
         let candidates = |workload: &Value| match hit(workload) {
-            Some((_, example)) if !is_stall => smaller(workload, example.seconds),
+            Some((_, example)) if shrinks => smaller(workload, example.seconds),
             _ => Vec::new(),
         };
         let mut all = reproducers.to_vec();
-        let noted = |workload: &Value| {
-            let candidates = candidates(workload);
-            all.extend(candidates.iter().cloned());
+        let (mut smallest, mut next) = (first.clone(), Some(first.clone()));
+        while let Some(workload) = next {
+            let candidates = candidates(&workload);
             // The first one that reproduces wins at every step, as it has in stored searches.
-            candidates.into_iter().skip_while(|it| hit(it).is_none())
-        };
-        let Ok(smallest) =
-            reduce(first.clone(), noted, |_, it| Ok::<_, Infallible>(Some(hit(it).is_some())));
+            (smallest, next) = (workload, candidates.iter().find(|it| hit(it).is_some()).cloned());
+            all.extend(candidates);
+        }
         self.count_runs(group, &all);
         group.example = self.trials[&smallest.to_string()].hits[fingerprint].1.clone();
         (group.rate, group.needs) = (self.rate(&smallest, fingerprint), Needs::of(&smallest));
-        let open = candidates(&smallest);
+        // The first step from the whole history of an outage is its last scenario alone.
+        let untried = reproducers[..place].iter().filter(|it| self.trial(it).is_none());
+        let untried = untried.filter(|_| stall.is_some()).cloned();
+        let open = Vec::from_iter(untried.chain(candidates(&smallest)));
         group.workload = smallest;
-        if !is_stall {
+        if shrinks {
             self.plan_shrinking(group, &open);
         }
+    }
+
+    /// Chooses the next run of a group that has not reproduced. A violation is tried in its
+    /// scenario alone, which is quick, and then with the whole history of its cluster. A stall
+    /// mostly needs that past, so it begins there.
+    fn next_repetition(
+        &self,
+        stall: Option<Stall>,
+        reproducers: &[Value],
+    ) -> Option<(Stage, Value)> {
+        let Some(stall) = stall else {
+            return self.least_tried(reproducers, TRIES).map(|it| (Stage::Reproduce, it));
+        };
+        let largest_first = Vec::from_iter(reproducers.iter().rev().cloned());
+        let next = self.least_tried(&largest_first, 1).map(|it| (Stage::Reproduce, it));
+        // Which majority is left depends on the elections, so that gets more if there is time.
+        let tries = if stall == Stall::Majority { TRIES } else { 1 };
+        next.or_else(|| self.least_tried(&largest_first, tries).map(|it| (Stage::Measure, it)))
     }
 
     /// Chooses the next run of a group that none of these smaller workloads has reproduced yet.
     fn plan_shrinking(&self, group: &mut Group, candidates: &[Value]) {
         let tries = group.rate.runs.div_ceil(group.rate.hits).min(TRIES);
-        let next = self.least_tried(candidates, tries, None);
+        let next = self.least_tried(candidates, tries);
         let has_served = |it: &Value| self.trial(it).is_some_and(|trial| trial.has_served);
         group.is_shrunk = next.is_none() && candidates.iter().all(has_served);
         group.next = next.map(|it| (Stage::Shrink, it)).or_else(|| group.measurement());
     }
 
-    /// Every workload gets its first try before any gets its second. A `whole` run costs many
-    /// times as much as one of its scenarios, so it waits for one more round.
-    fn least_tried(&self, workloads: &[Value], tries: u32, whole: Option<&Value>) -> Option<Value> {
+    /// Every workload gets its first try before any gets its second.
+    fn least_tried(&self, workloads: &[Value], tries: u32) -> Option<Value> {
         let runs = |workload: &Value| self.trial(workload).map_or(0, |trial| trial.runs);
         let open = workloads.iter().filter(|it| runs(it) < tries);
-        open.min_by_key(|it| runs(it) + u32::from(Some(*it) == whole)).cloned()
+        open.min_by_key(|it| runs(it)).cloned()
     }
 
     /// Adds up the runs of all workloads that were considered for a group.
@@ -334,7 +319,9 @@ impl Findings {
 
 impl Seen {
     fn is(&self, sighting: &Sighting) -> bool {
-        self.fingerprint == sighting.fingerprint && self.needs == sighting.needs
+        self.fingerprint == sighting.fingerprint
+            && self.needs == sighting.needs
+            && self.observation == sighting.observation
     }
 }
 
@@ -345,6 +332,13 @@ impl Group {
 
     pub(super) fn is_reproduced(&self) -> bool {
         self.rate.hits > 0
+    }
+
+    /// Whether an outage has violated a check, or a degradation has recurred.
+    pub(super) fn is_established(&self) -> bool {
+        self.is_reproduced()
+            || self.observation.certainty == Certainty::Violation
+            || self.stall() == Some(Stall::Degraded) && self.count > 1
     }
 
     pub(super) fn awaits_repetition(&self) -> bool {
@@ -361,23 +355,21 @@ impl Group {
                 && spellings.iter().any(|it| known.contains(&with_needs(it, &self.needs)))
     }
 
-    /// Two signatures are two bugs, even if the same faults cause both.
-    fn has_other_crash_than(&self, other: &Self) -> bool {
-        let is_crash = |fingerprint: &String| as_released(fingerprint) != fingerprint;
-        let mut own = self.also.iter().chain([&self.fingerprint]);
-        is_crash(&other.fingerprint) && own.any(|it| is_crash(it) && *it != other.fingerprint)
-    }
-
     /// Returns the next run that measures how often it reproduces, if one is needed.
     fn measurement(&self) -> Option<(Stage, Value)> {
         let is_open = !self.rate.is_measured(MEASURING_RUNS);
         is_open.then(|| (Stage::Measure, self.workload.clone()))
     }
 
-    fn explains(&self, fingerprint: &str, needs: &Needs) -> bool {
+    fn explains(&self, fingerprint: &str, needs: &Needs, observation: Observation) -> bool {
         // A loss of data shows as stale reads too.
         let is_loss_behind = self.is_reproduced() && of_checker(&self.fingerprint) == fingerprint;
-        (self.fingerprint == fingerprint || is_loss_behind) && self.needs.is_subset(needs)
+        let is_as_certain =
+            self.is_reproduced() || self.observation.certainty >= observation.certainty;
+        (self.fingerprint == fingerprint || is_loss_behind)
+            && self.needs.is_subset(needs)
+            && self.observation.is_leaderless == observation.is_leaderless
+            && is_as_certain
     }
 }
 
@@ -389,7 +381,7 @@ pub(super) fn with_needs(fingerprint: &str, needs: &dyn Display) -> String {
 /// Adds a group. Shrinking may have led it to a known cause, or to the cause of earlier groups.
 fn add_group(groups: &mut Vec<Group>, mut group: Group) {
     let causes = |cause: &Group, it: &Group| {
-        cause.is_reproduced() && cause.explains(&it.fingerprint, &it.needs)
+        cause.is_reproduced() && cause.explains(&it.fingerprint, &it.needs, it.observation)
     };
     if let Some(known) = groups.iter_mut().find(|it| causes(it, &group)) {
         return known.count += group.count;
@@ -417,8 +409,9 @@ fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
         workloads.push(whole.clone());
         return workloads;
     };
-    // Only a repetition of one scenario alone shows that it is to blame.
-    if workloads.is_empty() || stall == Stall::Outage {
+    // Searches that stored no seed for a cluster's history have not tried it, and keep their result.
+    let has_history = record.schedule.is_none() && whole["seed"].is_u64() && stall.is_decisive();
+    if workloads.is_empty() || stall == Stall::Outage || has_history {
         workloads.push(whole.clone());
     }
     for workload in workloads.iter_mut().filter(|_| sighting.may_reroute) {

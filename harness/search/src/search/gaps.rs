@@ -68,16 +68,17 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     let mut all = Vec::new();
     let (points, writer) = (state.points.as_deref(), Writer::all(subject, &state.timing)[0]);
     if points.is_some_and(never_syncs) {
-        all.push("faults on `fsync`: this system never syncs, as far as was observed".into());
+        all.push("most faults on `fsync`: no node synced while the search learned".into());
     }
     for phase in tour(&writer).iter().skip(state.spent(Purpose::Files).scenarios as usize) {
         all.push(format!("crash points during {}: no run has observed that phase", phase.name));
     }
     for kind in &state.pointless {
-        all.push(format!("`{kind}` faults: they had no effect on a cluster under load"));
+        all.push(format!("most `{kind}` faults: they had no effect on a cluster under load"));
     }
     for (fault, _) in state.timing.failover.iter().filter(|(_, seconds)| seconds.is_none()) {
-        all.push(format!("returns of the leader from a {fault}: no other node took over"));
+        let seen = state.timing.missed_failover(fault);
+        all.push(format!("the check that writes go on after a {fault} of the leader: {seen}"));
     }
     let catalog = catalog::scenarios(subject, &state.timing, points);
     for kind in ["packets", "connections", "clock"].into_iter().filter(|it| subject.allows(it)) {

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use faultline_spec::workload::duration_words;
 use serde_json::Value;
 
 use super::record::Purpose;
 use super::scenario::{Family, Scenario};
-use super::setup::Setup;
-use super::stalls::{with_full_recovery_time, with_progress_limit};
+use super::setup::{BASELINE, Setup};
+use super::stalls::{has_progress_limit, with_progress_limit};
 use super::state::State;
 use super::subject::Subject;
 use super::verdict::is_suspicion;
@@ -26,10 +27,29 @@ pub(super) struct Job {
     /// guesses.
     pub(super) requires_recovery: bool,
     pub(super) requires_progress: bool,
-    /// Whether the user has chosen the nodes that clients ask.
-    pub(super) requires_routing: bool,
     /// Whether the search itself expects a healthy majority to serve.
     pub(super) expects_failover: bool,
+    /// A longer wait for the cluster is a stall.
+    pub(super) usual_wait: Duration,
+    /// The time in which all rules can end, even if one stalls.
+    pub(super) full_duration: Option<Duration>,
+}
+
+impl Job {
+    /// Returns the workload that repeats the whole life of a cluster, in which so many rules began.
+    pub(super) fn history(&self, began: usize, seed: u64) -> Value {
+        let mut workload = self.workload.clone();
+        if let (Some(duration), Value::Array(rules)) = (self.full_duration, &mut workload["faults"])
+        {
+            rules.truncate(began.max(1));
+            (workload["duration"], workload["seed"]) = (in_seconds(duration), seed.into());
+        }
+        workload
+    }
+}
+
+fn in_seconds(duration: Duration) -> Value {
+    duration_words(Duration::from_secs(duration.as_secs())).into()
 }
 
 /// Writes the next job.
@@ -42,6 +62,8 @@ pub(super) struct Jobs<'a> {
     pub(super) seed: u64,
     /// The time of the whole search.
     pub(super) time: Duration,
+    /// The most clusters that may run at once.
+    pub(super) clusters_max: usize,
     /// The seconds for which a cluster that starts now can have faults.
     pub(super) left: f64,
 }
@@ -52,10 +74,14 @@ impl Jobs<'_> {
         self.state.findings.groups().iter().any(|it| !is_suspicion(it) && !it.is_known(self.known))
     }
 
+    /// A second baseline is longer, in case the first only saw too few operations.
     pub(super) fn baseline(&self) -> Job {
         let setup = self.subject.default_setup();
-        let workload = self.subject.without_faults(&setup);
-        Job { setup, ..self.of_workload(Purpose::Baseline, workload) }
+        let mut workload = self.subject.without_faults(&setup);
+        if self.state.cannot_pass.is_some() {
+            workload["duration"] = in_seconds(5 * BASELINE);
+        }
+        self.on(setup, Purpose::Baseline, workload)
     }
 
     pub(super) fn is_running(&self, scenario: &Scenario) -> bool {
@@ -69,57 +95,66 @@ impl Jobs<'_> {
         scenarios: Vec<Scenario>,
     ) -> Job {
         let (subject, timing) = (self.subject, &self.state.timing);
-        let mut workload = if purpose == Purpose::Explore(Family::Swarm) {
-            subject.swarm(&scenarios[0].name, &setup, timing, self.seed)
-        } else {
-            // The run ends with its last rule. This limit only has to exceed what that may take.
-            let duration =
-                (subject.recovery(timing) + 2 * timing.wait_limit()) * (scenarios.len() as u32 + 1);
-            let left = Duration::try_from_secs_f64(self.left).unwrap_or_default();
-            let duration = duration.min(left).max(timing.t(15.0) + timing.wait_limit());
-            let rules = scenarios.iter().map(Scenario::rule).collect();
-            subject.with_rules(&setup, rules, (timing, duration), self.seed)
-        };
-        // No time would be left to tell a slow recovery from none.
-        if self.left < 2.0 * subject.recovery(timing).as_secs_f64() && !self.has_finding() {
-            workload = with_full_recovery_time(workload);
-            if self.expects_failover()
-                && scenarios[0].family != Family::Swarm
-                && matches!(purpose, Purpose::Explore(_))
-            {
-                workload = with_progress_limit(workload);
-            }
+        if purpose == Purpose::Explore(Family::Swarm) {
+            let swarm = subject.swarm(&scenarios[0].name, &setup, timing, self.seed);
+            return Job { scenarios, ..self.on(setup, purpose, swarm) };
         }
-        if let Some(Value::Object(mix)) = workload.pointer_mut("/workload/mix") {
-            let client = &subject.client(&setup).name;
-            mix.retain(|name, _| !self.state.unsupported.contains(&(name.clone(), client.clone())));
+        // The run ends with its last rule. This limit only has to exceed what that may take.
+        let full =
+            (subject.recovery(timing) + 2 * timing.wait_limit()) * (scenarios.len() as u32 + 1);
+        let rules = scenarios.iter().map(Scenario::rule).collect();
+        let mut workload = subject.with_rules(&setup, rules, (timing, full), self.seed);
+        if self.expects_failover() && purpose != Purpose::Failover {
+            workload = with_progress_limit(workload);
         }
-        Job { setup, scenarios, ..self.of_workload(purpose, workload) }
+        // The rate of a lock depends on whether its holder has survived.
+        let client = subject.client(&setup);
+        if matches!(purpose, Purpose::Explore(_))
+            && !client.holds_locks()
+            && client.name != "commands"
+        {
+            workload["expect"]["recovers_between_rules"] = true.into();
+        }
+        // A run that the end of the search interrupts loses its scenarios.
+        let left = Duration::try_from_secs_f64(self.left).unwrap_or_default();
+        workload["duration"] = in_seconds(full.min(left).max(timing.t(15.0) + timing.wait_limit()));
+        Job { scenarios, full_duration: Some(full), ..self.on(setup, purpose, workload) }
     }
 
     pub(super) fn of_workload(&self, purpose: Purpose, workload: Value) -> Job {
-        let [requires_recovery, requires_progress] = ["recovers_within", "progress"]
-            .map(|key| !self.subject.overrides["expect"][key].is_null());
-        let (number, setup, scenarios) = (self.number, Setup::default(), Vec::new());
-        let expects_failover = self.expects_failover();
+        let is_set = |key: &str| !self.subject.overrides["expect"][key].is_null();
         Job {
-            number,
+            number: self.number,
             purpose,
-            setup,
-            scenarios,
+            setup: Setup::default(),
+            scenarios: Vec::new(),
+            requires_recovery: is_set("recovers_within") || is_set("recovers_to"),
+            requires_progress: is_set("progress"),
+            expects_failover: has_progress_limit(&workload) && !is_set("progress"),
+            usual_wait: self.subject.usual_wait(&self.state.timing),
+            full_duration: None,
             workload,
-            requires_recovery,
-            requires_progress,
-            requires_routing: self.subject.required_routing().is_some(),
-            expects_failover,
         }
     }
 
-    /// The reference node has a limit for progress in every run, and so may the user. A system
-    /// with `recover` has declared that a majority is not always enough.
+    fn on(&self, setup: Setup, purpose: Purpose, workload: Value) -> Job {
+        let job = self.of_workload(purpose, self.supported(workload, &setup));
+        Job { setup, ..job }
+    }
+
+    /// Removes the operations that the client has refused.
+    fn supported(&self, mut workload: Value, setup: &Setup) -> Value {
+        if let Some(Value::Object(mix)) = workload.pointer_mut("/workload/mix") {
+            let client = &self.subject.client(setup).name;
+            mix.retain(|name, _| !self.state.unsupported.contains(&(name.clone(), client.clone())));
+        }
+        workload
+    }
+
+    /// The user may have set another limit for progress. A system with `recover` has declared that
+    /// a majority is not always enough.
     fn expects_failover(&self) -> bool {
         self.state.timing.ever_fails_over()
-            && self.subject.file.is_some()
             && !self.subject.has_operator()
             && self.subject.overrides["expect"]["progress"].is_null()
     }

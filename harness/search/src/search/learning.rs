@@ -1,5 +1,7 @@
 //! The runs that show how a system fails over, which files it uses, and which faults affect it.
-//! None needs the result of another, so they run in parallel.
+//!
+//! They tune the search, and remove no scenario but the crash points. None needs the result of
+//! another, so they run in parallel, and beside the first scenarios.
 
 use std::time::Duration;
 
@@ -7,17 +9,18 @@ use serde_json::json;
 
 use super::job::{Job, Jobs};
 use super::record::Purpose;
-use super::scenario::{
-    ABSENCES, Family, Scenario, VICTIM, Writer, await_event, inject, name, timed, wait,
-};
+use super::scenario::{Family, Scenario, VICTIM, Writer, await_event, inject, name, timed, wait};
 use super::setup::{CLIENT, ROUTING};
 use super::{catalog, crash_points};
 
 /// How often a learning run is tried.
 const TRIES: u64 = 2;
-/// A server may never read the wall clock, and its peers may use no connections.
-const ON_TRIAL: [&str; 2] = ["clock", "connections"];
-/// How long such a fault has to show an effect.
+/// The faults after which failover is measured. Most scenarios depend on the first.
+const FAILOVERS: [&str; 3] = ["kill", "partition", "pause"];
+/// A failover may take so large a share of the time of all clusters, but at least so long.
+const FAILOVER_WAIT: (f64, Duration) = (1.0 / 16.0, Duration::from_secs(10));
+/// How long a fault has to show an effect. A server may never read the wall clock, and its peers
+/// may use no connections.
 const TRIAL: Duration = Duration::from_secs(2);
 
 impl Jobs<'_> {
@@ -26,26 +29,42 @@ impl Jobs<'_> {
         self.failover().or_else(|| self.files()).or_else(|| self.effects())
     }
 
-    /// Whether scenarios can be written.
-    pub(super) fn knows_timing(&self) -> bool {
-        self.state.timing.rate > 0.0
-            && self.open_failovers().all(|it| self.state.timing.failover.contains_key(it))
+    /// Whether learning comes before exploring. They take turns, and learning begins with two runs.
+    pub(super) fn is_turn_to_learn(&self) -> bool {
+        let ended = self.state.spent.iter().map(|(purpose, spent)| (*purpose, spent.runs));
+        let (mut learning, mut exploring) = (0, 0);
+        for (purpose, runs) in ended.chain(self.running.iter().map(|job| (job.purpose, 1))) {
+            match purpose {
+                Purpose::Failover | Purpose::Files | Purpose::Effects => learning += runs,
+                Purpose::Explore(_) => exploring += runs,
+                Purpose::Baseline | Purpose::Confirm => {}
+            }
+        }
+        learning <= exploring + 1
     }
 
-    /// Whether a kind of fault is worth injecting, as far as is known now.
+    /// Whether scenarios can be written that depend on the failover time.
+    pub(super) fn knows_timing(&self) -> bool {
+        !self.state.timing.failover.is_empty() || !self.has_open_failover()
+    }
+
+    pub(super) fn has_open_failover(&self) -> bool {
+        self.open_failovers().next().is_some()
+    }
+
+    /// Whether a kind of fault had an effect, or has not been tried. The others are chosen rarely.
     pub(super) fn may_affect(&self, kind: &str) -> bool {
-        let is_untried = ON_TRIAL.contains(&kind) && self.state.spent(Purpose::Effects).runs == 0;
-        !is_untried && !self.state.pointless.contains(kind)
+        !self.state.pointless.contains(kind)
     }
 
     /// Returns the faults whose failover time is to be measured. If the system fails over after one
     /// and not after another, that may have been bad luck.
     fn open_failovers(&self) -> impl Iterator<Item = &'static str> {
         let (state, timing) = (self.state, &self.state.timing);
-        let has_tries = state.spent(Purpose::Failover).runs < TRIES * ABSENCES.len() as u64;
+        let has_tries = state.spent(Purpose::Failover).runs < TRIES * FAILOVERS.len() as u64;
         let holds_up_search = self.running.is_empty() && 2.0 * self.left > self.time.as_secs_f64();
         let tries = if timing.ever_fails_over() && !holds_up_search { TRIES } else { 1 };
-        let faults = ABSENCES.into_iter().filter(move |_| has_tries && self.writer().voters() > 1);
+        let faults = FAILOVERS.into_iter().filter(move |_| has_tries && self.writer().voters() > 1);
         faults.filter(move |fault| {
             self.subject.allows(fault)
                 && self.may_affect(fault)
@@ -71,10 +90,12 @@ impl Jobs<'_> {
 
     fn failover_after(&self, fault: &str) -> Scenario {
         let (state, writer) = (self.state, self.writer());
-        let limit = Duration::from_secs((self.time.as_secs() / 20).clamp(10, 90));
-        // A partition takes longest to detect, and a cluster that stalls uses up any limit.
-        let is_bounded = state.timing.fails_over("partition")
-            || state.findings.groups().iter().any(|group| group.stall().is_some());
+        let affordable = self.time.as_secs_f64() * self.clusters_max as f64 * FAILOVER_WAIT.0;
+        let limit =
+            self.subject.recovery(&state.timing).min(Duration::from_secs(affordable as u64));
+        let limit = limit.max(FAILOVER_WAIT.1);
+        // A partition takes longest to detect.
+        let is_bounded = state.timing.fails_over("partition");
         let limit = if is_bounded { limit.min(state.timing.wait_limit()) } else { limit };
         // The other shards serve all along.
         let event = match self.subject.is_sharded() {

@@ -46,7 +46,15 @@ impl Subject {
         let crowd = if is_crowd { ((rate / CROWD.1) as usize).min(CROWD.0) } else { 0 };
         let count = crowd.max(few * more.round() as usize);
         let timeout = duration_words(timing.timeout(few));
-        json!({ "count": count, "rate": format!("{rate}/s"), "routing": routing, "timeout": timeout })
+        let is_routed =
+            routing == "leader" && self.file.is_some() && self.required_routing().is_none();
+        json!({
+            "count": count,
+            "rate": format!("{rate}/s"),
+            "routing": routing,
+            "reroute_after": is_routed.then(|| duration_words(timing.wait_limit() / 2)),
+            "timeout": timeout,
+        })
     }
 
     /// Pinned clients keep talking to a deposed leader, and those that follow the leader waste no

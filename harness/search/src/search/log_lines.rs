@@ -40,9 +40,11 @@ pub(super) fn crash_messages(run: &Path, excused: &BTreeSet<&str>) -> Vec<Suspic
         for message in CrashMessage::all(&text).filter(|message| !is_expected(message)) {
             if found.len() < LINES_MAX {
                 let line = sanitize::shortened(&message.text, CHARS_MAX);
-                found
-                    .entry(message.signature)
-                    .or_insert_with(|| format!("logs/{name} has: {line}"));
+                // Two exceptions of one class differ only in where they were thrown.
+                let place = message.signature.rfind(" in ").map(|at| &message.signature[at..]);
+                let place = place.filter(|place| !line.contains(place)).unwrap_or_default();
+                let text = format!("logs/{name} has: {line}{place}");
+                found.entry(message.signature).or_insert(text);
             }
         }
     }

@@ -5,14 +5,15 @@
 //! 1. `learning` measures the `timing` of the [`Subject`], and finds its file operations.
 //! 2. It explores: the `catalog` lists all scenarios, `choice` takes the next ones for a cluster
 //!    by their `novelty` or draws `random` ones, and `setup` makes a workload of them.
-//! 3. It repeats and shrinks each violation, which `findings` groups, in the time that
-//!    `confirming` allows.
+//! 3. It repeats and shrinks each violation (`findings`), in the time that `confirming` allows, and
+//!    groups them by their `causes`.
 //!
 //! `observe` reduces each run to a `record` in the [`Archive`]. The `state` is a fold over these
 //! records, so a search resumes and merges by reading them again.
 
 mod archive;
 mod catalog;
+mod causes;
 mod choice;
 mod clients;
 mod confirming;

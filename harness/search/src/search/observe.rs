@@ -10,7 +10,8 @@ use checker::history::{self, Access, Event, History, Recorder, View};
 use checker::judge::{RunVerdict, Unknown};
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::properties::{
-    commands, convergence, durable_copies, evidence, node_logs, nodes_alive, progress, recovery,
+    commands, convergence, durable_copies, evidence, invariants, node_logs, nodes_alive, progress,
+    recovery,
 };
 use checker::report::Report;
 use checker::verdict::Verdict;
@@ -24,7 +25,7 @@ use super::record::{Outcome, Played, Purpose, Record, UnknownCause};
 use super::scenario::{Family, Scenario};
 use super::sightings::sightings;
 use super::stalls::Stall;
-use super::timing::Timing;
+use super::timing::{MissedFailover, Timing};
 use super::{crash_points, log_lines, situations, verdict};
 use crate::runner::{Run, RunResult};
 use crate::shrink::as_rules;
@@ -50,6 +51,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         setup: job.setup.clone(),
         outcome: Outcome::Failed(run.error.clone().unwrap_or_default()),
         unknown_cause: None,
+        cannot_pass: None,
         ended,
         took: run.took.as_secs_f64(),
         discarded: run.earlier.iter().map(|attempt| attempt.took_ms).sum::<u64>() as f64 / 1e3,
@@ -67,22 +69,28 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         assertions: BTreeMap::new(),
         directory: None,
     };
+    let mut began = 0;
     if let Some(RunResult { directory, judgement }) = &run.result {
         // Without the history, no scenario counts, but the violations still do.
         let history = History::read(&directory.join("history.jsonl"));
         let history = history.unwrap_or_else(|_| Recorder::new().history());
-        Observed { job, directory, judgement, spans: spans(&history), history }.fill(&mut record);
+        let observed = Observed { job, directory, judgement, spans: spans(&history), history };
+        observed.fill(&mut record);
+        began = observed.spans.len();
     }
     if run.was_interrupted {
         (record.outcome, record.scenarios) = (Outcome::Interrupted, Vec::new());
         record.unknown_cause = None;
         record.suspicions.clear();
-        record.violations.retain(|it| Stall::of(&it.fingerprint).is_none());
+        record.cannot_pass = None;
+        record.violations.retain(|it| Stall::of(&it.fingerprint).is_none_or(Stall::is_outage));
     } else if record.scenarios.is_empty() {
         record.scenarios = job.scenarios.iter().map(never_began).collect();
     }
-    if job.purpose == Purpose::Confirm || !record.violations.is_empty() {
+    if job.purpose == Purpose::Confirm {
         record.workload = job.workload.clone();
+    } else if !record.violations.is_empty() {
+        record.workload = job.history(began, run.plan.seed);
     }
     record
 }
@@ -121,7 +129,7 @@ impl Observed<'_> {
         let refusals =
             self.judgement.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();
-        record.suspicions = log_lines::crash_messages(self.directory, &self.with_broken_disks());
+        record.suspicions = log_lines::crash_messages(self.directory, &self.with_known_crashes());
         record.suspicions.retain(|it| !self.is_reported_crash(&it.group));
         self.fill_for_purpose(record);
         if self.is_swarm() && !record.violations.is_empty() {
@@ -161,26 +169,36 @@ impl Observed<'_> {
 
     fn fill_for_purpose(&self, record: &mut Record) {
         match self.job.purpose {
+            Purpose::Baseline => return record.cannot_pass = self.why_cannot_pass(record),
+            // A system need not fail over, but it has to recover.
+            Purpose::Failover if self.final_outage().or_else(|| self.unready_node()).is_none() => {}
+            _ => record.violations.extend(self.stall()),
+        }
+        // A short fault, or one on another node, may just have met nothing.
+        let hit_leader = self.job.scenarios.iter().all(|it| it.choices.contains("leader"));
+        match self.job.purpose {
             Purpose::Files => {
                 let phases: Vec<_> = self.job.scenarios.iter().map(|it| it.name.as_str()).collect();
                 record.points = crash_points::observed(self.history.nemesis(), &phases);
             }
-            Purpose::Explore(_) | Purpose::Confirm => record.violations.extend(self.stall()),
-            // A system need not fail over, but it has to recover.
-            Purpose::Failover => {
-                record.violations.extend(self.final_stall().and_then(|_| self.stall()));
-                // A short fault, or one on another node, may just have met nothing.
-                let hit_leader = self.job.scenarios.iter().all(|it| it.choices.contains("leader"));
-                if hit_leader && !record.timing.ever_fails_over() {
-                    record.pointless = self.pointless();
-                }
-            }
-            Purpose::Effects => record.pointless = self.pointless(),
-            Purpose::Baseline => {}
+            Purpose::Failover if !hit_leader || record.timing.ever_fails_over() => {}
+            Purpose::Failover | Purpose::Effects => record.pointless = self.pointless(),
+            Purpose::Baseline | Purpose::Explore(_) | Purpose::Confirm => {}
         }
     }
 
-    /// A limit that the search has chosen counts only if the stall repeats (`stalls.rs`).
+    /// Says why a run without faults is unknown, unless that of later runs may differ: they may
+    /// have a quicker host, and their faults may reach an assertion or an invariant.
+    fn why_cannot_pass(&self, record: &Record) -> Option<String> {
+        let Outcome::Unknown(why) = &record.outcome else { return None };
+        let unknown = Unknown::of(self.judgement)?;
+        let may_need_faults = [commands::NAME, invariants::NAME].contains(&&*unknown.check.name);
+        let may_differ = record.timing.rate > 0.0 && (may_need_faults || unknown.is_due_to_host());
+        let error = unknown.common_error().map(|it| format!(" (clients got: {})", it.reason));
+        (!may_differ).then(|| format!("{why}{}", error.unwrap_or_default()))
+    }
+
+    /// A limit that the search has chosen gives a stall instead (`stalls.rs`).
     fn is_users_limit(&self, check: &Report) -> bool {
         match check.name.as_str() {
             recovery::NAME => self.job.requires_recovery,
@@ -188,6 +206,13 @@ impl Observed<'_> {
             convergence::NAME | nodes_alive::NAME => false,
             _ => true,
         }
+    }
+
+    /// Returns the nodes whose crash messages are no news: a fault or a violation explains them.
+    fn with_known_crashes(&self) -> BTreeSet<&str> {
+        let died = self.lines(Note::NodeDied).filter(|_| self.is_violated(nodes_alive::NAME));
+        let died = died.filter_map(|event| event.node.as_deref());
+        died.chain(self.with_broken_disks()).collect()
     }
 
     /// Whether `node-logs` has a violation for the crash message with this signature.
@@ -272,7 +297,8 @@ impl Observed<'_> {
         let [drive, heal] =
             ["drive", "heal"].map(|name| self.history.phase(name).map(|it| it.time));
         let mut timing = Timing { start: seconds(drive.unwrap_or_default()), ..Timing::default() };
-        if self.lines(Note::Operator).next().is_none() {
+        // An outage must not raise the limit for the next one.
+        if self.lines(Note::Operator).next().is_none() && !self.is_violated(progress::NAME) {
             timing.longest_wait = self.longest_wait();
         }
         match (self.job.purpose, drive.zip(heal)) {
@@ -284,24 +310,32 @@ impl Observed<'_> {
                 let accepting = BTreeSet::from_iter(self.writes().map(|it| it.node())).len();
                 timing.accepting = (accepting > 0).then(|| accepting as f64 / asked as f64);
             }
-            (Purpose::Failover, _) => {
-                for wait in self.lines(Note::Waited) {
-                    let fault = self
-                        .job
-                        .scenarios
-                        .get(rule_of(wait))
-                        .and_then(|it| it.needs.kinds().next());
-                    let waited = FaultLine::of(wait)
-                        .waited_ns()
-                        .filter(|_| FaultLine::of(wait).missed().is_none());
-                    timing
-                        .failover
-                        .extend(fault.map(|fault| (fault.to_string(), waited.map(seconds))));
-                }
-            }
+            (Purpose::Failover, _) => self.measure_failover(&mut timing),
             _ => {}
         }
         timing
+    }
+
+    fn measure_failover(&self, timing: &mut Timing) {
+        for event in self.lines(Note::Waited) {
+            let (wait, scenario) = (FaultLine::of(event), self.job.scenarios.get(rule_of(event)));
+            let Some(fault) = scenario.and_then(|it| it.needs.kinds().next()) else { continue };
+            let waited = wait.waited_ns().unwrap_or_default();
+            timing.failover.insert(fault.into(), wait.missed().is_none().then(|| seconds(waited)));
+            if wait.missed().is_some() {
+                let election = self.first_election(event.time.saturating_sub(waited)..event.time);
+                let missed = MissedFailover { waited: seconds(waited), election };
+                timing.missed.insert(fault.into(), missed);
+            }
+        }
+    }
+
+    /// Returns the seconds until another node than the victim was seen to lead.
+    fn first_election(&self, time: Range<u64>) -> Option<f64> {
+        let victim = &self.lines(Note::Named).next()?.node;
+        let mut leaders = self.history.nemesis().iter().filter(|event| event.f == "leader");
+        let elected = leaders.find(|event| time.contains(&event.time) && event.node != *victim)?;
+        Some(seconds(elected.time - time.start))
     }
 
     /// Returns the seconds of the longest wait for the cluster that ended well.

@@ -20,7 +20,7 @@ use super::record::{Ending, FORMAT, Header, Line, Outcome, Purpose};
 use super::scenario::{Family, Scenario};
 use super::setup::file_text;
 use super::subject::Subject;
-use super::{catalog, gaps, situations, verdict};
+use super::{catalog, causes, gaps, situations, verdict};
 use crate::campaign::{Known, Origin, Shard};
 use crate::runner::{Planner, Progress, Run, RunPlan, Runner};
 
@@ -65,7 +65,7 @@ impl Search {
     /// Executes runs until the time is over or the runner is stopped.
     pub fn run(&self, archive: &mut Archive, runner: Runner) -> anyhow::Result<()> {
         let (out, stop) = (archive.runs_directory(), runner.stop.clone());
-        let mut planner = SearchPlanner::new(self, archive)?;
+        let mut planner = SearchPlanner::new(self, archive, runner.jobs)?;
         if planner.jobs().left > 0.0 {
             planner.list_scenarios()?;
         }
@@ -89,11 +89,12 @@ impl Search {
 struct SearchPlanner<'a> {
     search: &'a Search,
     archive: &'a mut Archive,
+    clusters_max: usize,
     end: Instant,
     first_seed: u64,
     /// The number of the next run.
     number: u64,
-    /// Empty until the timing is known.
+    /// Empty until the baseline has run.
     catalog: Vec<Shuffled>,
     /// What random combinations are made of.
     pool: Pool,
@@ -110,12 +111,12 @@ impl Planner for SearchPlanner<'_> {
     fn next(&mut self) -> Option<RunPlan> {
         let jobs = self.jobs();
         let job = match jobs.state.timing.rate > 0.0 {
-            false => (self.number == 0).then(|| jobs.baseline()),
+            false => self.needs_baseline().then(|| jobs.baseline()),
             true if self.failures >= FAILURES_MAX => None,
-            true => jobs
-                .learning()
+            true => (jobs.is_turn_to_learn().then(|| jobs.learning()).flatten())
                 .or_else(|| confirming::before_exploring(&jobs))
                 .or_else(|| self.exploring(&jobs))
+                .or_else(|| jobs.learning())
                 .or_else(|| confirming::when_idle(&jobs)),
         }?;
         self.start(job).map_err(|error| self.error = Some(error)).ok()
@@ -128,10 +129,7 @@ impl Planner for SearchPlanner<'_> {
         self.failures =
             if matches!(record.outcome, Outcome::Failed(_)) { self.failures + 1 } else { 0 };
         let wait_limit = self.archive.state.timing.wait_limit();
-        let has_stalled = record.scenarios.iter().any(|played| played.stalled);
         self.archive.add_run(record, &run)?;
-        let stalls = has_stalled || self.archive.state.timing.shortens_waits;
-        self.archive.state.timing.shortens_waits = stalls && self.jobs().has_finding();
         if !matches!(job.purpose, Purpose::Explore(_) | Purpose::Confirm)
             || wait_limit != self.archive.state.timing.wait_limit()
         {
@@ -152,13 +150,21 @@ impl Planner for SearchPlanner<'_> {
         })
     }
 
+    fn needs_mutation_score(&self) -> bool {
+        false
+    }
+
     fn is_done(&self) -> bool {
         self.error.is_some()
     }
 }
 
 impl<'a> SearchPlanner<'a> {
-    fn new(search: &'a Search, archive: &'a mut Archive) -> anyhow::Result<Self> {
+    fn new(
+        search: &'a Search,
+        archive: &'a mut Archive,
+        clusters_max: usize,
+    ) -> anyhow::Result<Self> {
         let (state, header) = (&archive.state, &archive.state.headers[0]);
         let used = Duration::try_from_secs_f64(state.clock).unwrap_or_default();
         let end = Instant::now().checked_add(search.time.saturating_sub(used));
@@ -167,6 +173,7 @@ impl<'a> SearchPlanner<'a> {
         progress.ended = state.spent.values().map(|spent| spent.runs).sum();
         Ok(Self {
             search,
+            clusters_max,
             end,
             first_seed: header.seed.wrapping_add(header.shard.index.wrapping_mul(SEEDS_PER_SHARD)),
             number: state.next_number,
@@ -199,6 +206,7 @@ impl<'a> SearchPlanner<'a> {
             number: self.number,
             seed: self.first_seed.wrapping_add(self.number),
             time,
+            clusters_max: self.clusters_max,
             left: time.as_secs_f64() - self.now() - state.timing.start - AFTERMATH,
         }
     }
@@ -217,15 +225,21 @@ impl<'a> SearchPlanner<'a> {
         Ok(plan)
     }
 
-    /// Lists the scenarios of this shard, once the timing is known.
+    /// Whether no run has started, or only one baseline that cannot pass.
+    fn needs_baseline(&self) -> bool {
+        self.number == 0 || self.number == 1 && self.archive.state.cannot_pass.is_some()
+    }
+
+    /// Lists the scenarios of this shard, with the timing that is known.
     fn list_scenarios(&mut self) -> anyhow::Result<()> {
         let (subject, state) = (&self.search.subject, &self.archive.state);
-        if !self.jobs().knows_timing() {
+        if state.timing.rate <= 0.0 {
             return Ok(());
         }
         let mut all = catalog::scenarios(subject, &state.timing, state.points.as_deref());
         let jobs = self.jobs();
-        all.retain(|it| it.needs.kinds().all(|kind| jobs.may_affect(kind)));
+        let is_pointless = |it: &&mut Scenario| !it.needs.kinds().all(|it| jobs.may_affect(it));
+        all.iter_mut().filter(is_pointless).for_each(Scenario::postpone);
         let new = all.iter().filter(|scenario| !state.scenarios.contains_key(&scenario.name));
         let new: Vec<_> = new.map(|scenario| (scenario.family, scenario.name.clone())).collect();
         let is_own = |name: &str| self.search.shard.has(stream(0, name).next_u64());
@@ -247,16 +261,20 @@ impl<'a> SearchPlanner<'a> {
     /// Shows the progress, and what is new.
     fn report(&mut self) {
         let state = &self.archive.state;
-        let groups = state.findings.merged(&self.search.known);
+        let groups = causes::grouped(&state.findings, &self.search.known);
+        let is_measuring = |job: &Job| matches!(job.purpose, Purpose::Baseline | Purpose::Failover);
+        let has_learned =
+            !self.running.values().any(is_measuring) && !self.jobs().has_open_failover();
         let learned = verdict::no_failover(state).map(|it| format!("warning: {it}")).into_iter();
         let learned = learned.chain([format!("the system {}", state.timing)]);
         let violation = |group: &Group| match group.is_reproduced() {
-            _ if group.stall().is_some() => format!("stalled: {}", group.example.summary),
+            _ if group.stall().is_some() && verdict::is_suspicion(group) => {
+                format!("stalled: {}", group.example.summary)
+            }
             false => format!("seen: {}", group.fingerprint),
             true => format!("reproduced: {}", group.fingerprint),
         };
-        for line in learned.filter(|_| !self.catalog.is_empty()).chain(groups.iter().map(violation))
-        {
+        for line in learned.filter(|_| has_learned).chain(groups.iter().map(violation)) {
             if self.announced.insert(line.clone()) && self.search.shows_progress {
                 self.progress.above(|| err!("{}", sanitize::line(&line)));
             }

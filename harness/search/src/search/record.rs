@@ -10,6 +10,7 @@ use super::crash_points::CrashPoint;
 use super::needs::Needs;
 use super::scenario::Family;
 use super::setup::Setup;
+use super::stalls::Observation;
 use super::timing::Timing;
 use crate::campaign::{Origin, Shard};
 use crate::runner::{Variant, cause_of_old_reason};
@@ -147,6 +148,9 @@ pub(super) struct Record {
     /// What made the outcome unknown. Builds up to d54aa7dd did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) unknown_cause: Option<UnknownCause>,
+    /// Of a baseline: why it is unknown, if other runs would be too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) cannot_pass: Option<String>,
     /// When it ended, in seconds since the search began.
     pub(super) ended: f64,
     /// How long it took, in seconds.
@@ -223,8 +227,12 @@ pub(super) struct Sighting {
     /// Whether it only exceeds a time limit that the search has chosen.
     pub(super) is_timeout: bool,
     /// Whether its repetition should ask every node, in case only the `leader` probe has failed.
+    /// Only builds up to d54aa7dd set it, because their clients did not `reroute_after` a while.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(super) may_reroute: bool,
+    /// What its run shows, if it is a stall.
+    #[serde(default, skip_serializing_if = "Observation::is_default")]
+    pub(super) observation: Observation,
     /// The rules that may have caused it, counted from 0.
     pub(super) rules: Vec<usize>,
     /// The faults of these rules.

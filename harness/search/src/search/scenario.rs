@@ -60,6 +60,11 @@ impl Family {
         }
     }
 
+    /// Whether its scenarios can begin before the failover time is known.
+    pub(super) fn is_simple(self) -> bool {
+        matches!(self, Self::NewCluster | Self::Crash | Self::Disk | Self::Hook)
+    }
+
     /// Whether each scenario needs its own cluster, because it changes one permanently or needs a
     /// new one.
     pub(super) fn runs_alone(self) -> bool {
@@ -92,6 +97,16 @@ impl Scenario {
     pub(super) fn choosing(mut self, choices: &[&str]) -> Self {
         self.choices.extend(choices.iter().map(ToString::to_string));
         self
+    }
+
+    /// Lets the others of its family go first, because learning suggests that it has no effect.
+    pub(super) fn postpone(&mut self) {
+        self.weight /= 20.0;
+    }
+
+    /// Returns all choices that its cluster must have.
+    pub(super) fn requirements(&self) -> Setup {
+        self.setup.clone().prepared_for(self.needs.kinds())
     }
 
     /// Both or neither cut the power, because a loss that shows only in the final reads would be
@@ -195,11 +210,10 @@ impl<'a> Writer<'a> {
         self.victims().pop().unwrap_or_default()
     }
 
-    /// Returns each victim with each fault after which the others can go on.
+    /// Returns each victim with each fault that takes it away.
     pub(super) fn absences(&self) -> Vec<(String, &'static str)> {
-        let all =
-            self.victims().into_iter().flat_map(|victim| ABSENCES.map(|it| (victim.clone(), it)));
-        all.filter(|(victim, fault)| victim != "leader" || self.timing.fails_over(fault)).collect()
+        let of = |victim: String| ABSENCES.map(|fault| (victim.clone(), fault));
+        self.victims().into_iter().flat_map(of).collect()
     }
 
     /// Waits for a multiple of the failover time.
@@ -209,19 +223,33 @@ impl<'a> Writer<'a> {
 
     /// Waits until the others have moved on without the victim, if they ever do.
     pub(super) fn fall_behind(&self, victim: &str, fault: &str) -> Vec<Value> {
-        let can_serve =
-            self.voters() > 2 && (victim == "follower" || self.timing.fails_over(fault));
         let served = json!({ "served": { "writes": WRITES, "without": VICTIM } });
-        let steps = if can_serve { vec![await_event(served, self.wait_limit())] } else { vec![] };
-        [steps.concat(), self.wait(if can_serve { 0.3 } else { 1.0 })].concat()
+        if self.voters() < 3 {
+            self.wait(1.0)
+        } else if victim == "follower" || self.timing.fails_over(fault) {
+            [await_event(served, self.wait_limit()), self.wait(0.3)].concat()
+        } else {
+            self.allow_for(served, 1.0)
+        }
     }
 
     /// Waits until the nodes that are left serve, which they cannot without the victim.
     pub(super) fn depend(&self) -> Vec<Value> {
         match self.timing.fails_over("kill") {
             true => [self.served(), self.wait(0.3)].concat(),
-            false => self.wait(2.0),
+            false => self.allow_for(json!({ "served": { "writes": WRITES } }), 2.0),
         }
+    }
+
+    /// Gives time to a failover that was never seen, and so is not required. A system that has
+    /// none at all gets only a multiple of T.
+    fn allow_for(&self, served: Value, factor: f64) -> Vec<Value> {
+        if self.timing.has_no_failover() {
+            return self.wait(factor);
+        }
+        let mut step = wait(self.timing.wait_limit());
+        step[0]["until"] = served;
+        [step, self.wait(0.3)].concat()
     }
 
     pub(super) fn served(&self) -> Vec<Value> {

@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 
 use super::clients::{Client, own_keys};
 use super::needs::Needs;
-use super::stalls::with_full_recovery_time;
 use super::subject::Subject;
 use super::timing::Timing;
 use crate::shrink::workload_text;
@@ -19,11 +18,17 @@ use crate::shrink::workload_text;
 pub(super) const CLIENT: &str = "client";
 /// The choice of a nearly idle cluster, in which most messages are heartbeats.
 pub(super) const IDLE: &str = "idle";
+/// The prefix of the choices that say for which faults a cluster is prepared.
+pub(super) const FAULTS: &str = "faults.";
+/// The kinds of faults for which nodes start differently, so that they may not start at all.
+const PREPARED: [&str; 3] = ["power_loss", "disk", "clock"];
 /// With so few registers, clients contend.
 const KEYS_MIN: u64 = 5;
 pub(super) const ROUTING: &str = "clients.routing";
 pub(super) const NODES: &str = "system.nodes";
 pub(super) const VERSION: &str = "system.version";
+/// At the usual pace, `status` takes half of the CPU time of a cluster, which would buy another.
+const STATUS_PAUSE: &str = "80ms";
 /// How long a run without faults lasts.
 pub(super) const BASELINE: Duration = Duration::from_secs(3);
 /// The swarm workloads for the reference node, and for system files.
@@ -39,6 +44,13 @@ impl Setup {
     pub(super) fn with(mut self, key: &str, value: impl Into<Value>) -> Self {
         self.0.insert(key.into(), value.into());
         self
+    }
+
+    /// Adds the preparations that these kinds of faults need. They are choices like any other, and
+    /// so are given up only if clusters keep failing with them.
+    pub(super) fn prepared_for<'a>(self, kinds: impl IntoIterator<Item = &'a str>) -> Self {
+        let prepared = kinds.into_iter().filter(|kind| PREPARED.contains(kind));
+        prepared.fold(self, |setup, kind| setup.with(&format!("{FAULTS}{kind}"), "on"))
     }
 
     /// Returns each choice as `system.nodes=5`.
@@ -134,17 +146,17 @@ impl Subject {
             (self.client(setup), self.load_of(setup, timing, seed, has_crash_point));
         let few = self.client_count(setup);
         let is_crowd = clients["count"] != few;
-        let progress = self.file.is_none().then(|| json!({ "within": "10s" }));
+        let samples_status = self.file.as_ref().is_some_and(|file| file.has_status());
         // Final reads go key by key, so one client must get through all in about a second.
         let keys = if is_crowd { 0 } else { timing.rate as u64 / few as u64 };
         json!({
+            "system": { "status_pause": samples_status.then_some(STATUS_PAUSE) },
             "clients": clients,
             "workload": self.register_keys(client, keys),
             "expect": {
                 "faults": 0,
                 "recovers_within": duration_words(self.recovery(timing)),
                 "stall_limit": duration_words(self.stall_limit(timing)),
-                "progress": progress,
             },
         })
     }
@@ -178,7 +190,6 @@ impl Subject {
                     &mut workload["clients"],
                     &json!({ "count": 4, "rate": null, "timeout": null }),
                 );
-                workload = with_full_recovery_time(workload);
             }
             "broker" if own["faults"] != "none" => {
                 workload["expect"]["redelivers_within"] = "30s".into()
@@ -193,9 +204,8 @@ impl Subject {
                 &json!({ "writeback": "30s", "sync_after_start": true }),
             );
         }
-        for (key, value) in
-            setup.0.iter().filter(|(key, _)| ![CLIENT, IDLE].contains(&key.as_str()))
-        {
+        let is_setting = |key: &str| ![CLIENT, IDLE].contains(&key) && !key.starts_with(FAULTS);
+        for (key, value) in setup.0.iter().filter(|(key, _)| is_setting(key)) {
             let nested = key
                 .splitn(3, '.')
                 .collect::<Vec<_>>()

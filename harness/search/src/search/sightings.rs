@@ -13,6 +13,7 @@ use super::data_loss::{DATA_LOSS, STALE_READ, first_loss};
 use super::job::Job;
 use super::needs::Needs;
 use super::record::Sighting;
+use super::stalls::Observation;
 use crate::shrink::list;
 
 /// Returns the violations, one for each fingerprint and set of faults. `spans` has the time of each
@@ -86,6 +87,7 @@ fn attributed(
         summary,
         is_timeout: false,
         may_reroute: false,
+        observation: Observation::default(),
         rules,
         needs,
     }

@@ -1,26 +1,59 @@
-//! Waits that were in vain. The search chose their limits, so each must repeat on a new cluster
-//! before it counts for anything.
+//! Waits that were in vain: what did not happen, and how much that proves.
+//!
+//! A cluster that stalls keeps its faults for the full limit, because the outage may depend on its
+//! past. So one run is enough for a finding, and a repetition only tells how often it recurs.
 
 use std::time::Duration;
 
 use faultline_spec::workload::duration_words;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stall {
-    /// The healed cluster serves nothing. A finding if it repeats and does not end.
+    /// The healed cluster serves nothing.
     Outage,
-    /// A healthy majority acknowledges no write, in a system that can fail over. The same holds.
+    /// A healthy majority acknowledges no write, in a system that can fail over.
     Majority,
-    /// One node does not serve again. If it repeats, the search is unknown, as the run is.
+    /// The healed cluster stays below half of its baseline. Rates vary, so that has to recur.
+    Degraded,
+    /// One node does not serve again. The search is then unknown, as the run is.
     Node,
     /// Any other, which no guarantee may cover. Only ever a suspicion.
     Other,
 }
 
+/// What a run shows of its stall.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Observation {
+    pub(super) certainty: Certainty,
+    /// Whether the leader was down, and no other was elected. A leader that cannot commit has
+    /// another bug.
+    pub(super) is_leaderless: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Certainty {
+    /// A repetition decides, for example because the search ended during the wait. Builds up to
+    /// d54aa7dd stored only such stalls.
+    #[default]
+    Suspected,
+    /// It lasted for the whole wait, but its check is unknown. The search cannot pass.
+    Unexplained,
+    /// It violates a check.
+    Violation,
+}
+
+impl Observation {
+    pub(super) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
 impl Stall {
     pub(super) fn of(fingerprint: &str) -> Option<Self> {
-        [Self::Outage, Self::Majority, Self::Node, Self::Other]
+        [Self::Outage, Self::Majority, Self::Degraded, Self::Node, Self::Other]
             .into_iter()
             .find(|it| it.fingerprint() == fingerprint)
     }
@@ -29,14 +62,15 @@ impl Stall {
         match self {
             Self::Outage => "recovery: the healed cluster does not serve again",
             Self::Majority => "progress: a healthy majority does not serve",
+            Self::Degraded => "recovery: after the heal the system stayed below its baseline",
             Self::Node => "a node does not serve again",
             Self::Other => "the cluster stalls",
         }
     }
 
-    /// Whether it is a finding if it repeats.
+    /// Whether it can be a finding.
     pub(super) fn is_outage(self) -> bool {
-        matches!(self, Self::Outage | Self::Majority)
+        matches!(self, Self::Outage | Self::Majority | Self::Degraded)
     }
 
     /// Whether it can change the exit code.
@@ -44,11 +78,15 @@ impl Stall {
         self != Self::Other
     }
 
-    /// Returns a workload that tells a slow recovery from none.
-    pub(super) fn confirming(self, workload: Value) -> Value {
+    /// Returns a workload in which it violates a check.
+    pub(super) fn confirming(self, mut workload: Value) -> Value {
         match self {
             Self::Majority => with_progress_limit(workload),
             Self::Outage | Self::Node => with_full_recovery_time(workload),
+            Self::Degraded => {
+                workload["expect"]["recovers_to"] = "50%".into();
+                workload
+            }
             Self::Other => workload,
         }
     }
@@ -81,7 +119,7 @@ pub(super) fn with_progress_limit(workload: Value) -> Value {
 }
 
 pub(super) fn has_progress_limit(workload: &Value) -> bool {
-    workload["expect"]["progress"].is_object()
+    workload["expect"]["progress"]["of"] == "writes"
 }
 
 pub(super) fn has_full_recovery_time(workload: &Value) -> bool {

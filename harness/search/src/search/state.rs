@@ -13,7 +13,7 @@ use super::record::{
     Ending, Header, Line, Outcome, Played, Purpose, Record, Sighting, Suspicion, UnknownCause,
 };
 use super::scenario::Family;
-use super::setup::CLIENT;
+use super::setup::{CLIENT, Setup};
 use super::stalls::Stall;
 use super::timing::Timing;
 use crate::campaign::Assertions;
@@ -38,7 +38,7 @@ pub struct State {
     pub(super) timing: Timing,
     /// How often each failover time was measured.
     pub(super) measured: BTreeMap<String, u64>,
-    /// The kinds of faults that cannot affect the system.
+    /// The kinds of faults that had no effect while the search learned.
     pub(super) pointless: BTreeSet<String>,
     /// The situations so far, and the seeds of each random combination that reached a new one.
     pub(super) situations: BTreeSet<u64>,
@@ -51,6 +51,8 @@ pub struct State {
     pub(super) copies: Option<u64>,
     /// Why the system cannot be searched at all.
     pub(super) failure: Option<String>,
+    /// Why the last baseline was unknown, as any other run would be.
+    pub(super) cannot_pass: Option<String>,
     pub(super) spent: BTreeMap<Purpose, Spent>,
     /// The seconds since the search began, and those of runs before their first operation.
     pub(super) clock: f64,
@@ -147,9 +149,16 @@ impl State {
         self.spent.get(&purpose).copied().unwrap_or_default()
     }
 
-    /// Whether the nodes never served while their file operations were intercepted.
-    pub(super) fn lacks_disk_faults(&self) -> bool {
+    /// Whether the nodes never served while their file operations were observed.
+    pub(super) fn lacks_crash_points(&self) -> bool {
         self.points.is_none() && self.spent(Purpose::Files).runs > 0
+    }
+
+    /// Whether they did not serve on a disk that can fail either.
+    pub(super) fn lacks_disk_faults(&self) -> bool {
+        let works = |choice: String| self.choices.get(&choice).is_some_and(|uses| uses.works);
+        let disks = Setup::default().prepared_for(["power_loss", "disk"]);
+        self.lacks_crash_points() && !disks.choices().any(works)
     }
 
     /// Whether a run is the first of its kind, so that a reader may want to see it.
@@ -237,7 +246,7 @@ impl State {
     /// Counts a scenario as played and failed once its outage has become a finding.
     fn blame_outages(&mut self) {
         let mut groups = self.findings.groups().to_vec();
-        groups.retain(|it| it.stall().is_some_and(Stall::is_outage) && it.is_reproduced());
+        groups.retain(|it| it.stall().is_some_and(Stall::is_outage) && it.is_established());
         for plays in self.scenarios.values_mut() {
             if plays
                 .outage
@@ -259,6 +268,10 @@ impl State {
         match (record.purpose, &record.outcome) {
             (Purpose::Baseline, Outcome::Failed(why)) => self.failure = Some(why.clone()),
             (Purpose::Baseline, _) => {
+                self.cannot_pass.clone_from(&record.cannot_pass);
+                if self.cannot_pass.is_some() {
+                    return;
+                }
                 let Timing { start, rate, writes, accepting, .. } = record.timing;
                 self.timing = Timing { start, rate, writes, accepting, ..self.timing.clone() };
             }
@@ -266,9 +279,10 @@ impl State {
                 for (fault, seconds) in &record.timing.failover {
                     *self.measured.entry(fault.clone()).or_default() += 1;
                     self.timing.failover.insert(fault.clone(), *seconds);
+                    self.timing.missed.remove(fault);
                 }
+                self.timing.missed.extend(record.timing.missed.clone());
             }
-
             (Purpose::Files, Outcome::Checked | Outcome::Unknown(_)) => {
                 (self.points, self.copies) = (Some(record.points.clone()), record.copies);
             }

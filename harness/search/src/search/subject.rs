@@ -161,18 +161,19 @@ impl Subject {
     /// Returns how long a healed cluster may take to recover. A longer outage counts as endless.
     pub(super) fn recovery(&self, timing: &Timing) -> Duration {
         let declared = self.file.as_ref().map_or(Duration::ZERO, SystemFile::ready_limit);
-        let wait_limit = Timing { shortens_waits: false, ..timing.clone() }.wait_limit();
-        (2 * wait_limit).max(declared.clamp(RECOVERY.0, RECOVERY.1))
+        (2 * timing.wait_limit()).max(declared.clamp(RECOVERY.0, RECOVERY.1))
     }
 
-    /// Returns how long to wait for a healed cluster before taking a new one. An operator needs
-    /// time to notice an outage, and a user's limit has to be checked.
+    /// Returns how long a cluster waits before it ends as stalled. A user's limit has to be checked.
     pub(super) fn stall_limit(&self, timing: &Timing) -> Duration {
         let required = self.overrides["expect"]["recovers_within"].as_str();
-        match required.and_then(|text| humantime::parse_duration(text).ok()) {
-            None if !self.has_operator() => timing.wait_limit(),
-            required => self.recovery(timing).max(required.unwrap_or_default()),
-        }
+        let required = required.and_then(|text| humantime::parse_duration(text).ok());
+        self.recovery(timing).max(required.unwrap_or_default())
+    }
+
+    /// Returns the wait that is much longer than usual. An operator needs time to notice an outage.
+    pub(super) fn usual_wait(&self, timing: &Timing) -> Duration {
+        if self.has_operator() { self.recovery(timing) } else { timing.wait_limit() }
     }
 
     pub(super) fn is_sharded(&self) -> bool {

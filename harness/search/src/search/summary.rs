@@ -14,9 +14,10 @@ use super::data_loss::of_checker;
 use super::findings::{Group, with_needs};
 use super::record::{FORMAT, Purpose};
 use super::scenario::Family;
-use super::setup::{file_text, merge};
+use super::setup::{FAULTS, file_text, merge};
+use super::stalls::Certainty;
 use super::state::{State, Tally};
-use super::verdict;
+use super::{causes, verdict};
 use crate::campaign::{Assertions, Known, Origin};
 use crate::runner::exit_code_number;
 use crate::shrink::Rate;
@@ -74,6 +75,9 @@ pub struct Finding {
     /// The fingerprints that come with it.
     pub also: BTreeSet<String>,
     pub summary: String,
+    /// Whether the search has named it, after a wait that was in vain.
+    #[serde(skip)]
+    pub is_outage: bool,
     /// Whether `--allow-known` lists it.
     pub known: bool,
     pub needs: String,
@@ -136,7 +140,7 @@ pub enum ScenarioResult {
 impl Summary {
     pub fn of(archive: &Archive, known: &Known) -> Self {
         let (state, header) = (&archive.state, archive.state.headers.first());
-        let groups = state.findings.merged(known);
+        let groups = causes::grouped(&state.findings, known);
         let (exit_code, conclusion) = verdict::conclude(state, &groups, known);
         let (unconfirmed, groups): (Vec<_>, Vec<_>) =
             groups.into_iter().partition(verdict::is_suspicion);
@@ -205,6 +209,7 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
     }
     Finding {
         known: group.is_known(known),
+        is_outage: group.stall().is_some(),
         summary: group.example.summary,
         needs: group.needs.to_string(),
         first_seconds: group.first.round(),
@@ -215,7 +220,7 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
         workload: file_text(&format!("finding-{number}"), &group.workload),
         run: group.example.directory,
         fingerprint: of_checker(&group.fingerprint).into(),
-        title: group.fingerprint,
+        title: group.title,
         also: group.also,
         workload_file: None,
         bundle: None,
@@ -227,6 +232,9 @@ fn finding(mut group: Group, number: u64, known: &Known) -> Finding {
 fn suspicion(group: Group) -> Note {
     let summary = group.example.summary;
     let text = match group.confirming {
+        _ if group.observation.certainty == Certainty::Unexplained => {
+            format!("unexplained: {summary}")
+        }
         Rate { runs: 0, .. } => format!("not repeated yet: {summary}"),
         Rate { hits: 0, .. } if group.next.is_some() => format!("not reproduced yet: {summary}"),
         Rate { hits: 0, .. } => format!("not reproduced: {summary}"),
@@ -297,7 +305,9 @@ fn setups(state: &State) -> BTreeMap<String, Vec<String>> {
     for (key, value) in checked.filter_map(|(choice, _)| choice.split_once('=')) {
         setups.entry(key.into()).or_default().push(value.into());
     }
-    let is_own = |key: &str| ["expect.copies", "system.observe_files"].contains(&key);
+    let is_own = |key: &str| {
+        ["expect.copies", "system.observe_files"].contains(&key) || key.starts_with(FAULTS)
+    };
     setups.retain(|key, values| !is_own(key) && values != &["default"]);
     setups
 }
@@ -305,8 +315,8 @@ fn setups(state: &State) -> BTreeMap<String, Vec<String>> {
 fn not_reached(state: &State) -> Vec<Note> {
     let line = |text, count| Note { text, count, run: None, command: None };
     let mut notes = Vec::new();
-    if state.lacks_disk_faults() {
-        let text = "disk faults and crash points: the nodes do not serve while their file operations are intercepted";
+    if state.lacks_crash_points() {
+        let text = "crash points: the nodes do not serve while their file operations are observed";
         notes.push(line(text.into(), state.spent(Purpose::Files).runs));
     }
     for (choice, uses) in state.choices.iter() {

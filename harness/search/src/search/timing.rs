@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 
 /// Durations are multiples of this, so that people can read them.
 const STEP: Duration = Duration::from_millis(100);
+/// A start that takes more seconds than this is mostly setup, and says nothing about timeouts.
+const START_AS_T_MAX: f64 = 5.0;
 
 /// The measurements of a system.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -24,20 +26,39 @@ pub(super) struct Timing {
     /// The seconds from a fault on the leader until another node acknowledges a write, by kind of
     /// fault. None if none did.
     pub(super) failover: BTreeMap<String, Option<f64>>,
+    /// What happened instead, for the faults without such a write.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) missed: BTreeMap<String, MissedFailover>,
     /// The seconds of the longest wait for writes or for a node that was not in vain.
     pub(super) longest_wait: f64,
-    /// Set once the search has a finding and has seen a stall. Its exit code is then certain, and
-    /// starting a new cluster finds more than waiting for a stalled one.
-    #[serde(skip)]
-    pub(super) shortens_waits: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct MissedFailover {
+    /// The seconds for which no write succeeded.
+    pub(super) waited: f64,
+    /// The seconds until the `leader` probe named another node, if it did.
+    pub(super) election: Option<f64>,
 }
 
 impl Timing {
-    /// Returns a multiple of T, the longest failover time. Without failover, a start takes its
+    /// Returns a multiple of T, the longest failover time. While none is known, a start takes its
     /// place.
     pub(super) fn t(&self, factor: f64) -> Duration {
-        let longest = self.failover.values().flatten().copied().reduce(f64::max);
-        rounded(factor * longest.unwrap_or(self.start).clamp(0.5, 120.0))
+        let longest = self.takeovers().reduce(f64::max);
+        rounded(
+            factor * longest.unwrap_or_else(|| self.start.min(START_AS_T_MAX)).clamp(0.5, 120.0),
+        )
+    }
+
+    /// Whether failover was measured, and neither clients nor the `leader` probe ever saw one.
+    pub(super) fn has_no_failover(&self) -> bool {
+        !self.failover.is_empty() && self.takeovers().next().is_none()
+    }
+
+    fn takeovers(&self) -> impl Iterator<Item = f64> {
+        let elections = self.missed.values().filter_map(|missed| missed.election);
+        self.failover.values().flatten().copied().chain(elections)
     }
 
     /// Whether other nodes take over after a fault of this kind on the leader.
@@ -50,14 +71,20 @@ impl Timing {
     }
 
     /// Returns how long a healthy majority may serve no write before that counts as a stall: the
-    /// longest of a few failovers, three starts, and 1.5 times the longest successful wait so far.
-    /// The last is kept between 10 and 60 s, or between 5 and 10 s if waits are shortened.
+    /// longest of five failovers, three starts, and 1.5 times the longest successful wait so far.
+    /// The last is kept between 10 and 60 s.
     pub(super) fn wait_limit(&self) -> Duration {
-        let (factor, measured) = match self.shortens_waits {
-            true => (2.0, (1.5 * self.longest_wait).clamp(5.0, 10.0)),
-            false => (5.0, (1.5 * self.longest_wait).clamp(10.0, 60.0)),
+        let measured = (1.5 * self.longest_wait).clamp(10.0, 60.0);
+        self.t(5.0).max(rounded(measured.max(3.0 * self.start)))
+    }
+
+    /// Says what was seen after a fault on the leader, if no write was.
+    pub(super) fn missed_failover(&self, fault: &str) -> String {
+        let Some(MissedFailover { waited, election }) = self.missed.get(fault) else {
+            return format!("none after {fault}");
         };
-        self.t(factor).max(rounded(measured.max(3.0 * self.start)))
+        let leader = election.map(|time| format!("a new leader in {time:.1} s but "));
+        format!("{}no write within {waited:.0} s after {fault}", leader.unwrap_or_default())
     }
 
     /// Returns a rate of writes that leaves the nodes room for recovery.
@@ -82,7 +109,7 @@ impl fmt::Display for Timing {
             f.write_str(if place == 0 { "; failover: " } else { ", " })?;
             match seconds {
                 Some(seconds) => write!(f, "{seconds:.1} s after {fault}")?,
-                None => write!(f, "none after {fault}")?,
+                None => f.write_str(&self.missed_failover(fault))?,
             }
         }
         Ok(())

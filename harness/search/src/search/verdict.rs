@@ -8,7 +8,7 @@ use faultline_base::console::counted;
 
 use super::findings::Group;
 use super::record::{Purpose, UnknownCause};
-use super::stalls::Stall;
+use super::stalls::{Certainty, Stall};
 use super::state::State;
 use crate::campaign::Known;
 
@@ -38,9 +38,9 @@ pub(super) fn conclude(state: &State, groups: &[Group], known: &Known) -> (ExitC
     }
 }
 
-/// Groups with one fingerprint are variants of one finding.
+/// Groups with one title are variants of one finding.
 pub(super) fn count_findings<'a>(groups: impl IntoIterator<Item = &'a Group>) -> String {
-    let violated = BTreeSet::from_iter(groups.into_iter().map(|it| &it.fingerprint));
+    let violated = BTreeSet::from_iter(groups.into_iter().map(|it| &it.title));
     counted(violated.len() as u64, "finding")
 }
 
@@ -49,13 +49,13 @@ pub(super) fn no_failover(state: &State) -> Option<Warning> {
     let failover = &state.timing.failover;
     let faults = Vec::from_iter(failover.keys().map(String::as_str)).join(", ");
     let message = format!("no other node took over after any fault of the leader ({faults})");
-    (!failover.is_empty() && !state.timing.ever_fails_over()).then(|| Warning::no_failover(message))
+    state.timing.has_no_failover().then(|| Warning::no_failover(message))
 }
 
 /// Whether a group proves no violation, such as a time limit that was exceeded rarely.
 pub(super) fn is_suspicion(group: &Group) -> bool {
     match group.stall() {
-        Some(Stall::Outage | Stall::Majority) => !group.is_reproduced(),
+        Some(Stall::Outage | Stall::Majority | Stall::Degraded) => !group.is_established(),
         Some(Stall::Node | Stall::Other) => true,
         None => group.is_timeout && !group.is_reproduced() && group.count < FREQUENT,
     }
@@ -66,6 +66,9 @@ fn open_question(group: &Group) -> Option<String> {
     let (summary, needs) = (&group.example.summary, &group.needs);
     match group.stall() {
         Some(Stall::Other) => None,
+        _ if group.observation.certainty == Certainty::Unexplained => {
+            Some(format!("an outage is unexplained: {summary}"))
+        }
         _ if group.awaits_repetition() => {
             Some("an outage is still to be repeated: resume with more --time".into())
         }
@@ -91,7 +94,9 @@ pub(super) fn why_unknown(state: &State) -> Option<String> {
     let explored = state.spent.iter().filter(|(purpose, _)| matches!(purpose, Purpose::Explore(_)));
     let (runs, checked) =
         explored.fold((0, 0), |sum, (_, it)| (sum.0 + it.runs, sum.1 + it.checked));
-    if state.points.as_ref().is_some_and(Vec::is_empty) {
+    if let Some(why) = &state.cannot_pass {
+        Some(format!("a run without faults cannot pass, so no fault was injected: {why}"))
+    } else if state.points.as_ref().is_some_and(Vec::is_empty) {
         let why = "the nodes wrote nothing to `node.data`, so no disk fault can have an effect: keep \
                    their state there, or set `search: { skip: [disk, power_loss] }`";
         Some(why.into())

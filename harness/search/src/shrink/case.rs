@@ -10,9 +10,6 @@ use faultline_spec::yaml::{self, Diagnostics, in_line};
 use faultline_systems::load::check_text;
 use serde_json::Value;
 
-use super::change::change;
-use super::simpler::simpler;
-
 /// The path for messages about a workload that has no file yet.
 const NO_FILE: &str = "workload.yaml";
 /// Keys that come first, in this order. The others follow by name.
@@ -22,12 +19,12 @@ const FIRST_KEYS: [&str; 25] = [
     "times", "for", "until", "next", "all_of",
 ];
 /// Keys that only matter to the first run, or that the command line decides.
-const NOT_KEPT: [&str; 3] = ["name", "seed", "runs"];
+const NOT_KEPT: [&str; 4] = ["name", "seed", "runs", "reproduces"];
 
 /// A valid workload that can be taken apart.
 #[derive(Clone, Debug)]
 pub struct Case {
-    file: Value,
+    pub(super) file: Value,
     pub(super) workload: Workload,
 }
 
@@ -45,7 +42,7 @@ impl Case {
         Self::new(file)
     }
 
-    fn new(file: Value) -> Result<Self, Diagnostics> {
+    pub(super) fn new(file: Value) -> Result<Self, Diagnostics> {
         let workload = check_text(Path::new(NO_FILE), &text(&file))?;
         Ok(Self { file, workload })
     }
@@ -93,15 +90,8 @@ impl Case {
         text(&file)
     }
 
-    /// Returns all valid cases that lack one thing, or have less of it. What saves most comes
-    /// first.
-    pub(crate) fn simpler(&self) -> impl Iterator<Item = Self> + use<> {
-        simpler(&self.file, &self.workload).into_iter().filter_map(|file| Self::new(file).ok())
-    }
-
-    /// Says what a simpler case lacks.
-    pub(super) fn change_to(&self, simpler: &Self) -> String {
-        change(&self.file, &simpler.file)
+    pub(super) fn fault_count(&self) -> usize {
+        drawn(&self.workload, 1).0.faults().count()
     }
 
     /// Returns the text of the workload file.
@@ -130,11 +120,10 @@ impl fmt::Display for Case {
             1 => format!("1 {what}"),
             count => format!("{count} {what}s"),
         };
-        let faults = drawn(&self.workload, 1).0.faults().count();
         write!(
             f,
             "{} in {} with {}, {} and {} at {}/s",
-            counted(faults, "fault"),
+            counted(self.fault_count(), "fault"),
             duration_words(*duration),
             counted(system.node_names().len(), "node"),
             counted(clients.count as usize, "client"),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use checker::judge::RunVerdict;
 
 use super::case::Case;
+use super::shortcuts::Timeline;
 use crate::runner::Variant;
 
 /// A violation, and how to run again what showed it.
@@ -18,6 +19,8 @@ pub struct Failure {
     pub original: Case,
     /// The same with the faults that happened, each at its time.
     pub explicit: Option<Case>,
+    /// What had happened by the time of the violation, if the history tells.
+    pub timeline: Option<Timeline>,
     /// What all runs have in common.
     pub variant: Variant,
     pub can_simulate: bool,

@@ -64,12 +64,12 @@ fn smaller_rules(rule: &Value) -> Vec<Value> {
     sequences.into_iter().map(|steps| with(rule, "sequence", tidy(steps).into())).collect()
 }
 
-fn has_faults(step: &Value) -> bool {
+pub(super) fn has_faults(step: &Value) -> bool {
     FAULT_KEYS.iter().any(|key| step[key].is_array())
 }
 
 /// Removes each `heal` that has nothing to heal, and each name that no step uses.
-fn tidy(steps: Vec<Value>) -> Vec<Value> {
+pub(super) fn tidy(steps: Vec<Value>) -> Vec<Value> {
     let mentions =
         |value: &Value, variable: &str| value.to_string().contains(&format!("\"{variable}\""));
     let (mut kept, mut active) = (Vec::new(), Vec::<Value>::new());

@@ -17,7 +17,7 @@ const LISTED_MAX: usize = 40;
 pub struct Attempt {
     /// What it lacks, or has less of.
     pub change: String,
-    /// Whether it still showed the violation. None if there was no time to tell.
+    /// Whether it still showed the violation. None if there was no time or no need to tell.
     pub(crate) still_there: Option<bool>,
     /// How often it ran.
     pub runs: u64,
@@ -55,12 +55,8 @@ impl Journal {
         self.update(|state| state.current = case.to_string());
     }
 
-    /// Notes that a simpler case is tried.
-    pub(super) fn begin(&self, change: String) {
-        self.update(|state| {
-            state.current = format!("trying {change}");
-            state.attempts.push(Attempt { change, still_there: None, runs: 0 });
-        });
+    pub(super) fn add(&self, attempts: impl Iterator<Item = Attempt>) {
+        self.0.borrow_mut().attempts.extend(attempts);
     }
 
     /// Notes that a run has ended, with the reason if it failed.
@@ -69,18 +65,7 @@ impl Journal {
             state.progress.ended += 1;
             state.failed += u64::from(failure.is_some());
             state.failure = failure.or_else(|| state.failure.take());
-            if let Some(open) = state.attempts.last_mut().filter(|last| last.still_there.is_none())
-            {
-                open.runs += 1;
-            }
         });
-    }
-
-    /// Notes the result of the last attempt.
-    pub(super) fn decide(&self, still_there: Option<bool>) {
-        if let Some(attempt) = self.0.borrow_mut().attempts.last_mut() {
-            attempt.still_there = still_there;
-        }
     }
 
     fn update(&self, change: impl FnOnce(&mut State)) {
@@ -120,7 +105,7 @@ impl Journal {
             let result = match attempt.still_there {
                 Some(true) => "reproduced",
                 Some(false) => "gone",
-                None => "out of time",
+                None => "undecided",
             };
             format!("\n  {result:<11}  {}", sanitize::line(&attempt.change))
         };

@@ -1,18 +1,23 @@
 //! Makes a failing run small: the fewest faults, the shortest duration, and the fewest clients,
 //! keys and nodes that still show the same violation.
 //!
-//! A [`Case`] is a workload that can be taken apart. `search` tries what may be left out of it,
-//! and leaves out what the violation does not need. A [`Shrinker`] executes the runs that
-//! decide this for a [`Failure`].
+//! A [`Case`] is a workload that can be taken apart. The `descent` chooses which `simpler` ones to
+//! run, many at once, and combines the changes that keep the violation (`merge`). A [`Shrinker`]
+//! executes these runs for a [`Failure`].
 
 mod case;
 mod change;
 mod comparison;
+mod descent;
 mod failure;
 mod faults;
 mod journal;
+mod merge;
+mod rate;
 mod recorded;
-mod search;
+mod reproduction;
+mod runs;
+mod shortcuts;
 mod shrinker;
 mod simpler;
 
@@ -21,7 +26,9 @@ pub(crate) use case::text as workload_text;
 pub use failure::{Failure, wanted, words};
 pub(crate) use faults::{FAULT_KEYS, fewer_faults, list, with_waits};
 pub use journal::Journal;
+pub use rate::Rate;
 pub use recorded::as_rules;
-pub use search::Rate;
-pub(crate) use search::reduce;
-pub use shrinker::{Found, Shrinker};
+pub use reproduction::{Reproduction, unchecked_outage};
+pub use runs::Found;
+pub use shortcuts::Timeline;
+pub use shrinker::Shrinker;

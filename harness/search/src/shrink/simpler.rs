@@ -21,24 +21,23 @@ const AFTERMATH: Duration = Duration::from_secs(1);
 /// Times are multiples of this.
 const ROUND_MS: u64 = 100;
 
-/// Returns workload files that lack one thing, or have less of it. Not all of them are valid. What
-/// saves most comes first.
-pub(super) fn simpler(file: &Value, workload: &Workload) -> Vec<Value> {
-    let with = |key: &str, value: Value| {
+/// Returns workload files with fewer faults. What saves most comes first.
+pub(super) fn with_fewer_faults(file: &Value) -> Vec<Value> {
+    let Some(rules) = file["faults"].as_array() else { return Vec::new() };
+    // Faults can depend on each other in pairs, so that none can be left out alone.
+    let single = rules.iter().filter(|_| rules.len() > 2).map(|rule| json!([rule]));
+    let fewer = fewer_faults(rules).into_iter().map(Value::from).chain(single);
+    let with = |faults| {
         let mut file = file.clone();
-        file[key] = value;
+        file["faults"] = faults;
         file
     };
-    let mut files = Vec::new();
-    if let Some(rules) = file["faults"].as_array() {
-        files.push(with("faults", "none".into()));
-        files.extend(fewer_faults(rules).into_iter().map(|rules| with("faults", rules.into())));
-        // Faults can depend on each other in pairs, so that none can be left out alone.
-        let single = rules.iter().filter(|_| rules.len() > 2);
-        files.extend(single.map(|rule| with("faults", json!([rule]))));
-    }
-    files.extend(without_idle_time(file, workload));
-    files.extend(parts(file));
+    ["none".into()].into_iter().chain(fewer).map(with).collect()
+}
+
+/// Returns workload files that lack one other thing, or have less of it. Not all of them are valid.
+pub(super) fn with_less_detail(file: &Value, workload: &Workload) -> Vec<Value> {
+    let mut files = [without_idle_time(file, workload), parts(file)].concat();
     // A suite without one of its words or rules would fail for another reason.
     files.retain(|it| workload.workload.suite().is_none() || it["workload"] == file["workload"]);
     // The word `none` is the one form of a workload without faults.

@@ -24,6 +24,10 @@ pub struct Clients {
     /// the leader.
     #[serde(default)]
     pub routing: Option<Routing>,
+    /// With `routing: leader`, a client that has not been served for this long asks random nodes
+    /// until one serves it. So a `leader` probe that misses the leader causes no outage.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub reroute_after: Option<Duration>,
     /// Whether a follower serves reads itself, at the read index of the leader. If not, it
     /// redirects the client to the leader.
     #[serde(default)]

@@ -67,6 +67,10 @@ pub struct Workload {
     /// Minimum results, below which the verdict is unknown, and limits on unavailability.
     #[serde(default)]
     pub expect: Expectations,
+    /// The fingerprints of the violation that this workload is meant to reproduce. A run then says
+    /// whether it found that one or another. This changes no verdict.
+    #[serde(default)]
+    pub reproduces: Vec<String>,
     /// The text of the file, with what the command line sets and the seed draws in it.
     #[serde(skip)]
     pub text: String,
@@ -325,6 +329,10 @@ pub struct Expectations {
     /// this key, less than 50% is only a warning.
     #[serde(default)]
     pub recovers_to: Option<units::Share>,
+    /// Whether a rule with `after: recovery` also waits until the rate is back at its baseline, and
+    /// until the digests of all nodes agree. Clients pause while digests are compared.
+    #[serde(default)]
+    pub recovers_between_rules: bool,
     /// The warnings that `--deny-warnings` ignores for this workload, as in `[no-failover]`.
     #[serde(default)]
     pub allow_warnings: Vec<WarningName>,

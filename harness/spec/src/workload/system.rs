@@ -114,6 +114,10 @@ pub struct SystemSection {
     /// Whether to record which files the nodes write, sync and rename.
     #[serde(default)]
     pub observe_files: bool,
+    /// The least pause between two `status` requests to a node, unless the system file sets
+    /// `every`. A longer one saves CPU time, and may miss a brief violation of an invariant.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub status_pause: Option<Duration>,
     /// How a leader confirms its leadership before it serves a read. Defaults to the node's own
     /// setting.
     #[serde(default)]

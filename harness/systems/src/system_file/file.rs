@@ -354,6 +354,10 @@ impl SystemFile {
         !self.logs.convict.is_empty()
     }
 
+    pub fn has_status(&self) -> bool {
+        self.status.is_some()
+    }
+
     /// Whether the digests of a node say which log entry they include.
     pub fn has_digest_with_index(&self, node: &str) -> bool {
         self.has_digest(node) && self.digest.as_ref().is_some_and(|it| it.rules.index.is_some())

@@ -306,8 +306,8 @@ impl System for SystemFromFile {
         })
     }
 
-    fn sample_status(&self, recorder: &Arc<Recorder>) -> Option<Sampler> {
-        Sampler::start(&self.file, &self.context, &self.output, recorder)
+    fn sample_status(&self, recorder: &Arc<Recorder>, least_pause: Duration) -> Option<Sampler> {
+        Sampler::start(&self.file, &self.context, &self.output, recorder, least_pause)
     }
 
     fn has_leaders(&self) -> bool {

@@ -103,8 +103,12 @@ fn one_return(
             [second.heal(), writer.expose_again()].concat()
         },
     ];
+    let may_stall = first.target == "leader" && !writer.timing.fails_over(first.fault);
     let (first, second) = (first.words(), second.words());
-    let scenario = writer.scenario(Family::Return, format!("{first}; {second} {when}"), steps);
+    let mut scenario = writer.scenario(Family::Return, format!("{first}; {second} {when}"), steps);
+    if may_stall {
+        scenario.postpone();
+    }
     scenario.choosing(&[&first, &format!("then {second}"), when])
 }
 

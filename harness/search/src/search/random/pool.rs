@@ -7,11 +7,14 @@ use faultline_base::random::Random;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::search::crash_points::{ever_executes, has_disk_faults};
+use crate::search::crash_points::ever_executes;
 use crate::search::job::Jobs;
 use crate::search::scenario::{Family, Writer, name, timed};
 use crate::search::setup::{Setup, VERSION};
 use crate::search::subject::Subject;
+
+/// The chance that a fault is drawn although learning suggests that it has no effect.
+const UNLIKELY: f64 = 0.1;
 
 /// What a fault does to its node, which decides what it can be combined with.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -73,32 +76,33 @@ impl Pool {
         Self(rows.iter().map(entries).collect())
     }
 
-    /// Draws a fault. Returns none if that one cannot affect the system.
+    /// Draws a fault. Returns none if that one cannot work, and mostly if it is unlikely to.
     pub(super) fn draw(&self, jobs: &Jobs<'_>, random: &mut Random) -> Option<&Entry> {
         let lots =
             Vec::from_iter(self.0.iter().flat_map(|(weight, entries)| vec![entries; *weight]));
         let entries = *random.pick(&lots)?;
+        let entry = random.pick(entries)?;
         let writer = Writer::all(jobs.subject, &jobs.state.timing)[0];
-        random.pick(entries).filter(|it| it.may_affect(jobs, &writer) && it.is_supported(&writer))
+        let is_drawn = entry.may_affect(jobs) || random.chance(UNLIKELY);
+        (is_drawn && entry.can_work(&writer) && entry.is_supported(&writer)).then_some(entry)
     }
 }
 
 impl Entry {
-    fn may_affect(&self, jobs: &Jobs<'_>, writer: &Writer<'_>) -> bool {
-        let points = jobs.state.points.as_deref();
-        jobs.may_affect(&self.kind)
-            && match self.kind.as_str() {
-                "disk" => self.options["on"]
-                    .as_str()
-                    .is_some_and(|on| ever_executes(points.unwrap_or_default(), on)),
-                // Leases promise their time only under a small drift.
-                "clock" => !jobs.subject.clients.iter().all(|client| client.holds_locks()),
-                "power_loss" => has_disk_faults(writer, points),
-                "partition" | "packets" | "connections" | "messages" => {
-                    writer.layout.nodes.len() > 1
-                }
-                _ => self.effect != Effect::Erases || writer.voters() > 2,
-            }
+    /// Whether learning has found no sign that it has no effect.
+    fn may_affect(&self, jobs: &Jobs<'_>) -> bool {
+        let operation = self.options["on"].as_str().filter(|_| self.kind == "disk");
+        let seen = jobs.state.points.as_deref().zip(operation);
+        jobs.may_affect(&self.kind) && seen.is_none_or(|(points, on)| ever_executes(points, on))
+    }
+
+    fn can_work(&self, writer: &Writer<'_>) -> bool {
+        match self.kind.as_str() {
+            // Leases promise their time only under a small drift.
+            "clock" => !writer.subject.clients.iter().all(|client| client.holds_locks()),
+            "partition" | "packets" | "connections" | "messages" => writer.layout.nodes.len() > 1,
+            _ => self.effect != Effect::Erases || writer.voters() > 2,
+        }
     }
 
     fn is_supported(&self, writer: &Writer<'_>) -> bool {

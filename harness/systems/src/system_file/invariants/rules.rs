@@ -71,11 +71,12 @@ impl Asked<StatusRules> {
         own.into_iter().chain(invariants).collect()
     }
 
-    pub(super) fn pause(&self) -> Duration {
+    /// Returns the pause of the file, or else a default of at least `least`.
+    pub(super) fn pause(&self, least: Duration) -> Duration {
         match (self.rules.every, &self.request) {
             (Some(Pause(every)), _) => every,
-            (None, Request::Command(_) | Request::Exec(_)) => COMMAND_PAUSE,
-            (None, _) => PAUSE,
+            (None, Request::Command(_) | Request::Exec(_)) => COMMAND_PAUSE.max(least),
+            (None, _) => PAUSE.max(least),
         }
     }
 
@@ -84,7 +85,7 @@ impl Asked<StatusRules> {
             Err("`status` needs a request: http, tcp, command or exec".into())
         } else if self.rules.invariants.is_empty() {
             Err("`status` needs at least one invariant".into())
-        } else if self.pause() < Duration::from_millis(1) {
+        } else if self.pause(Duration::ZERO) < Duration::from_millis(1) {
             Err("`every` must be at least 1ms".into())
         } else {
             try_request(&self.request, scope)

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::time::Duration;
 
 use checker::nemesis::Note;
 use faultline_base::recorder::{Line, Recorder};
@@ -29,6 +30,7 @@ pub struct Sampler {
 #[derive(Debug)]
 struct Shared {
     status: Asked<StatusRules>,
+    pause: Duration,
     trackers: Mutex<Vec<Tracker>>,
     /// Knows which process of a node runs. None for an existing cluster.
     output: Option<Output>,
@@ -42,12 +44,15 @@ impl Sampler {
         context: &ClientContext,
         output: &Output,
         recorder: &Arc<Recorder>,
+        least_pause: Duration,
     ) -> Option<Self> {
         let status = file.status.clone()?;
         let trackers = status.rules.invariants.iter().map(|(name, it)| Tracker::new(name, it));
         let trackers = Mutex::new(trackers.collect());
         let output = (!file.is_existing_cluster()).then(|| output.clone());
-        let shared = Arc::new(Shared { status, trackers, output, recorder: recorder.clone() });
+        let pause = status.pause(least_pause);
+        let shared =
+            Arc::new(Shared { status, pause, trackers, output, recorder: recorder.clone() });
         let nodes = || context.scopes.iter().filter(|(node, _)| file.may_lead(node));
         let polls = nodes().map(|(node, scope)| {
             let peers = nodes().filter(|(peer, _)| *peer != node);
@@ -103,7 +108,7 @@ impl Shared {
                     }
                 }
             }
-            tokio::time::sleep(self.status.pause()).await;
+            tokio::time::sleep(self.pause).await;
         }
     }
 

@@ -1,0 +1,89 @@
+//! What a rule waits for with `expect.recovers_between_rules`: the baseline, and equal digests.
+//!
+//! For example, one rule makes a replica diverge, and the restart in the next one would repair it.
+//! So no further rule begins, and the checks at the end of the run see the cluster as it is.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use checker::properties::baseline::Baseline;
+use faultline_base::recorder::Recorder;
+use faultline_systems::System;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use crate::clients::Steering;
+
+/// How long replicas may differ before the run ends. They get their full time after that.
+const CATCH_UP_LIMIT: Duration = Duration::from_secs(10);
+/// How long a node may take to tell its digest.
+const DIGEST_LIMIT: Duration = Duration::from_secs(2);
+const PAUSE: Duration = Duration::from_millis(100);
+
+#[derive(Debug)]
+pub(crate) struct FullRecovery {
+    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) system: Arc<dyn System>,
+    pub(crate) steering: Arc<Steering>,
+    /// The share of the baseline that counts as recovered.
+    pub(crate) share: f64,
+    /// The nodes whose digests are compared.
+    pub(crate) replicas: Vec<String>,
+}
+
+/// Pauses the clients until it is dropped, which also happens if the faults end meanwhile.
+struct Pause<'a>(&'a Steering);
+
+impl FullRecovery {
+    /// Waits until the rate is back. Before the first fault, it gives the clients, which began at
+    /// `start`, time for a baseline.
+    pub(super) async fn await_baseline(&self, start: Instant) {
+        let Some(healed) = self.recorder.last_fault().map(Duration::from_nanos) else {
+            return sleep_until(start + Baseline::WINDOW).await;
+        };
+        while !self.recorder.is_back_at_baseline(self.share, healed) {
+            sleep(PAUSE).await;
+        }
+    }
+
+    /// Whether the replicas come to agree while the clients pause. If not, the clients stay paused,
+    /// because a new write may repair the difference.
+    pub(super) async fn replicas_agree(&self) -> bool {
+        if self.replicas.len() < 2 || self.recorder.first_fault().is_none() {
+            return true;
+        }
+        let (pause, deadline) =
+            (Pause::begin(&self.steering), self.recorder.slow.deadline(CATCH_UP_LIMIT));
+        while self.digests().await.len() > 1 {
+            if deadline.has_passed() {
+                std::mem::forget(pause);
+                return false;
+            }
+            sleep(PAUSE).await;
+        }
+        true
+    }
+
+    /// Returns the distinct digests. A node that tells none is left to the last comparison.
+    async fn digests(&self) -> BTreeSet<String> {
+        let mut digests = BTreeSet::new();
+        for node in &self.replicas {
+            let digest = self.system.monitor(node).digest(DIGEST_LIMIT).await;
+            digests.extend(digest.map(|digest| digest.value));
+        }
+        digests
+    }
+}
+
+impl<'a> Pause<'a> {
+    fn begin(steering: &'a Steering) -> Self {
+        steering.set_paused(true);
+        Self(steering)
+    }
+}
+
+impl Drop for Pause<'_> {
+    fn drop(&mut self) {
+        self.0.set_paused(false);
+    }
+}

@@ -1,0 +1,46 @@
+//! What happens between the rules with `after`, which follow each other on one cluster.
+
+use faultline_spec::workload::Workload;
+use faultline_systems::system_file::file::SystemFile;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+
+use super::description::demands;
+use super::limits::{RECOVERY_LIMIT, recovery_wait};
+use super::test_bed::TestBed;
+use crate::faults::{FullRecovery, RecoveryWait};
+
+impl TestBed {
+    pub(super) fn wait_between_rules(&self, workload: &Workload) -> RecoveryWait {
+        // The commands of a suite cannot be paused.
+        let file = SystemFile::of(&workload.system).filter(|_| self.suite.is_none());
+        let replicas = self.names.iter().filter(|node| file.is_some_and(|it| it.has_digest(node)));
+        let full = workload.expect.recovers_between_rules.then(|| FullRecovery {
+            recorder: self.recorder.clone(),
+            system: self.system.clone(),
+            steering: self.clients.steering.clone(),
+            share: demands(workload).share_of_baseline(),
+            replicas: replicas.cloned().collect(),
+        });
+        let is_strict = workload.expect.stall_limit.is_some();
+        RecoveryWait { limit: recovery_wait(workload), is_strict, full }
+    }
+
+    /// Ends the faults soon after a node has crashed for good, until the task is dropped. No full
+    /// recovery can follow, so the current rule would only use up its limits.
+    pub(super) fn end_after_crash(
+        &self,
+        workload: &Workload,
+        faults_end: &CancellationToken,
+    ) -> Option<AbortOnDropHandle<()>> {
+        let is_chain = workload.faults.iter().all(|rule| rule.when.is_chained());
+        let (crashed, faults_end) = (self.injector.has_lost_node.clone(), faults_end.clone());
+        (workload.expect.recovers_between_rules && is_chain).then(|| {
+            AbortOnDropHandle::new(tokio::spawn(async move {
+                crashed.cancelled().await;
+                tokio::time::sleep(RECOVERY_LIMIT).await;
+                faults_end.cancel();
+            }))
+        })
+    }
+}

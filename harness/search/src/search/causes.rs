@@ -1,0 +1,111 @@
+//! Gives violations with one cause one title, and puts the worst first.
+//!
+//! Crashes have one cause if they have one signature. Other violations have one if they have the
+//! same fingerprint, or violate the same check after the same faults. A violation of another check
+//! is always another finding, so that none hides a worse one.
+
+use checker::properties::{commands, invariants};
+use checker::report::{check_of, without_signature};
+
+use super::data_loss::DATA_LOSS;
+use super::findings::{Findings, Group};
+use super::verdict::is_suspicion;
+use crate::campaign::Known;
+
+/// Returns the groups for a reader: first those that need no fault, and then those that lose data.
+pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
+    let mut all = findings.groups().to_vec();
+    all.sort_by_key(|group| (group.needs.kinds().next().is_some(), !loses_data(group)));
+    let mut groups: Vec<Group> = Vec::new();
+    for group in all {
+        let kind = |it: &Group| (it.is_timeout, it.stall(), it.is_known(known), is_suspicion(it));
+        let mut alike = groups.iter_mut().filter(|it| kind(it) == kind(&group));
+        match alike.find(|it| is_repetition(it, &group) || comes_with(it, &group)) {
+            Some(first) => absorb(first, group),
+            None => groups.push(group),
+        }
+    }
+    // Each pass lets titles spread by one more link.
+    while let Some((first, other)) = link(&groups) {
+        let (title, old) = (groups[first].title.clone(), groups[other].title.clone());
+        groups.iter_mut().filter(|it| it.title == old).for_each(|it| it.title.clone_from(&title));
+    }
+    groups
+}
+
+/// Whether two groups have one fingerprint, were never reproduced, and have faults that can lose
+/// data in the same ways. An outage that was kept is shown anyway: they all look alike.
+fn is_repetition(first: &Group, other: &Group) -> bool {
+    let is_kept_outage = other.stall().is_some() && other.is_established();
+    !(first.is_reproduced() || other.is_reproduced())
+        && has(first, &other.fingerprint)
+        && first.needs.losses() == other.needs.losses()
+        && first.observation == other.observation
+        && !(is_kept_outage && other.example.directory.is_some())
+}
+
+/// Whether a group is another anomaly of the same check, with the same faults.
+fn comes_with(first: &Group, other: &Group) -> bool {
+    first.fingerprint != other.fingerprint
+        && first.needs == other.needs
+        && have_one_check(first, other)
+}
+
+fn absorb(first: &mut Group, other: Group) {
+    if has(first, &other.fingerprint) {
+        first.count += other.count;
+        let next = first.next.take().into_iter().chain(other.next);
+        first.next = next.min_by_key(|(stage, _)| *stage);
+    } else {
+        first.also.insert(other.fingerprint);
+    }
+}
+
+/// Returns two groups with one cause and different titles, the worse one first.
+fn link(groups: &[Group]) -> Option<(usize, usize)> {
+    let place_of_title =
+        |place: usize| groups.iter().position(|it| it.title == groups[place].title);
+    let mut pairs = (0..groups.len()).flat_map(|a| (0..groups.len()).map(move |b| (a, b)));
+    let (a, b) = pairs.find(|(a, b)| {
+        let (a, b) = (&groups[*a], &groups[*b]);
+        a.title != b.title && have_one_cause(a, b)
+    })?;
+    let (a, b) = (place_of_title(a)?, place_of_title(b)?);
+    Some((a.min(b), a.max(b)))
+}
+
+fn have_one_cause(one: &Group, other: &Group) -> bool {
+    // Until its own faults are known, the fewer faults of the other may be all that it needs.
+    let may_need_same_faults = !other.is_shrunk && one.needs.is_subset(&other.needs);
+    let is_same_crash = signature(one).is_some() && signature(one) == signature(other);
+    let is_same_anomaly = has(one, &other.fingerprint) || may_need_same_faults;
+    is_same_crash
+        || is_same_anomaly && have_one_check(one, other) && loses_data(one) == loses_data(other)
+}
+
+/// Each invariant and each assertion is a check of its own, and so is each kind of crash or stall.
+fn have_one_check(one: &Group, other: &Group) -> bool {
+    let check = check_of(&one.fingerprint);
+    let is_anomaly = |it: &Group| signature(it).is_none() && it.stall().is_none();
+    check == check_of(&other.fingerprint)
+        && ![invariants::NAME, commands::NAME].contains(&check)
+        && is_anomaly(one)
+        && is_anomaly(other)
+}
+
+/// Returns what a crash has in common with others of its cause, at a start or later. A crash that
+/// is also a line of a log has the signature of its exit.
+fn signature(group: &Group) -> Option<&str> {
+    let is_line = check_of(&group.fingerprint) == checker::properties::node_logs::NAME;
+    let fingerprint = group.alias.as_ref().filter(|_| is_line).unwrap_or(&group.fingerprint);
+    fingerprint.strip_prefix(without_signature(fingerprint)).filter(|rest| !rest.is_empty())
+}
+
+fn has(group: &Group, fingerprint: &str) -> bool {
+    group.fingerprint == fingerprint || group.also.contains(fingerprint)
+}
+
+/// Every check calls it so, and fingerprints never change.
+fn loses_data(group: &Group) -> bool {
+    group.fingerprint == DATA_LOSS || group.fingerprint.split(' ').any(|word| word == "lost")
+}

@@ -112,7 +112,7 @@ fn system_that_does_not_start_or_serve_gets_the_reason() {
 }
 
 #[test]
-fn outage_of_a_healthy_majority_is_a_finding_and_pointless_faults_are_skipped() {
+fn outage_of_a_healthy_majority_is_a_finding_on_the_cluster_that_has_it() {
     let Some(place) = store().filter(|_| has_namespaces()) else { return };
     place.file("system.yaml", include_str!("majority_outage/system.yaml"));
     // If the host had this directory, all runs would share it, and the search would never end.
@@ -121,9 +121,17 @@ fn outage_of_a_healthy_majority_is_a_finding_and_pointless_faults_are_skipped() 
     place.file("server.py", &server);
     let limits = "--set=expect={ recovers_within: 14s, stall_limit: 14s }";
     let outage = "progress: a healthy majority does not serve";
-    search_until(&place, limits, Signal::INT, |log| {
-        log.lines().any(|it| it.contains(r#""purpose":"confirm""#) && it.contains(outage))
-    });
-    let words = [&format!("Finding 1: {outage}"), "`partition` faults: they had no effect"];
+    search_until(&place, limits, Signal::INT, |log| log.contains(r#""certainty":"violation""#));
+    let words = [&format!("Finding 1: {outage}"), "though a majority was healthy"];
     check(&place, &["merge", "search", "--out", "whole"], 1, &words);
+    assert!(
+        place.read("whole/findings/finding-1.yaml").contains("reproduces: [\"progress: no write")
+    );
+}
+
+#[test]
+fn search_stops_if_a_run_without_faults_cannot_pass() {
+    let Some(place) = store() else { return };
+    place.file("system.yaml", &place.read("system.yaml").replace("text | int", "body.count"));
+    check(&place, &["search", "system.yaml"], 3, &["without faults cannot pass", "read"]);
 }

@@ -75,3 +75,26 @@ fn rare_kind_of_operation_is_sent_after_the_heal() {
     let Some(place) = server("none", 1, work) else { return };
     check(&place, &["run", "w.yaml", "--seed=1", "--set=expect.stall_limit=3s"], 0, &[]);
 }
+
+#[test]
+fn no_rule_begins_while_replicas_differ() {
+    let Some(place) = server("diverges", 2, "kind: set-full") else { return };
+    place.file("system.yaml", &place.read("system.yaml").replace(", index: body.index", ""));
+    let kill = "{after: recovery, for: 100ms, all_of: [kill: {node: n2}]}";
+    let faults = format!("--set=faults=[{kill}, {kill}]");
+    let expect = "--set=expect={recovers_between_rules: true, faults: 0}";
+    let other = "--set=reproduces=[linearizable]";
+    let words = ["different states", "found another violation than before: state-digests"];
+    check(&place, &["run", "w.yaml", "--duration=1h", &faults, expect, other], 1, &words);
+}
+
+#[test]
+fn client_that_finds_no_leader_asks_other_nodes() {
+    let Some(place) = server("none", 2, "kind: set-full") else { return };
+    let probe = "leader: { tcp: { port: 8000 }, leads: node.name == 'n2' }";
+    place.file("system.yaml", &place.read("system.yaml").replace("leader: none", probe));
+    let faults = "--set=faults=[{after: recovery, sequence: [inject: [kill: {node: n2}], \
+                  {on: {served: {writes: 3}}, within: 1h}]}]";
+    let clients = "--set=clients={count: 2, rate: 30/s, routing: leader, reroute_after: 100ms}";
+    check(&place, &["run", "w.yaml", "--duration=2h", faults, clients], 0, &[]);
+}

@@ -34,7 +34,7 @@ fn a_large_run_becomes_a_small_workload_that_shows_the_same_violation() {
     let arguments: Vec<_> = command.iter().skip(1).map(String::as_str).collect();
     let violation = result["violations"][0].as_str().unwrap();
     let name = violation.split(':').next().unwrap();
-    check(&place, &arguments, 1, &[name]);
+    check(&place, &arguments, 1, &[name, "found the same violation"]);
     check(&place, &["shrink", "runs/latest"], 4, &["shrunk/large.yaml exists"]);
 }
 

@@ -39,7 +39,9 @@ impl Chooser<'_> {
         families.extend(self.jobs.knows_timing().then_some((Family::Random, Vec::new())));
         families.retain(|family, _| self.seconds_each(*family) <= left);
         let rank = |(family, open): (Family, Vec<_>)| {
-            (self.attempts(family), self.share_used(family, &open), family, open)
+            // The simplest scenarios find the worst bugs, so they have the first turn.
+            let turn = (self.attempts(family), self.attempts(family) == 0 && !family.is_simple());
+            (turn, self.share_used(family, &open), family, open)
         };
         let mut ranks = Vec::from_iter(families.into_iter().map(rank));
         ranks.sort_by(|a, b| a.0.cmp(&b.0).then(a.1.total_cmp(&b.1)));

@@ -78,7 +78,7 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     }
     for (fault, _) in state.timing.failover.iter().filter(|(_, seconds)| seconds.is_none()) {
         let seen = state.timing.missed_failover(fault);
-        all.push(format!("the check that writes go on after a {fault} of the leader: {seen}"));
+        all.push(format!("the check for outages while the leader is away: {seen}"));
     }
     let catalog = catalog::scenarios(subject, &state.timing, points);
     for kind in ["packets", "connections", "clock"].into_iter().filter(|it| subject.allows(it)) {

@@ -14,6 +14,9 @@ const WRITES: [f64; 6] = [20.0, 20.0, 20.0, 20.0, 40.0, 100.0];
 const IDLE_WRITES: f64 = 5.0;
 /// A crash point can lose only the writes of a moment.
 const CRASH_POINT_WRITES: f64 = 40.0;
+/// Clients make up for the requests that followers refuse, up to so many operations per second. A
+/// refusal costs as much CPU time as a write.
+const WITH_REFUSALS_MAX: f64 = 200.0;
 /// A system with slow writes gets up to so many times the clients. If that only makes them queue,
 /// they still stay within their timeout.
 const MORE_CLIENTS_MAX: f64 = 3.0;
@@ -39,7 +42,8 @@ impl Subject {
         let more = (writes / timing.sustainable_writes()).clamp(1.0, MORE_CLIENTS_MAX);
         let served = writes.min(more * timing.sustainable_writes()) / client.write_share();
         let accepted = timing.accepting.filter(|_| routing != "leader").unwrap_or(1.0);
-        let rate = (served.min(client.rate_max().into()) / accepted).ceil();
+        let served = served.min(client.rate_max().into());
+        let rate = (served / accepted).min(served.max(WITH_REFUSALS_MAX)).ceil();
         // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
         let is_crowd = routing == "pinned" && (accepted < 1.0 || random.chance(0.5));
         let few = self.client_count(setup);

@@ -168,13 +168,14 @@ impl Observed<'_> {
         }
     }
 
-    /// Returns the waits for the cluster that took much longer than usual.
+    /// Returns the waits for the cluster that ran out, or took much longer than usual.
     fn waits(&self) -> impl Iterator<Item = Wait<'_>> {
         self.lines(Note::Waited).filter_map(|event| {
             let line = FaultLine::of(event);
             let time = event.time.saturating_sub(line.waited_ns()?)..event.time;
             let is_for_cluster = ["served", "ready"].iter().any(|it| !line.event()[it].is_null());
-            (is_for_cluster && self.is_long(&time)).then_some(Wait { event, time })
+            let has_run_out = line.missed().is_some() && line.cut_short().is_none();
+            (is_for_cluster && (has_run_out || self.is_long(&time))).then_some(Wait { event, time })
         })
     }
 

@@ -16,6 +16,7 @@ use crate::search::scenario::{Family, Scenario};
 use crate::search::smaller::smaller;
 use crate::search::state::State;
 use crate::search::subject::Subject;
+use crate::search::timing::Timing;
 
 fn catalog(subject: &Subject) -> Vec<Scenario> {
     scenarios(subject, &timing(), Some(&points()))
@@ -31,7 +32,8 @@ pub(super) fn points() -> Vec<CrashPoint> {
 pub(super) fn jobs<'a>(subject: &'a Subject, state: &'a State) -> Jobs<'a> {
     let (time, number) = (Duration::from_secs(1_800), state.next_number);
     let known = Box::leak(Box::default());
-    Jobs { subject, known, state, running: Vec::new(), number, seed: number, time, left: 1_800.0 }
+    let (running, clusters_max) = (Vec::new(), 1);
+    Jobs { subject, known, state, running, number, seed: number, time, clusters_max, left: 1_800.0 }
 }
 
 /// Chooses clusters, each of which takes a minute. `fails` says which ones do not start.
@@ -190,14 +192,28 @@ fn victim_is_restarted_unless_its_cluster_ends() {
 }
 
 #[test]
-fn system_that_never_syncs_gets_no_fault_on_fsync() {
-    let fails_fsync = |on: &str| {
-        let point = json!({ "phase": "load", "on": on, "files": "log", "count": 3, "total": 9 });
-        let all =
-            scenarios(&subject("etcd"), &timing(), Some(&[serde_json::from_value(point).unwrap()]));
-        all.iter().any(|scenario| scenario.rule().to_string().contains("fsync"))
+fn learning_changes_the_order_of_scenarios_and_removes_only_crash_points() {
+    let subject = subject("etcd");
+    let point = json!({ "phase": "load", "on": "write", "files": "log", "count": 3, "total": 9 });
+    let no_syncs = [serde_json::from_value(point).unwrap()];
+    let failover = timing().failover.into_keys().map(|fault| (fault, None)).collect();
+    let no_failover = Timing { failover, ..timing() };
+    let names = |all: Vec<Scenario>| {
+        let others = all.into_iter().filter(|it| it.family != Family::CrashPoint);
+        BTreeSet::from_iter(others.map(|it| it.name))
     };
-    assert_eq!(["fsync", "write"].map(fails_fsync), [true, false]);
+    for (timing, points) in [(timing(), None), (timing(), Some(&no_syncs[..])), (no_failover, None)]
+    {
+        assert_eq!(names(scenarios(&subject, &timing, points)), names(catalog(&subject)));
+    }
+}
+
+#[test]
+fn power_loss_is_given_up_only_after_its_clusters_have_failed() {
+    let cuts_power = |job: &Job| job.setup.choices().any(|it| it == "faults.power_loss=on");
+    let jobs = explore(&subject("etcd"), 60, cuts_power);
+    assert!((2..=4).contains(&jobs.iter().filter(|job| cuts_power(job)).count()));
+    assert!(jobs[30..].iter().any(|job| job.scenarios.iter().any(|it| it.needs.has("disk"))));
 }
 
 #[test]

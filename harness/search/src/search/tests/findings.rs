@@ -8,7 +8,9 @@ use serde_json::Value;
 
 use super::{record, workload};
 use crate::campaign::Known;
+use crate::search::causes::grouped;
 use crate::search::data_loss::{DATA_LOSS, STALE_READ};
+use crate::search::findings::Group;
 use crate::search::needs::Needs;
 use crate::search::record::{Line, Outcome, Played, Purpose, Record, UnknownCause};
 use crate::search::scenario::Family;
@@ -18,10 +20,11 @@ use crate::search::verdict::{conclude, why_unknown, withheld};
 
 const EXPLORE: Purpose = Purpose::Explore(Family::Return);
 const LOST: &str = "linearizable: lost write";
+const IMPOSSIBLE: &str = "linearizable: impossible result";
 const STALL: &str = "progress: no operation succeeded";
 
 /// Explores workloads, and after each one runs whatever the findings ask for.
-fn search(workloads: &[Value], system: impl Fn(&str) -> Vec<&'static str>) -> State {
+pub(super) fn search(workloads: &[Value], system: impl Fn(&str) -> Vec<&'static str>) -> State {
     let mut state = State::default();
     let run = |state: &mut State, purpose, workload: &Value| {
         let violations = system(&Needs::of(workload).to_string());
@@ -38,17 +41,17 @@ fn search(workloads: &[Value], system: impl Fn(&str) -> Vec<&'static str>) -> St
 }
 
 fn findings(state: &State) -> Vec<String> {
-    let groups = state.findings.merged(&Known::default()).into_iter();
+    let groups = grouped(&state.findings, &Known::default()).into_iter();
     groups
         .map(|it| format!("{}; {}; {}; seen {}", it.fingerprint, it.needs, it.rate, it.count))
         .collect()
 }
 
-fn exit_code(state: &State, known: &str) -> ExitCode {
+pub(super) fn exit_code(state: &State, known: &str) -> ExitCode {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, known).unwrap();
     let known = Known::read(file.path()).unwrap();
-    conclude(state, &state.findings.merged(&known), &known).0
+    conclude(state, &grouped(&state.findings, &known), &known).0
 }
 
 fn easy_and_hard_loss() -> State {
@@ -88,18 +91,56 @@ fn crashes_with_two_signatures_are_two_findings() {
     let segv = "nodes-alive: … terminated unexpectedly with SIGSEGV";
     let abort = "nodes-alive: … terminated unexpectedly with SIGABRT";
     let state = search(&[workload(&[&["kill"]])], |_| vec![segv, abort]);
-    assert_eq!(state.findings.merged(&Known::default()).len(), 2);
+    assert_eq!(grouped(&state.findings, &Known::default()).len(), 2);
+}
+
+/// Returns the findings in their order, each with its faults and the fingerprints beside its own.
+fn causes(state: &State) -> Vec<String> {
+    let groups = grouped(&state.findings, &Known::default()).into_iter();
+    let title = |it: &Group| format!("{}; {}; {} more", it.title, it.needs, it.also.len());
+    groups.map(|it| title(&it)).collect()
 }
 
 #[test]
-fn violations_of_one_cause_are_one_finding_and_others_are_not() {
-    let state = search(&[workload(&[&["kill", "pause"]])], |needs| {
-        let of_kill = [LOST, "state-digests"].into_iter().filter(|_| needs.contains("kill"));
-        of_kill.chain(["stale read"]).collect()
+fn crashes_with_one_signature_are_one_finding() {
+    let running = "nodes-alive: … terminated unexpectedly with SIGSEGV, in apply";
+    let starting = "nodes-alive: … did not start again with SIGSEGV, in apply";
+    let state = search(&[workload(&[&["kill"]]), workload(&[&["pause"]])], |needs| match needs {
+        "kill" => vec![starting],
+        "pause" => vec![running],
+        _ => vec![],
     });
-    let groups = state.findings.merged(&Known::default());
-    let shown: Vec<_> = groups.iter().map(|it| (it.needs.to_string(), it.also.len())).collect();
-    assert_eq!(shown, [("kill".to_string(), 1), ("no fault".to_string(), 0)]);
+    assert_eq!(
+        causes(&state),
+        ["kill", "pause"].map(|needs| format!("{starting}; {needs}; 0 more"))
+    );
+}
+
+#[test]
+fn anomalies_of_one_check_are_one_finding_and_hide_no_other_check() {
+    let state = search(&[workload(&[&["kill", "pause"]])], |needs| {
+        let of_kill = [IMPOSSIBLE, LOST].into_iter().filter(|_| needs.contains("kill"));
+        of_kill.chain(["set-full: stale", "state-digests: differ"]).collect()
+    });
+    let expected = [
+        "set-full: stale; no fault; 0 more".into(),
+        "state-digests: differ; no fault; 0 more".into(),
+        format!("{LOST}; kill; 1 more"),
+    ];
+    assert_eq!(causes(&state), expected);
+}
+
+#[test]
+fn anomaly_that_is_not_shrunk_yet_joins_one_that_needs_fewer_faults() {
+    let mut state = search(&[workload(&[&["pause"]])], |needs| {
+        Vec::from_iter(needs.contains("pause").then_some(STALE_READ))
+    });
+    for (faults, fingerprint) in [(["pause", "kill"], IMPOSSIBLE), (["pause", "power_loss"], LOST)]
+    {
+        state.add(&Line::Run(Box::new(record(EXPLORE, &workload(&[&faults]), &[fingerprint]))));
+    }
+    let titles = grouped(&state.findings, &Known::default()).into_iter().map(|it| it.title);
+    assert_eq!(Vec::from_iter(titles), [LOST, STALE_READ, STALE_READ]);
 }
 
 #[test]
@@ -170,7 +211,7 @@ fn sighting_that_did_not_reproduce_does_not_absorb_the_next() {
 }
 
 #[test]
-fn stall_counts_only_if_it_repeats() {
+fn stall_that_is_only_suspected_counts_if_it_repeats() {
     let code = |stall: Stall, times: u32| {
         let runs = Cell::new(0);
         let system = |_: &str| {
@@ -257,7 +298,7 @@ fn limit_of_the_user_that_a_slow_host_excused_is_a_possible_violation() {
 #[test]
 fn variants_are_one_finding_but_stale_reads_without_faults_hide_no_loss() {
     let conclusion = |state: &State| {
-        conclude(state, &state.findings.merged(&Known::default()), &Known::default()).1
+        conclude(state, &grouped(&state.findings, &Known::default()), &Known::default()).1
     };
     assert!(conclusion(&easy_and_hard_loss()).starts_with("1 finding "));
     let state = search(&[workload(&[&["kill"]]), workload(&[&["kill", "power_loss"]])], |needs| {

@@ -4,6 +4,7 @@ mod archive;
 mod catalog;
 mod data_loss;
 mod findings;
+mod outages;
 mod random;
 mod settings;
 mod time;
@@ -39,6 +40,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         summary: fingerprint.to_string(),
         is_timeout: fingerprint.starts_with("progress") || Stall::of(fingerprint).is_some(),
         may_reroute: false,
+        observation: Default::default(),
         rules: (0..list(&workload["faults"]).len()).collect(),
         needs: Needs::of(workload),
     };
@@ -48,6 +50,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         setup: Setup::default(),
         outcome: Outcome::Checked,
         unknown_cause: None,
+        cannot_pass: None,
         ended: 1.0,
         took: 1.0,
         discarded: 0.0,

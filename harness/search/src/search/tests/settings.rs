@@ -72,7 +72,7 @@ fn power_is_lost_even_if_disk_faults_are_skipped() {
         ["power_loss", "disk"].map(has)
     };
     assert_eq!(kinds(&server("search: { skip: [disk] }")), [true, false]);
-    assert_eq!(kinds(&server("")), [false, false]);
+    assert_eq!(kinds(&server("")), [true, true]);
 }
 
 #[test]

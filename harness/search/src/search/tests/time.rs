@@ -10,8 +10,8 @@ use crate::search::record::{Line, Purpose, Record};
 use crate::search::scenario::Family;
 use crate::search::stalls::Stall;
 use crate::search::state::State;
-use crate::search::timing::Timing;
-use crate::search::verdict::is_suspicion;
+use crate::search::timing::{MissedFailover, Timing};
+use crate::search::verdict::no_failover;
 use crate::search::{Archive, Summary};
 
 const EXPLORE: Purpose = Purpose::Explore(Family::Return);
@@ -34,24 +34,8 @@ fn only_a_run_that_decides_a_finding_gets_more_than_an_eighth() {
         before_exploring(&Jobs { left: 300.0, ..jobs(&subject, &state) }).is_some()
     };
     let outage = Stall::Outage.fingerprint();
-    assert_eq!([100.0, 250.0].map(|took| confirms(outage, "kill", took)), [true, false]);
     assert_eq!([250.0, 450.0].map(|took| confirms(outage, "pause", took)), [true, false]);
     assert!(!confirms("stale read", "pause", 250.0));
-}
-
-#[test]
-fn recovery_that_takes_55_seconds_is_no_endless_outage() {
-    let (subject, mut state) = (subject("nats"), State::default());
-    let rules = vec![workload(&[&["kill"]])["faults"][0].take()];
-    let limits = (&timing(), timing().wait_limit());
-    let mut next = Some((EXPLORE, subject.with_rules(&subject.default_setup(), rules, limits, 0)));
-    while let Some((purpose, workload)) = next {
-        let limit = humantime::parse_duration(workload["expect"]["stall_limit"].as_str().unwrap());
-        let outage = (limit.unwrap().as_secs() < 55).then_some(Stall::Outage.fingerprint());
-        state.add(&line(record(purpose, &workload, outage.as_slice())));
-        next = state.findings.groups()[0].clone().next.map(|(_, it)| (Purpose::Confirm, it));
-    }
-    assert!(is_suspicion(&state.findings.groups()[0]));
 }
 
 #[test]
@@ -81,16 +65,6 @@ fn repeats_on_a_slow_host_are_accounted() {
 }
 
 #[test]
-fn haste_shortens_the_first_look_at_a_stall_but_not_its_confirmation() {
-    let limits = |shortens_waits| {
-        let (subject, timing) =
-            (subject("etcd"), Timing { shortens_waits, longest_wait: 30.0, ..timing() });
-        [subject.stall_limit(&timing), subject.recovery(&timing)].map(|limit| limit.as_secs())
-    };
-    assert_eq!([false, true].map(limits), [[45, 90], [10, 90]]);
-}
-
-#[test]
 fn clients_send_more_where_followers_refuse() {
     let subject = subject("etcd");
     let timing = Timing { writes: Some(200.0), accepting: Some(0.25), ..timing() };
@@ -98,7 +72,7 @@ fn clients_send_more_where_followers_refuse() {
         let setup = subject.default_setup().with("clients.routing", routing);
         subject.load_of(&setup, &timing, 0, true)["rate"].take()
     };
-    assert_eq!(["leader", "pinned"].map(rate), ["80/s", "320/s"]);
+    assert_eq!(["leader", "pinned"].map(rate), ["80/s", "200/s"]);
 }
 
 #[test]
@@ -128,4 +102,26 @@ fn failover_that_failed_after_only_one_fault_is_measured_again() {
             next
         );
     }
+}
+
+#[test]
+fn exploring_takes_turns_with_learning() {
+    let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let turns = [Purpose::Failover, Purpose::Files, EXPLORE].map(|purpose| {
+        state.add(&line(record(purpose, &Value::Null, &[])));
+        jobs(&subject, &state).is_turn_to_learn()
+    });
+    assert_eq!(turns, [true, false, true]);
+}
+
+#[test]
+fn new_leader_without_a_write_is_a_failover_time_and_no_warning() {
+    let (mut state, mut run) = (State::default(), record(Purpose::Failover, &Value::Null, &[]));
+    run.timing.failover = [("pause".into(), None)].into();
+    run.timing.missed =
+        [("pause".into(), MissedFailover { waited: 60.0, election: Some(3.0) })].into();
+    state.add(&line(run));
+    let learned = state.timing.to_string();
+    assert!(learned.ends_with("a new leader in 3.0 s but no write within 60 s after pause"));
+    assert_eq!((state.timing.t(1.0).as_secs(), no_failover(&state)), (3, None));
 }

@@ -1,0 +1,101 @@
+//! What becomes of an outage that a cluster has waited out.
+
+use checker::verdict::ExitCode;
+use serde_json::{Value, json};
+
+use super::catalog::jobs;
+use super::findings::exit_code;
+use super::{record, subject, timing, workload};
+use crate::campaign::Known;
+use crate::search::catalog::scenarios;
+use crate::search::causes::grouped;
+use crate::search::record::{Line, Purpose};
+use crate::search::scenario::Family;
+use crate::search::stalls::{Certainty, Observation, Stall};
+use crate::search::state::State;
+
+/// Returns the history of a cluster whose last scenario kills a node.
+fn history() -> Value {
+    let mut history = workload(&[&["pause"], &["terminate"], &["kill"]]);
+    history["seed"] = 7.into();
+    history
+}
+
+fn observe(state: &mut State, stall: Stall, certainty: Certainty, is_leaderless: bool) {
+    let mut run = record(Purpose::Explore(Family::Return), &history(), &[stall.fingerprint()]);
+    run.violations[0].observation = Observation { certainty, is_leaderless };
+    (run.violations[0].rules, run.directory) = (vec![2], Some("trials/a/b".into()));
+    state.add(&Line::Run(Box::new(run)));
+}
+
+/// Runs all repetitions, and returns them.
+fn repeat(state: &mut State, stall: Stall, recurs: impl Fn(&Value) -> bool) -> Vec<Value> {
+    let mut all = Vec::new();
+    while let Some((_, next)) = state.findings.groups().iter().find_map(|it| it.next.clone()) {
+        let seen = recurs(&next).then_some(stall.fingerprint());
+        state.add(&Line::Run(Box::new(record(Purpose::Confirm, &next, seen.as_slice()))));
+        all.push(next);
+    }
+    all
+}
+
+#[test]
+fn outage_that_was_waited_out_counts_although_it_never_recurs() {
+    let code = |certainty| {
+        let mut state = State::default();
+        observe(&mut state, Stall::Majority, certainty, false);
+        repeat(&mut state, Stall::Majority, |_| false);
+        exit_code(&state, "")
+    };
+    let all = [Certainty::Violation, Certainty::Unexplained, Certainty::Suspected];
+    assert_eq!(all.map(code), [ExitCode::Violation, ExitCode::Undecided, ExitCode::Valid]);
+}
+
+#[test]
+fn outage_is_repeated_with_the_whole_history_and_then_reduced() {
+    let mut state = State::default();
+    observe(&mut state, Stall::Majority, Certainty::Violation, false);
+    let runs = repeat(&mut state, Stall::Majority, |workload| {
+        ["pause", "kill"].iter().all(|fault| workload.to_string().contains(fault))
+    });
+    assert_eq!(runs[0], history());
+    let group = &state.findings.groups()[0];
+    assert_eq!((group.needs.to_string(), group.is_shrunk), ("kill + pause".into(), true));
+}
+
+#[test]
+fn outage_without_a_leader_is_not_merged_with_one_that_has_a_leader() {
+    let mut state = State::default();
+    observe(&mut state, Stall::Majority, Certainty::Violation, false);
+    repeat(&mut state, Stall::Majority, |workload| workload.to_string().contains("kill"));
+    observe(&mut state, Stall::Majority, Certainty::Violation, true);
+    assert_eq!(grouped(&state.findings, &Known::default()).len(), 2);
+}
+
+#[test]
+fn degradation_is_a_finding_if_it_recurs() {
+    let code = |recurs: bool| {
+        let mut state = State::default();
+        observe(&mut state, Stall::Degraded, Certainty::Suspected, false);
+        repeat(&mut state, Stall::Degraded, |it| recurs && it["expect"]["recovers_to"] == "50%");
+        exit_code(&state, "")
+    };
+    assert_eq!([true, false].map(code), [ExitCode::Violation, ExitCode::Valid]);
+}
+
+#[test]
+fn every_cluster_waits_out_the_full_limit() {
+    let (subject, state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let returns = scenarios(&subject, &timing(), None).into_iter().take(1).collect();
+    let purpose = Purpose::Explore(Family::Return);
+    let job = jobs(&subject, &state).of_scenarios(purpose, subject.default_setup(), returns);
+    let expected = json!({
+        "faults": 0,
+        "progress": { "within": "30s", "of": "writes" },
+        "recovers_between_rules": true,
+        "recovers_within": "1m",
+        "stall_limit": "1m",
+    });
+    assert_eq!(job.workload["expect"], expected);
+    assert!(!job.workload["faults"].to_string().contains(r#""within":"10s""#));
+}

@@ -88,19 +88,18 @@ impl OccurrenceTask {
         self.rule = rule_of(&occurrence);
         let began = Instant::now();
         let recovery = if occurrence.after_start { Ok(()) } else { self.recovery(wait).await };
-        let waited = FaultLine::default().waited_ns(began.elapsed());
-        if let Err(what) = recovery {
-            self.record(Note::NoRecovery, waited.what(what));
+        if let Err(line) = recovery {
+            self.record(Note::NoRecovery, line.waited_ns(began.elapsed()));
             return false;
         }
-        self.record(Note::RuleStarted, waited);
+        self.record(Note::RuleStarted, FaultLine::default().waited_ns(began.elapsed()));
         self.rounds(occurrence).await;
         self.record(Note::RuleEnded, FaultLine::default());
         !(wait.is_strict && self.has_stalled)
     }
 
     /// Waits until the cluster has recovered, or says what it lacks.
-    async fn recovery(&self, wait: &RecoveryWait) -> Result<(), &'static str> {
+    async fn recovery(&self, wait: &RecoveryWait) -> Result<(), FaultLine> {
         let (events, end) = (&self.events, Instant::now() + wait.limit);
         let serves = async {
             events.started(&Target::All, 0).await;
@@ -109,11 +108,14 @@ impl OccurrenceTask {
             }
             events.wait(&Condition::Event(Trigger::Served(RECOVERED)), 0).await
         };
-        timeout_at(end, serves).await.map_err(|_| "the healed cluster was slow to recover")?;
+        let line = FaultLine::default;
+        let has_served = timeout_at(end, serves).await;
+        has_served.map_err(|_| line().missed("the healed cluster did not serve in time"))?;
         let Some(full) = &wait.full else { return Ok(()) };
         let is_back = timeout_at(end, full.await_baseline(events.start())).await;
-        is_back.map_err(|_| "the healed cluster was slow to return to its baseline")?;
-        full.replicas_agree().await.then_some(()).ok_or("the replicas were slow to agree")
+        is_back.map_err(|_| line().what("the healed cluster was slow to reach its baseline"))?;
+        let agree = full.replicas_agree().await;
+        agree.then_some(()).ok_or_else(|| line().what("the replicas were slow to agree"))
     }
 
     async fn rounds(&mut self, occurrence: Occurrence) {

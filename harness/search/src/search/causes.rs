@@ -4,7 +4,7 @@
 //! same fingerprint, or violate the same check after the same faults. A violation of another check
 //! is always another finding, so that none hides a worse one.
 
-use checker::properties::{commands, invariants};
+use checker::properties::{commands, invariants, node_logs};
 use checker::report::{check_of, without_signature};
 
 use super::data_loss::DATA_LOSS;
@@ -15,22 +15,27 @@ use crate::campaign::Known;
 /// Returns the groups for a reader: first those that need no fault, and then those that lose data.
 pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     let mut all = findings.groups().to_vec();
-    all.sort_by_key(|group| (group.needs.kinds().next().is_some(), !loses_data(group)));
+    // The first of a cause keeps its workload, so it should be one that reproduces.
+    all.sort_by_key(|it| (it.needs.kinds().next().is_some(), !loses_data(it), !it.is_reproduced()));
     let mut groups: Vec<Group> = Vec::new();
     for group in all {
-        let kind = |it: &Group| (it.is_timeout, it.stall(), it.is_known(known), is_suspicion(it));
-        let mut alike = groups.iter_mut().filter(|it| kind(it) == kind(&group));
+        let mut alike = groups.iter_mut().filter(|it| are_alike(it, &group, known));
         match alike.find(|it| is_repetition(it, &group) || comes_with(it, &group)) {
             Some(first) => absorb(first, group),
             None => groups.push(group),
         }
     }
-    // Each pass lets titles spread by one more link.
-    while let Some((first, other)) = link(&groups) {
+    while let Some((first, other)) = link(&groups, known) {
         let (title, old) = (groups[first].title.clone(), groups[other].title.clone());
         groups.iter_mut().filter(|it| it.title == old).for_each(|it| it.title.clone_from(&title));
     }
     groups
+}
+
+/// Whether two groups count the same for the exit code. A new bug must not get a known one's title.
+fn are_alike(one: &Group, other: &Group, known: &Known) -> bool {
+    let kind = |it: &Group| (it.is_timeout, it.stall(), it.is_known(known), is_suspicion(it));
+    kind(one) == kind(other)
 }
 
 /// Whether two groups have one fingerprint, were never reproduced, and have faults that can lose
@@ -62,13 +67,13 @@ fn absorb(first: &mut Group, other: Group) {
 }
 
 /// Returns two groups with one cause and different titles, the worse one first.
-fn link(groups: &[Group]) -> Option<(usize, usize)> {
+fn link(groups: &[Group], known: &Known) -> Option<(usize, usize)> {
     let place_of_title =
         |place: usize| groups.iter().position(|it| it.title == groups[place].title);
     let mut pairs = (0..groups.len()).flat_map(|a| (0..groups.len()).map(move |b| (a, b)));
     let (a, b) = pairs.find(|(a, b)| {
         let (a, b) = (&groups[*a], &groups[*b]);
-        a.title != b.title && have_one_cause(a, b)
+        a.title != b.title && are_alike(a, b, known) && have_one_cause(a, b)
     })?;
     let (a, b) = (place_of_title(a)?, place_of_title(b)?);
     Some((a.min(b), a.max(b)))
@@ -96,7 +101,7 @@ fn have_one_check(one: &Group, other: &Group) -> bool {
 /// Returns what a crash has in common with others of its cause, at a start or later. A crash that
 /// is also a line of a log has the signature of its exit.
 fn signature(group: &Group) -> Option<&str> {
-    let is_line = check_of(&group.fingerprint) == checker::properties::node_logs::NAME;
+    let is_line = check_of(&group.fingerprint) == node_logs::NAME;
     let fingerprint = group.alias.as_ref().filter(|_| is_line).unwrap_or(&group.fingerprint);
     fingerprint.strip_prefix(without_signature(fingerprint)).filter(|rest| !rest.is_empty())
 }

@@ -86,7 +86,7 @@ impl Chooser<'_> {
         let is_given_up = |choice: &String| self.uses(choice).and_then(Uses::failure).is_some();
         // If its cluster never serves, that must be due to its faults.
         (!scenario.is_first || choices.iter().all(|it| self.works(it)))
-            && (scenario.family.is_simple() || self.jobs.knows_timing())
+            && (scenario.needs_no_timing() || self.jobs.knows_timing())
             && !self.jobs.is_running(scenario)
             && !choices.iter().any(is_given_up)
     }

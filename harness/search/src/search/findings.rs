@@ -135,6 +135,10 @@ impl Findings {
         }
         for sighting in &record.violations {
             let count = u64::from(record.purpose != Purpose::Confirm);
+            // A repetition may be that of a run in which the cluster did not have to serve.
+            if count == 0 && Stall::of(&sighting.fingerprint) == Some(Stall::Other) {
+                continue;
+            }
             match self.seen.iter_mut().find(|seen| seen.is(sighting)) {
                 Some(seen) => {
                     seen.count += count;
@@ -334,11 +338,9 @@ impl Group {
         self.rate.hits > 0
     }
 
-    /// Whether an outage has violated a check, or a degradation has recurred.
+    /// Whether an outage has violated a check, in its own run or in a repetition.
     pub(super) fn is_established(&self) -> bool {
-        self.is_reproduced()
-            || self.observation.certainty == Certainty::Violation
-            || self.stall() == Some(Stall::Degraded) && self.count > 1
+        self.is_reproduced() || self.observation.certainty == Certainty::Violation
     }
 
     pub(super) fn awaits_repetition(&self) -> bool {

@@ -74,12 +74,15 @@ impl Jobs<'_> {
         self.state.findings.groups().iter().any(|it| !is_suspicion(it) && !it.is_known(self.known))
     }
 
-    /// A second baseline is longer, in case the first only saw too few operations.
+    /// A second baseline is longer and lighter, in case the first saw too few operations, or too
+    /// many to check.
     pub(super) fn baseline(&self) -> Job {
         let setup = self.subject.default_setup();
         let mut workload = self.subject.without_faults(&setup);
         if self.state.cannot_pass.is_some() {
             workload["duration"] = in_seconds(5 * BASELINE);
+            workload["clients"]["rate"] =
+                format!("{}/s", self.subject.client(&setup).rate_max() / 2).into();
         }
         self.on(setup, Purpose::Baseline, workload)
     }

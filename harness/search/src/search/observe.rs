@@ -1,6 +1,7 @@
 //! Reduces a finished run to its record: which scenarios it played, and what went wrong in which.
 
 mod stalls;
+mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -60,7 +60,7 @@ impl Family {
         }
     }
 
-    /// Whether its scenarios can begin before the failover time is known.
+    /// Whether its scenarios make sense with any failover time.
     pub(super) fn is_simple(self) -> bool {
         matches!(self, Self::NewCluster | Self::Crash | Self::Disk | Self::Hook)
     }
@@ -102,6 +102,13 @@ impl Scenario {
     /// Lets the others of its family go first, because learning suggests that it has no effect.
     pub(super) fn postpone(&mut self) {
         self.weight /= 20.0;
+    }
+
+    /// Whether it can begin before failover is measured. That decides how long a cluster may stall,
+    /// so it must not require writes during a fault.
+    pub(super) fn needs_no_timing(&self) -> bool {
+        let requires_writes = |step: &Value| step["on"]["served"]["without"].is_string();
+        self.family.is_simple() && !self.steps.iter().any(requires_writes)
     }
 
     /// Returns all choices that its cluster must have.

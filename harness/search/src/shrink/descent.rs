@@ -6,7 +6,7 @@
 //! time, client or setting is changed while one may still be removable.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::Value;
 
@@ -24,8 +24,8 @@ const ORIGINAL: usize = 0;
 
 pub(super) struct Descent {
     trials: Vec<Trial>,
-    /// The texts of all workloads that were considered.
-    known: BTreeSet<String>,
+    /// The texts of all workloads that were considered, with the trials of those that can run.
+    known: BTreeMap<String, Option<usize>>,
     shortcuts: Vec<Value>,
     runs_max: u32,
     /// The trial whose simplifications are in `untried`.
@@ -132,8 +132,17 @@ impl Descent {
     /// Returns a simplification that has not run, or else one that needs more runs.
     fn next_of(&mut self, smallest: usize, phase: Phase) -> Option<usize> {
         while let Some((_, file)) = self.untried.pop_front_if(|(own, _)| *own == phase) {
-            if let Some(trial) = self.add(file, smallest, self.trials[smallest].depth + 1, phase) {
-                return Some(trial);
+            let depth = self.trials[smallest].depth + 1;
+            match self.known.get(&text(&file)).copied().flatten() {
+                // It was first tried as a larger step from an earlier case, and may need more runs.
+                Some(it) if self.trials[it].rate.hits == 0 && it != ORIGINAL => {
+                    (self.trials[it].parent, self.trials[it].depth) = (smallest, depth);
+                    self.trials[it].phase = phase;
+                }
+                _ if let Some(trial) = self.add(file, smallest, depth, phase) => {
+                    return Some(trial);
+                }
+                _ => {}
             }
         }
         let open = self.open(smallest).filter(|it| self.trials[*it].phase == phase);
@@ -185,9 +194,11 @@ impl Descent {
 
     /// Adds the trial of a workload, unless that is known, invalid or has more faults.
     fn add(&mut self, file: Value, parent: usize, depth: usize, phase: Phase) -> Option<usize> {
-        if !self.known.insert(text(&file)) {
+        let text = text(&file);
+        if self.known.contains_key(&text) {
             return None;
         }
+        let known = self.known.entry(text).or_default();
         let (case, before) = (Case::new(file).ok()?, self.trials.get(parent));
         let faults = case.fault_count();
         if before.is_some_and(|before| faults > before.faults) {
@@ -196,7 +207,8 @@ impl Descent {
         let change = before.map(|it| change(&it.case.file, &case.file)).unwrap_or_default();
         let (rate, started) = Default::default();
         self.trials.push(Trial { case, parent, depth, phase, change, faults, rate, started });
-        Some(self.trials.len() - 1)
+        *known = Some(self.trials.len() - 1);
+        *known
     }
 
     fn smallest(&self) -> usize {

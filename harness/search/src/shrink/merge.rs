@@ -7,8 +7,9 @@ use serde_json::Value;
 
 use super::faults::{has_faults, tidy};
 
-/// Returns `base` with the changes of `one` and of `other`. Where both change the same thing, `one`
-/// wins. None if no fault would be left in a sequence, or if a list cannot be matched with `base`.
+/// Returns `base` with the changes of `one` and of `other`. Where both change a value, a removal
+/// wins, and otherwise `one`. None if no fault would be left in a sequence, or if a list cannot be
+/// matched with `base`.
 pub(super) fn merge(base: &Value, one: &Value, other: &Value) -> Option<Value> {
     match (base, one, other) {
         _ if one == base => Some(other.clone()),

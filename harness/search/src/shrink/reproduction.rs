@@ -4,12 +4,13 @@ use std::fmt;
 
 use checker::judge::RunVerdict;
 use checker::properties::{progress, recovery};
-use checker::report::{Warning, without_signature};
+use checker::report::{Report, WarningKind, without_signature};
 use checker::verdict::Verdict;
 use serde::Serialize;
 
-/// Stands for the fingerprint of an outage that violates no check.
+/// These stand for the fingerprints of what violates no check.
 const OUTAGE: &str = "outage";
+const DEGRADATION: &str = "degradation";
 
 /// What a run found that was meant to reproduce a violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -24,7 +25,7 @@ pub enum Reproduction {
 impl Reproduction {
     pub fn of<'a>(wanted: impl IntoIterator<Item = &'a String>, verdict: &RunVerdict) -> Self {
         let mut found = verdict.fingerprints();
-        found.extend(has_outage(verdict).then(|| OUTAGE.into()));
+        found.extend(outages(verdict).map(String::from));
         let same =
             wanted.into_iter().find_map(|wanted| found.iter().find(|it| is_same(wanted, it)));
         let other = || verdict.first_fingerprint().map(Self::Other);
@@ -51,16 +52,26 @@ impl fmt::Display for Reproduction {
     }
 }
 
-/// Returns what to reproduce of a run that has an outage, but no violation.
+/// Returns what to reproduce of a run that has an outage, but no violation. A slow host may have
+/// excused that outage, but one that it excuses is no reproduction.
 pub fn unchecked_outage(verdict: &RunVerdict) -> Option<String> {
-    (verdict.verdict != Verdict::Invalid && has_outage(verdict)).then(|| OUTAGE.into())
+    let is_excused = deadlines(verdict).any(Report::is_excused);
+    let outage = outages(verdict).next().or_else(|| is_excused.then_some(OUTAGE));
+    outage.filter(|_| verdict.verdict != Verdict::Invalid).map(String::from)
 }
 
-fn has_outage(verdict: &RunVerdict) -> bool {
-    let mut checks =
-        [progress::NAME, recovery::NAME].into_iter().filter_map(|it| verdict.check(it));
-    verdict.warnings.iter().any(Warning::is_outage)
-        || checks.any(|check| check.verdict == Verdict::Invalid || check.is_excused())
+fn outages(verdict: &RunVerdict) -> impl Iterator<Item = &'static str> {
+    let is_late = deadlines(verdict).any(|check| check.verdict == Verdict::Invalid);
+    let warned = verdict.warnings.iter().filter_map(|warning| match warning.kind {
+        WarningKind::WriteOutage => Some(OUTAGE),
+        WarningKind::Degraded => Some(DEGRADATION),
+        _ => None,
+    });
+    warned.chain(is_late.then_some(OUTAGE))
+}
+
+fn deadlines(verdict: &RunVerdict) -> impl Iterator<Item = &Report> {
+    [progress::NAME, recovery::NAME].into_iter().filter_map(|name| verdict.check(name))
 }
 
 /// Whether a violation is the wanted one. The name of a check stands for all of its violations.

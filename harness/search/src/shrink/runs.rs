@@ -46,8 +46,12 @@ impl Runs<'_> {
             anyhow::bail!("{error}");
         }
         self.journal.ran(run.error.clone());
+        Ok(self.shows_violation(run))
+    }
+
+    fn shows_violation(&self, run: &Run) -> bool {
         let verdict = run.result.as_ref().map(|result| &result.judgement);
-        Ok(verdict.is_some_and(|it| Reproduction::of(&self.failure.violations, it).is_same()))
+        verdict.is_some_and(|it| Reproduction::of(&self.failure.violations, it).is_same())
     }
 }
 
@@ -94,8 +98,8 @@ impl Planner for Descending<'_> {
         false
     }
 
-    fn needs_verdict(&self, _: &Run) -> bool {
-        false
+    fn needs_verdict(&self, run: &Run) -> bool {
+        !self.runs.shows_violation(run)
     }
 }
 
@@ -127,7 +131,7 @@ impl Planner for Measuring<'_> {
         false
     }
 
-    fn needs_verdict(&self, _: &Run) -> bool {
-        false
+    fn needs_verdict(&self, run: &Run) -> bool {
+        !self.runs.shows_violation(run)
     }
 }

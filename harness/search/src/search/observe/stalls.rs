@@ -1,17 +1,17 @@
 //! Finds the stall of a run, and decides of which kind it is and how much it proves.
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 
-use checker::history::{Event, Stage};
+use checker::history::{Access, Event, Stage};
 use checker::nemesis::{FaultLine, NodeLine, Note};
 use checker::properties::baseline::Throughput;
 use checker::properties::{nodes_alive, progress, recovery};
-use checker::report::{Report, WarningKind};
+use checker::report::{Report, Warning, WarningKind};
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
 
-use super::{Observed, rule_of, seconds};
+use super::waits::Wait;
+use super::{Observed, seconds};
 use crate::search::needs::Needs;
 use crate::search::record::{Purpose, Sighting};
 use crate::search::stalls::{Certainty, Observation, Stall};
@@ -24,12 +24,6 @@ pub(super) struct Stalled {
     summary: String,
     /// The rule and the time of the wait that showed it, unless that came after the last rule.
     wait: Option<(usize, u64)>,
-}
-
-/// The wait of a step for writes, or for a node.
-struct Wait<'a> {
-    event: &'a Event,
-    time: Range<u64>,
 }
 
 impl Stalled {
@@ -116,79 +110,74 @@ impl Observed<'_> {
         Some(Stalled::new(Stall::Outage, certainty, summary))
     }
 
-    /// Whether the run was interrupted long after its last write and its last fault.
+    /// Whether the run was interrupted while clients had been writing in vain since long after the
+    /// last fault.
     fn ended_in_outage(&self) -> bool {
-        let Some(end) = self.history.phase("end") else { return false };
-        let writes = self.writes().filter_map(|write| write.completed_time());
+        let last_try = self.history.views().rfind(|it| Access::of(it.f()).may_write());
         let faults = self.judgement.faults.iter().filter_map(|fault| fault.ended);
+        let silence = self.write_times().chain(faults).max().zip(last_try);
         self.history.is_interrupted()
-            && self.history.phase("final-reads").is_none()
-            && writes.chain(faults).max().is_some_and(|last| self.is_long(&(last..end.time)))
+            && silence.is_some_and(|(from, last)| self.is_long(&(from..last.invoked_time())))
     }
 
-    /// Returns the outage of a healthy majority. It counts only if a step waited for its end: a
-    /// system need not fail over after every kind of fault.
+    /// Returns an outage during the rules. It counts only if the run waited for its end: a system
+    /// need not fail over after every kind of fault.
     fn outage(&self) -> Option<Stalled> {
-        let check = self.check(progress::NAME);
-        let mut waits = self.waits().filter(|_| self.job.expects_failover);
-        waits.find_map(|wait| {
-            let (certainty, summary) = self.violation_during(&wait).or_else(|| {
-                let missed = self.missed_writes(&wait)?;
-                let excused = check.filter(|it| it.is_excused());
-                let was_cut_short = FaultLine::of(wait.event).cut_short() == Some(true);
-                let certainty = self.certainty(excused, was_cut_short)?;
-                Some((certainty, excused.map_or(missed, |it| &it.detail)))
-            })?;
-            let stalled = Stalled::new(Stall::Majority, certainty, summary);
-            let summary = stalled.summary + &self.return_after(&wait);
-            Some(Stalled { summary, wait: Some((rule_of(wait.event), wait.time.end)), ..stalled })
-        })
+        let outages = self.waits().filter_map(|wait| {
+            let kind = match wait.is_after_rule {
+                false if self.job.expects_failover => Stall::Majority,
+                true if wait.has_run_out() => Stall::Outage,
+                // A healed cluster may use all of its time.
+                _ => return None,
+            };
+            let (certainty, summary) =
+                self.violation_during(&wait).or_else(|| self.unproven_outage(&wait))?;
+            let summary = format!("{summary}; {}", self.return_after(&wait));
+            Some(Stalled { kind, certainty, summary, wait: Some((wait.rule, wait.time.end)) })
+        });
+        outages.max_by_key(|it| it.certainty)
     }
 
     fn violation_during(&self, wait: &Wait<'_>) -> Option<(Certainty, &str)> {
-        let middle = wait.time.start.midpoint(wait.time.end);
-        let violation = self.check(progress::NAME)?.violations.iter().find(|it| {
+        let check = self.check(progress::NAME).filter(|_| self.job.expects_failover)?;
+        let violation = check.violations.iter().find(|it| {
             let first = it.operations.first().map(|operation| operation.invoked);
-            first < Some(wait.time.end) && Some(middle) < it.time
+            first < Some(wait.time.end) && Some(wait.second_half().start) < it.time
         })?;
         Some((Certainty::Violation, violation.summary.as_str()))
     }
 
+    /// Returns none if no majority was healthy, which explains the outage.
+    fn unproven_outage<'a>(&'a self, wait: &Wait<'a>) -> Option<(Certainty, &'a str)> {
+        let missed = self.missed_writes(wait)?;
+        let excuse = self.check(progress::NAME).filter(|it| it.is_excused()).map(|it| &it.detail);
+        let warning = || self.warning(WarningKind::WriteOutage).map(|it| &it.message);
+        match excuse.or_else(warning).filter(|_| wait.has_run_out() && !self.had_operator()) {
+            Some(why) => Some((Certainty::Unexplained, why)),
+            None => {
+                Some((self.certainty(None, wait.is_after_rule || !wait.has_run_out())?, missed))
+            }
+        }
+    }
+
+    fn had_operator(&self) -> bool {
+        self.lines(Note::Operator).next().is_some()
+    }
+
+    fn warning(&self, kind: WarningKind) -> Option<&Warning> {
+        self.judgement.warnings.iter().find(|warning| warning.kind == kind)
+    }
+
     /// Says whether the cluster returned when a wait had ended, and with it the faults.
     fn return_after(&self, wait: &Wait<'_>) -> String {
-        if FaultLine::of(wait.event).missed().is_none() {
-            return "; it returned by itself".into();
+        if wait.line.missed().is_none() {
+            return "it returned by itself".into();
         }
-        let writes = self.writes().filter_map(|write| write.completed_time());
-        match writes.filter(|time| *time > wait.time.end).min() {
-            Some(time) => {
-                format!("; it returned {:.1} s after the heal", seconds(time - wait.time.end))
-            }
-            None => "; no write succeeded after the heal".into(),
+        let after = if wait.is_after_rule { "later" } else { "after the heal" };
+        match self.write_times().filter(|time| *time > wait.time.end).min() {
+            Some(time) => format!("it returned {:.1} s {after}", seconds(time - wait.time.end)),
+            None => format!("no write succeeded {after}"),
         }
-    }
-
-    /// Returns the waits for the cluster that ran out, or took much longer than usual.
-    fn waits(&self) -> impl Iterator<Item = Wait<'_>> {
-        self.lines(Note::Waited).filter_map(|event| {
-            let line = FaultLine::of(event);
-            let time = event.time.saturating_sub(line.waited_ns()?)..event.time;
-            let is_for_cluster = ["served", "ready"].iter().any(|it| !line.event()[it].is_null());
-            let has_run_out = line.missed().is_some() && line.cut_short().is_none();
-            (is_for_cluster && (has_run_out || self.is_long(&time))).then_some(Wait { event, time })
-        })
-    }
-
-    fn is_long(&self, time: &Range<u64>) -> bool {
-        u128::from(time.end.saturating_sub(time.start)) >= self.job.usual_wait.as_nanos()
-    }
-
-    /// Describes a wait in whose second half no write was acknowledged. With some, the cluster is
-    /// only slow.
-    fn missed_writes<'a>(&self, wait: &Wait<'a>) -> Option<&'a str> {
-        let half = wait.time.start.midpoint(wait.time.end)..wait.time.end;
-        let mut writes = self.writes().filter_map(|write| write.completed_time());
-        FaultLine::of(wait.event).missed().filter(|_| !writes.any(|time| half.contains(&time)))
     }
 
     /// Whether the node that was last seen to lead has been down since.
@@ -214,7 +203,7 @@ impl Observed<'_> {
             let summary = self.check(recovery::NAME)?.summary();
             return Some(Stalled::new(Stall::Degraded, Certainty::Violation, summary));
         }
-        let warning = self.judgement.warnings.iter().find(|it| it.kind == WarningKind::Degraded)?;
+        let warning = self.warning(WarningKind::Degraded)?;
         Some(Stalled::new(Stall::Degraded, Certainty::Suspected, &warning.message))
     }
 
@@ -229,21 +218,19 @@ impl Observed<'_> {
     }
 
     fn other_stall(&self) -> Option<Stalled> {
-        let of_wait = |wait: Wait<'_>| {
-            let line = FaultLine::of(wait.event);
-            let is_for_writes = line.event()["ready"].is_null();
-            if line.missed().is_some() {
-                let missed = if is_for_writes { self.missed_writes(&wait) } else { line.missed() };
-                return missed.map(String::from);
+        let of_wait = |wait: Wait<'_>| match wait.line.missed() {
+            Some(missed) if wait.is_for_node() => Some(missed.to_string()),
+            Some(_) => self.missed_writes(&wait).map(String::from),
+            None => {
+                let first = self.write_times().filter(|time| *time > wait.time.start).min()?;
+                let length = seconds(first - wait.time.start);
+                let is_stall = self.is_long(&(wait.time.start..first));
+                is_stall.then(|| format!("writes succeeded again only after {length:.0} s"))
             }
-            let writes = self.writes().filter_map(|write| write.completed_time());
-            let silence = wait.time.start..writes.filter(|time| *time > wait.time.start).min()?;
-            let length = seconds(silence.end - silence.start);
-            let is_stall = is_for_writes && self.is_long(&silence);
-            is_stall.then(|| format!("writes succeeded again only after {length:.0} s"))
         };
         // A check that fails says more.
-        let between = self.lines(Note::NoRecovery).find_map(|it| FaultLine::of(it).what());
+        let mut between = self.lines(Note::NoRecovery).map(FaultLine::of);
+        let between = between.find_map(|line| line.what().or_else(|| line.missed()));
         let between = between.filter(|_| self.judgement.verdict != Verdict::Invalid);
         let summary = self.waits().find_map(of_wait).or_else(|| between.map(String::from))?;
         Some(Stalled::new(Stall::Other, Certainty::Suspected, summary))

@@ -64,7 +64,7 @@ fn combinations_are_valid_workloads_and_stay_so_when_shrunk() {
 }
 
 #[test]
-fn combinations_have_every_fault_that_is_supported_and_not_pointless() {
+fn combinations_have_every_fault_that_is_supported_and_rarely_a_pointless_one() {
     let mut subject = subject("etcd");
     assert_eq!(
         kinds(&subject, &learned(&[])),
@@ -75,9 +75,11 @@ fn combinations_have_every_fault_that_is_supported_and_not_pointless() {
         .omitted
         .extend(["kill", "pause", "disk", "defragment"].map(|it| (it.into(), it.into())));
     assert_eq!(
-        kinds(&subject, &learned(&["clock", "connections"])),
-        "damage messages packets partition power_loss replace terminate"
+        kinds(&subject, &learned(&["clock"])),
+        "clock connections damage messages packets partition power_loss replace terminate"
     );
+    let skews = |state| drawn(&subject, &state).iter().filter(|it| it.needs.has("clock")).count();
+    assert!(3 * skews(learned(&["clock"])) < skews(learned(&[])));
 }
 
 #[test]

@@ -1,0 +1,69 @@
+//! The waits for the cluster that took much longer than usual.
+
+use std::ops::Range;
+
+use checker::history::Event;
+use checker::nemesis::{FaultLine, Note};
+use serde_json::Value;
+
+use super::{Observed, rule_of};
+
+/// A wait for writes or for a node.
+pub(super) struct Wait<'a> {
+    pub(super) line: FaultLine<&'a Value>,
+    pub(super) time: Range<u64>,
+    /// The last rule that had begun, counted from 0, and whether its faults had all healed.
+    pub(super) rule: usize,
+    pub(super) is_after_rule: bool,
+}
+
+impl<'a> Wait<'a> {
+    fn of(event: &'a Event) -> Option<Self> {
+        let (line, is_after_rule) = (FaultLine::of(event), !Note::Waited.is(event));
+        let is_for_cluster = match is_after_rule {
+            // The cluster served in a wait for its baseline or its digests.
+            true => {
+                (Note::RuleStarted.is(event) || Note::NoRecovery.is(event)) && line.what().is_none()
+            }
+            false => ["served", "ready"].iter().any(|key| !line.event()[key].is_null()),
+        };
+        let time = event.time.saturating_sub(line.waited_ns()?)..event.time;
+        let rule = rule_of(event).checked_sub(is_after_rule.into())?;
+        is_for_cluster.then_some(Self { line, time, rule, is_after_rule })
+    }
+
+    pub(super) fn has_run_out(&self) -> bool {
+        self.line.missed().is_some() && self.line.cut_short().is_none()
+    }
+
+    pub(super) fn is_for_node(&self) -> bool {
+        !self.line.event()["ready"].is_null()
+    }
+
+    pub(super) fn second_half(&self) -> Range<u64> {
+        self.time.start.midpoint(self.time.end)..self.time.end
+    }
+}
+
+impl Observed<'_> {
+    pub(super) fn waits(&self) -> impl Iterator<Item = Wait<'_>> {
+        let all = self.history.nemesis().iter().filter_map(Wait::of);
+        all.filter(|wait| wait.has_run_out() || self.is_long(&wait.time))
+    }
+
+    pub(super) fn is_long(&self, time: &Range<u64>) -> bool {
+        u128::from(time.end.saturating_sub(time.start)) >= self.job.usual_wait.as_nanos()
+    }
+
+    /// Returns when writes were acknowledged.
+    pub(super) fn write_times(&self) -> impl Iterator<Item = u64> {
+        self.writes().filter_map(|write| write.completed_time())
+    }
+
+    /// Describes a wait in whose second half no write was acknowledged. With some, the cluster is
+    /// only slow.
+    pub(super) fn missed_writes<'a>(&self, wait: &Wait<'a>) -> Option<&'a str> {
+        let half = wait.second_half();
+        wait.line.missed().filter(|_| !self.write_times().any(|time| half.contains(&time)))
+    }
+}

@@ -12,7 +12,7 @@ use super::random::{self, Pool};
 use super::record::Purpose;
 use super::scenario::{Family, Scenario};
 use super::setup::{CLIENT, Setup, choice};
-use super::state::Uses;
+use super::state::{Spent, Uses};
 
 /// The most scenarios of one cluster. More would fill the logs of its nodes.
 const SCENARIOS_MAX: usize = 20;
@@ -72,13 +72,14 @@ impl Chooser<'_> {
         if is_served { ATTEMPTS_MAX } else { state.spent(purpose).runs.min(ATTEMPTS_MAX) }
     }
 
-    /// Returns the seconds of a cluster. A long life amortizes the start, but every family must
-    /// have had its turn after a third of the search.
+    /// Returns the seconds of a cluster. Every family should have had its turn after a third of the
+    /// search, unless most of that time would go to starts.
     fn life(&self, family: Family) -> f64 {
         let turns = if self.attempts(family) < ATTEMPTS_MAX { 1.0 } else { 2.0 };
         let time = self.jobs.time.as_secs_f64() * (1 + self.jobs.running.len()) as f64;
         let turn = turns * time * family.row().1 / 400.0;
-        turn.min((12.0 * self.jobs.state.timing.start).max(40.0))
+        let start = self.jobs.state.timing.start;
+        turn.clamp(5.0 * start, (12.0 * start).max(40.0))
     }
 
     fn is_available(&self, scenario: &Scenario) -> bool {
@@ -103,14 +104,19 @@ impl Chooser<'_> {
         self.jobs.state.scenarios.get(&scenario.name).map_or(0, |plays| plays.tries)
     }
 
-    /// Estimates how long a scenario of a family takes.
+    /// Estimates how long a scenario of a family takes: at first as long as those of the others.
     fn seconds_each(&self, family: Family) -> f64 {
-        let spent = self.jobs.state.spent(Purpose::Explore(family));
+        let state = self.jobs.state;
+        let mean = |guess: f64, spent: &[Spent]| {
+            let seconds: f64 = spent.iter().map(|it| it.scenario_seconds).sum();
+            (guess + seconds) / (1 + spent.iter().map(|it| it.scenarios).sum::<u64>()) as f64
+        };
+        let all = Vec::from_iter(state.spent.values().copied());
         let guess = match family {
             Family::Swarm if self.jobs.subject.file.is_some() => 25.0,
-            _ => self.jobs.state.timing.t(4.0).as_secs_f64() + 1.0 + self.jobs.state.timing.start,
+            _ => mean(state.timing.scenario_seconds(), &all),
         };
-        (guess + spent.scenario_seconds) / (1 + spent.scenarios) as f64
+        mean(guess, &[state.spent(Purpose::Explore(family))])
     }
 
     /// Returns the time that a family has had, relative to its share. Repeats count for more, so

@@ -29,18 +29,29 @@ impl Jobs<'_> {
         self.failover().or_else(|| self.files()).or_else(|| self.effects())
     }
 
-    /// Whether learning comes before exploring. They take turns, and learning begins with two runs.
+    /// Whether learning comes before exploring: while it has had at most half as much time.
     pub(super) fn is_turn_to_learn(&self) -> bool {
-        let ended = self.state.spent.iter().map(|(purpose, spent)| (*purpose, spent.runs));
-        let (mut learning, mut exploring) = (0, 0);
-        for (purpose, runs) in ended.chain(self.running.iter().map(|job| (job.purpose, 1))) {
+        let ended = self.state.spent.iter().map(|(purpose, spent)| (*purpose, spent.seconds));
+        let running = self.running.iter().map(|job| (job.purpose, self.estimate(&job.scenarios)));
+        let (mut learning, mut exploring) = (0.0, 0.0);
+        for (purpose, seconds) in ended.chain(running) {
             match purpose {
-                Purpose::Failover | Purpose::Files | Purpose::Effects => learning += runs,
-                Purpose::Explore(_) => exploring += runs,
+                Purpose::Failover | Purpose::Files | Purpose::Effects => learning += seconds,
+                Purpose::Explore(_) => exploring += seconds,
                 Purpose::Baseline | Purpose::Confirm => {}
             }
         }
-        learning <= exploring + 1
+        2.0 * learning <= exploring
+    }
+
+    /// Whether there is something to learn, and as much time again to use it.
+    fn is_worthwhile(&self, scenarios: &[Scenario]) -> bool {
+        !scenarios.is_empty() && 2.0 * self.estimate(scenarios) <= self.left
+    }
+
+    /// Guesses the seconds of a cluster.
+    fn estimate(&self, scenarios: &[Scenario]) -> f64 {
+        self.state.timing.start + scenarios.len() as f64 * self.state.timing.scenario_seconds()
     }
 
     /// Whether scenarios can be written that depend on the failover time.
@@ -113,7 +124,7 @@ impl Jobs<'_> {
         let subject = self.subject;
         let is_open = self.state.points.is_none() && self.may_start(Purpose::Files, TRIES);
         let tour = is_open.then(|| crash_points::tour(&self.writer()));
-        let tour = tour.filter(|tour| !tour.is_empty())?;
+        let tour = tour.filter(|tour| self.is_worthwhile(tour))?;
         let mut setup = subject.default_setup().with("system.observe_files", true);
         if subject.allows("power_loss") && subject.client(&setup).has_traceable_writes() {
             setup = setup.with("expect.copies", 0);
@@ -133,7 +144,7 @@ impl Jobs<'_> {
         let all = catalog::supported(&writer, skews.chain(reset).map(scenario).collect());
         let client = client.unwrap_or(&self.subject.clients[0]);
         let setup = self.subject.default_setup().with(CLIENT, client.name.as_str());
-        (!all.is_empty()).then(|| self.of_scenarios(Purpose::Effects, setup, all))
+        self.is_worthwhile(&all).then(|| self.of_scenarios(Purpose::Effects, setup, all))
     }
 
     fn may_start(&self, purpose: Purpose, tries: u64) -> bool {

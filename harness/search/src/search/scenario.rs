@@ -223,9 +223,9 @@ impl<'a> Writer<'a> {
         self.victims().into_iter().flat_map(of).collect()
     }
 
-    /// Waits for a multiple of the failover time.
+    /// Waits for a multiple of the failover time, or for a moment if that is less than one.
     pub(super) fn wait(&self, factor: f64) -> Vec<Value> {
-        wait(self.timing.t(factor))
+        wait(if factor < 1.0 { self.timing.moment(factor) } else { self.timing.t(factor) })
     }
 
     /// Waits until the others have moved on without the victim, if they ever do.

@@ -8,8 +8,10 @@ use serde::{Deserialize, Serialize};
 
 /// Durations are multiples of this, so that people can read them.
 const STEP: Duration = Duration::from_millis(100);
-/// A start that takes more seconds than this is mostly setup, and says nothing about timeouts.
-const START_AS_T_MAX: f64 = 5.0;
+/// A first start that takes more seconds than this is mostly setup.
+const RESTART_MAX: f64 = 5.0;
+/// The most seconds that stand for T in a short wait.
+const MOMENT_MAX: f64 = 3.0;
 
 /// The measurements of a system.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -46,9 +48,17 @@ impl Timing {
     /// place.
     pub(super) fn t(&self, factor: f64) -> Duration {
         let longest = self.takeovers().reduce(f64::max);
-        rounded(
-            factor * longest.unwrap_or_else(|| self.start.min(START_AS_T_MAX)).clamp(0.5, 120.0),
-        )
+        rounded(factor * longest.unwrap_or_else(|| self.start.min(RESTART_MAX)).clamp(0.5, 120.0))
+    }
+
+    /// Returns a wait that only separates two steps, and so need not grow with a slow failover.
+    pub(super) fn moment(&self, factor: f64) -> Duration {
+        self.t(factor).min(rounded(factor * MOMENT_MAX))
+    }
+
+    /// Guesses how long a scenario takes: two failovers, a restart and some moments.
+    pub(super) fn scenario_seconds(&self) -> f64 {
+        (self.t(2.0) + self.moment(2.0)).as_secs_f64() + self.start.min(RESTART_MAX) + 1.0
     }
 
     /// Whether failover was measured, and neither clients nor the `leader` probe ever saw one.

@@ -146,10 +146,11 @@ impl Prober {
         if let Request::Log(_) = self.file.ready_of(node).request {
             return self.output.ready(node, incarnation).await;
         }
-        let mut requester = self.requester();
+        let (mut requester, began) = (self.requester(), Instant::now());
         while let Err(why) = self.probe(&mut requester, node, incarnation).await {
             self.note(node, why);
-            tokio::time::sleep(READY_PAUSE).await;
+            // A probe may cost a process, which slows the very start that it waits for.
+            tokio::time::sleep((began.elapsed() / 20).clamp(READY_PAUSE, 5 * READY_PAUSE)).await;
         }
     }
 

@@ -1,6 +1,6 @@
 //! Scenarios in which nodes are away for a while, with their data intact.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::search::scenario::{ABSENCES, Family, Scenario, VICTIM, Writer, heal, inject, name};
 
@@ -142,10 +142,12 @@ pub(super) fn crashes(writer: &Writer<'_>) -> Vec<Scenario> {
     all
 }
 
-/// Depends on the restarted victim. It waits for no writes, so that clients may contend for locks.
+/// Depends on the restarted victim. It requires no writes, so that clients may contend for locks.
 fn ending(writer: &Writer<'_>, fault: &str) -> Vec<Value> {
     let restart = if ["kill", "terminate"].contains(&fault) { vec![] } else { writer.restart() };
     let can_depend = writer.voters() > 2 && writer.subject.allows("kill");
     let other = if can_depend { writer.kill_other("any") } else { vec![] };
-    [restart, writer.ready(), other, writer.wait(1.5)].concat()
+    let mut stay = writer.wait(1.5);
+    stay[0]["until"] = json!({ "served": { "writes": 100 } });
+    [restart, writer.ready(), other, stay].concat()
 }

@@ -157,7 +157,7 @@ fn lock_clients_never_wait_for_writes() {
     let locking: Vec<_> =
         jobs.iter().filter(|it| it.workload["workload"]["kind"] == "lock").collect();
     assert!(!locking.is_empty());
-    assert!(locking.iter().all(|job| !job.workload.to_string().contains("served")));
+    assert!(locking.iter().all(|job| !job.workload.to_string().contains(r#""on":{"served""#)));
 }
 
 #[test]

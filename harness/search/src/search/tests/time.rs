@@ -105,13 +105,13 @@ fn failover_that_failed_after_only_one_fault_is_measured_again() {
 }
 
 #[test]
-fn exploring_takes_turns_with_learning() {
+fn learning_gets_a_third_of_the_time() {
     let (subject, mut state) = (subject("etcd"), State { timing: timing(), ..State::default() });
-    let turns = [Purpose::Failover, Purpose::Files, EXPLORE].map(|purpose| {
+    let turns = [Purpose::Failover, EXPLORE, EXPLORE].map(|purpose| {
         state.add(&line(record(purpose, &Value::Null, &[])));
         jobs(&subject, &state).is_turn_to_learn()
     });
-    assert_eq!(turns, [true, false, true]);
+    assert_eq!(turns, [false, false, true]);
 }
 
 #[test]

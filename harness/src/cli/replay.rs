@@ -60,8 +60,7 @@ pub(super) fn replay(arguments: &ReplayArguments) -> Exit {
     let only = std::iter::once(&recording.workload);
     super::trust::ask_before_faults(only, arguments.trust)?;
     own_namespaces(workload)?;
-    Ok(runtime(recording.workload.clients.rate)?
-        .block_on(replay_all(arguments, &recording, &programs)))
+    Ok(runtime()?.block_on(replay_all(arguments, &recording, &programs)))
 }
 
 /// Reads the recording that is to be replayed, and chooses the programs for it.

@@ -317,8 +317,7 @@ impl RunOptions {
     /// Runs workloads with their seeds, one after the other.
     pub(super) fn run(&self, request: &Request<'_>) -> Exit {
         self.prepare(request)?;
-        let rates = request.workloads.iter().map(|(_, workload)| workload.clients.rate);
-        runtime(rates.fold(0.0, f64::max))?.block_on(self.run_all(request))
+        runtime()?.block_on(self.run_all(request))
     }
 
     /// Returns the flags that a repetition of a run needs, each after a space.
@@ -465,14 +464,9 @@ async fn hold(held: Held, interrupt: &CancellationToken) {
     held.keep_until(&release).await;
 }
 
-/// Returns the runtime for clients that send so many operations per second.
-pub(super) fn runtime(rate: f64) -> Result<tokio::runtime::Runtime, ExitCode> {
+pub(super) fn runtime() -> Result<tokio::runtime::Runtime, ExitCode> {
     let mut builder = tokio::runtime::Builder::new_multi_thread();
-    builder
-        .worker_threads(if std::env::var_os("ONE").is_some() && rate <= 300.0 { 1 } else { 2 })
-        .enable_all()
-        .build()
-        .map_err(run_failed)
+    builder.worker_threads(2).enable_all().build().map_err(run_failed)
 }
 
 fn explain_failure(error: &anyhow::Error, command: &str) {

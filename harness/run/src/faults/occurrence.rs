@@ -1,6 +1,7 @@
 //! Follows one occurrence of a rule, step by step.
 
 use std::collections::VecDeque;
+use std::pin::pin;
 use std::time::Duration;
 
 use checker::nemesis::{FaultLine, Note};
@@ -11,6 +12,7 @@ use faultline_spec::workload::{Lasts, Served, Target, Trigger, duration_words};
 use scopeguard::ScopeGuard;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
+use tokio::time::error::Elapsed;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::event_stream::{Arrival, EventStream};
@@ -233,7 +235,12 @@ impl OccurrenceTask {
                 format!("was still waiting for {} when the faults ended", event.describe());
             self.record(Note::Waited, line().missed(&missed).cut_short(true));
         });
-        let arrival = timeout(limit, stream.next()).await;
+        let arrival = match event {
+            Trigger::Served(_) | Trigger::Ready(_) => {
+                self.within_stretched(limit, stream.next()).await
+            }
+            _ => timeout(limit, stream.next()).await,
+        };
         ScopeGuard::into_inner(cut_short);
         let missed =
             |_| format!("waited {} in vain for {}", duration_words(limit), event.describe());
@@ -244,6 +251,22 @@ impl OccurrenceTask {
         };
         self.record(Note::Waited, line);
         arrival
+    }
+
+    /// Waits for the system, whose limit a slow host stretches as it does that of `progress`.
+    async fn within_stretched<T>(
+        &self,
+        limit: Duration,
+        wait: impl Future<Output = T>,
+    ) -> Result<T, Elapsed> {
+        let (began, deadline) = (Instant::now(), self.events.recorder.slow.deadline(limit));
+        let mut wait = pin!(wait);
+        loop {
+            let ended = timeout_at(began + deadline.length(), &mut wait).await;
+            if ended.is_ok() || began.elapsed() >= deadline.length() {
+                return ended;
+            }
+        }
     }
 
     /// Names the nodes of a step. The leader comes first, because `any` could take its node.

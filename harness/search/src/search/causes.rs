@@ -1,10 +1,9 @@
 //! Gives violations with one cause one title, and puts the worst first.
 //!
 //! Crashes have one cause if they have one signature. Other violations have one if they have the
-//! same fingerprint, or violate the same check after the same faults. A violation of another check
-//! is always another finding, so that none hides a worse one.
+//! same fingerprint, or need the same faults and violate the same check or occur in the same run.
 
-use checker::properties::{commands, invariants, node_logs};
+use checker::properties::{commands, invariants, node_logs, state_digests};
 use checker::report::{check_of, without_signature};
 
 use super::data_loss::DATA_LOSS;
@@ -15,8 +14,8 @@ use crate::campaign::Known;
 /// Returns the groups for a reader: first those that need no fault, and then those that lose data.
 pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     let mut all = findings.groups().to_vec();
-    // The first of a cause keeps its workload, so it should be one that reproduces.
-    all.sort_by_key(|it| (it.needs.kinds().next().is_some(), !loses_data(it), !it.is_reproduced()));
+    // The first of a cause gives it its title and its workload.
+    all.sort_by_key(|it| (has_fault(it), !loses_data(it), !diverges(it), !it.is_reproduced()));
     let mut groups: Vec<Group> = Vec::new();
     for group in all {
         let mut alike = groups.iter_mut().filter(|it| are_alike(it, &group, known));
@@ -49,11 +48,14 @@ fn is_repetition(first: &Group, other: &Group) -> bool {
         && !(is_kept_outage && other.example.directory.is_some())
 }
 
-/// Whether a group is another anomaly of the same check, with the same faults.
+/// Whether a group is another symptom of the same faults. Bugs that need no fault show in any run,
+/// so sharing one says nothing about them.
 fn comes_with(first: &Group, other: &Group) -> bool {
+    let run = &first.example.directory;
+    let is_same_run = has_fault(first) && run.is_some() && *run == other.example.directory;
     first.fingerprint != other.fingerprint
         && first.needs == other.needs
-        && have_one_check(first, other)
+        && (have_one_check(first, other) || is_same_run && signature(other).is_none())
 }
 
 fn absorb(first: &mut Group, other: Group) {
@@ -113,4 +115,12 @@ fn has(group: &Group, fingerprint: &str) -> bool {
 /// Every check calls it so, and fingerprints never change.
 fn loses_data(group: &Group) -> bool {
     group.fingerprint == DATA_LOSS || group.fingerprint.split(' ').any(|word| word == "lost")
+}
+
+fn diverges(group: &Group) -> bool {
+    check_of(&group.fingerprint) == state_digests::NAME
+}
+
+fn has_fault(group: &Group) -> bool {
+    group.needs.kinds().next().is_some()
 }

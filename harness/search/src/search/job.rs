@@ -158,6 +158,7 @@ impl Jobs<'_> {
     /// a majority is not always enough.
     fn expects_failover(&self) -> bool {
         self.state.timing.ever_fails_over()
+            && !self.state.timing.shortens_waits
             && !self.subject.has_operator()
             && self.subject.overrides["expect"]["progress"].is_null()
     }

@@ -103,7 +103,7 @@ impl Jobs<'_> {
         let (state, writer) = (self.state, self.writer());
         let affordable = self.time.as_secs_f64() * self.clusters_max as f64 * FAILOVER_WAIT.0;
         let limit =
-            self.subject.recovery(&state.timing).min(Duration::from_secs(affordable as u64));
+            self.subject.stall_limit(&state.timing).min(Duration::from_secs(affordable as u64));
         let limit = limit.max(FAILOVER_WAIT.1);
         // A partition takes longest to detect.
         let is_bounded = state.timing.fails_over("partition");

@@ -20,6 +20,7 @@ use super::record::{Ending, FORMAT, Header, Line, Outcome, Purpose};
 use super::scenario::{Family, Scenario};
 use super::setup::file_text;
 use super::subject::Subject;
+use super::timing::Timing;
 use super::{catalog, causes, gaps, situations, verdict};
 use crate::campaign::{Known, Origin, Shard};
 use crate::runner::{Planner, Progress, Run, RunPlan, Runner};
@@ -128,10 +129,13 @@ impl Planner for SearchPlanner<'_> {
         situations::keep_new(&mut record.scenarios, &self.archive.state.situations);
         self.failures =
             if matches!(record.outcome, Outcome::Failed(_)) { self.failures + 1 } else { 0 };
-        let wait_limit = self.archive.state.timing.wait_limit();
+        let limits = |timing: &Timing| (timing.wait_limit(), timing.shortens_waits);
+        let before = limits(&self.archive.state.timing);
         self.archive.add_run(record, &run)?;
+        self.archive.state.timing.shortens_waits =
+            self.archive.state.mostly_stalls() && self.jobs().has_finding();
         if !matches!(job.purpose, Purpose::Explore(_) | Purpose::Confirm)
-            || wait_limit != self.archive.state.timing.wait_limit()
+            || before != limits(&self.archive.state.timing)
         {
             self.list_scenarios()?;
         }

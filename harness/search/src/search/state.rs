@@ -57,6 +57,8 @@ pub struct State {
     /// The seconds since the search began, and those of runs before their first operation.
     pub(super) clock: f64,
     pub(super) starting: f64,
+    /// The seconds of the runs that had a stall.
+    pub(super) stalled: f64,
     /// The attempts that were repeated on a slow host, and their seconds.
     pub(super) repeated: u64,
     pub(super) discarded: f64,
@@ -149,6 +151,10 @@ impl State {
         self.spent.get(&purpose).copied().unwrap_or_default()
     }
 
+    pub(super) fn mostly_stalls(&self) -> bool {
+        2.0 * self.stalled > self.spent.values().map(|spent| spent.seconds).sum()
+    }
+
     /// Whether the nodes never served while their file operations were observed.
     pub(super) fn lacks_crash_points(&self) -> bool {
         self.points.is_none() && self.spent(Purpose::Files).runs > 0
@@ -188,6 +194,8 @@ impl State {
         self.clock = self.clock.max(record.ended);
         self.next_number = self.next_number.max(record.number.saturating_add(1));
         self.starting += record.timing.start;
+        let has_stalled = record.violations.iter().any(|it| Stall::of(&it.fingerprint).is_some());
+        self.stalled += if has_stalled { record.took } else { 0.0 };
         self.repeated += record.earlier.len() as u64;
         self.discarded += record.discarded;
         self.findings.add(record);

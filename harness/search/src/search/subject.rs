@@ -168,7 +168,9 @@ impl Subject {
     pub(super) fn stall_limit(&self, timing: &Timing) -> Duration {
         let required = self.overrides["expect"]["recovers_within"].as_str();
         let required = required.and_then(|text| humantime::parse_duration(text).ok());
-        self.recovery(timing).max(required.unwrap_or_default())
+        let own =
+            if timing.shortens_waits { self.usual_wait(timing) } else { self.recovery(timing) };
+        own.max(required.unwrap_or_default())
     }
 
     /// Returns the wait that is much longer than usual. An operator needs time to notice an outage.

@@ -33,6 +33,10 @@ pub(super) struct Timing {
     pub(super) missed: BTreeMap<String, MissedFailover>,
     /// The seconds of the longest wait for writes or for a node that was not in vain.
     pub(super) longest_wait: f64,
+    /// Set while the search has a finding, and stalled clusters have had half of its time. Its exit
+    /// code is then certain, and a new cluster finds more than another long wait.
+    #[serde(skip)]
+    pub(super) shortens_waits: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]

@@ -123,8 +123,8 @@ fn anomalies_of_one_check_are_one_finding_and_hide_no_other_check() {
         of_kill.chain(["set-full: stale", "state-digests: differ"]).collect()
     });
     let expected = [
-        "set-full: stale; no fault; 0 more".into(),
         "state-digests: differ; no fault; 0 more".into(),
+        "set-full: stale; no fault; 0 more".into(),
         format!("{LOST}; kill; 1 more"),
     ];
     assert_eq!(causes(&state), expected);
@@ -308,4 +308,17 @@ fn variants_are_one_finding_but_stale_reads_without_faults_hide_no_loss() {
     assert_eq!(findings(&state)[1], format!("{DATA_LOSS}; power_loss; 3 of 3 runs; seen 1"));
     assert_eq!(exit_code(&state, &format!("{STALE_READ}; needs: no fault")), ExitCode::Violation);
     assert_eq!(exit_code(&state, STALE_READ), ExitCode::Valid);
+}
+
+#[test]
+fn symptoms_of_the_same_faults_in_one_run_are_one_finding_with_the_worst_title() {
+    let findings = |faults: &[&[&str]]| {
+        let mut run = record(EXPLORE, &workload(faults), &[STALE_READ, "state-digests: differ"]);
+        let mut state = State::default();
+        run.directory = Some("trials/a/b".into());
+        state.add(&Line::Run(Box::new(run)));
+        causes(&state)
+    };
+    assert_eq!(findings(&[&["kill"]]), ["state-digests: differ; kill; 1 more"]);
+    assert_eq!(findings(&[]).len(), 2);
 }

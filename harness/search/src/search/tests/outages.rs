@@ -13,6 +13,7 @@ use crate::search::record::{Line, Purpose};
 use crate::search::scenario::Family;
 use crate::search::stalls::{Certainty, Observation, Stall};
 use crate::search::state::State;
+use crate::search::timing::Timing;
 
 /// Returns the history of a cluster whose last scenario kills a node.
 fn history() -> Value {
@@ -98,4 +99,14 @@ fn every_cluster_waits_out_the_full_limit() {
     });
     assert_eq!(job.workload["expect"], expected);
     assert!(!job.workload["faults"].to_string().contains(r#""within":"10s""#));
+}
+
+#[test]
+fn search_that_mostly_stalls_can_shorten_the_wait_but_not_the_limit_of_a_finding() {
+    let mut state = State::default();
+    observe(&mut state, Stall::Outage, Certainty::Violation, false);
+    assert!(state.mostly_stalls());
+    let (subject, timing) = (subject("etcd"), Timing { shortens_waits: true, ..timing() });
+    let limits = [subject.stall_limit(&timing), subject.recovery(&timing)];
+    assert_eq!(limits.map(|limit| limit.as_secs()), [10, 60]);
 }

@@ -9,7 +9,7 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 /// Lines of Rust in each crate's `src/`, without comments, blank lines and tests.
 const LINES_MAX: &[(&str, usize)] = &[
     ("checker", 62_100),
-    ("harness", 7_100),
+    ("harness", 7_200),
     ("harness/base", 2_000),
     ("harness/bench", 1_700),
     ("harness/compose", 3_200),
@@ -20,8 +20,8 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/netns", 200),
     ("harness/os", 4_800),
     ("harness/results", 7_600),
-    ("harness/run", 15_400),
-    ("harness/search", 9_700),
+    ("harness/run", 15_600),
+    ("harness/search", 10_600),
     ("harness/seccomp", 300),
     ("harness/spec", 9_100),
     ("harness/systems", 15_200),

@@ -55,6 +55,7 @@ fn comes_with(first: &Group, other: &Group) -> bool {
     let is_same_run = has_fault(first) && run.is_some() && *run == other.example.directory;
     first.fingerprint != other.fingerprint
         && first.needs == other.needs
+        && first.is_reproduced() >= other.is_reproduced()
         && (have_one_check(first, other) || is_same_run && signature(other).is_none())
 }
 
@@ -83,7 +84,8 @@ fn link(groups: &[Group], known: &Known) -> Option<(usize, usize)> {
 
 fn have_one_cause(one: &Group, other: &Group) -> bool {
     // Until its own faults are known, the fewer faults of the other may be all that it needs.
-    let may_need_same_faults = !other.is_shrunk && one.needs.is_subset(&other.needs);
+    let may_need_same_faults =
+        one.needs == other.needs || !other.is_shrunk && one.needs.is_subset(&other.needs);
     let is_same_crash = signature(one).is_some() && signature(one) == signature(other);
     let is_same_anomaly = has(one, &other.fingerprint) || may_need_same_faults;
     is_same_crash

@@ -47,8 +47,8 @@ fn most_urgent(jobs: &Jobs<'_>, is_affordable: impl Fn(&Group) -> bool) -> Optio
     Some(jobs.of_workload(Purpose::Confirm, workload))
 }
 
-/// Without a finding, a stall that is only suspected leaves the search unknown. So no budget applies
-/// to it, except the end of the search.
+/// Without a finding, a stall that is only suspected leaves the search unknown. So no budget
+/// applies to it, except the end of the search.
 fn decides_exit_code(jobs: &Jobs<'_>, group: &Group) -> bool {
     has_decisive_stall(group) && group.awaits_repetition() && !jobs.has_finding() && jobs.left > 0.0
 }

@@ -411,7 +411,7 @@ fn reproducers(record: &Record, sighting: &Sighting) -> Vec<Value> {
         workloads.push(whole.clone());
         return workloads;
     };
-    // Searches that stored no seed for a cluster's history have not tried it, and keep their result.
+    // Older searches stored no seed. They have not tried the history, and keep their result.
     let has_history = record.schedule.is_none() && whole["seed"].is_u64() && stall.is_decisive();
     if workloads.is_empty() || stall == Stall::Outage || has_history {
         workloads.push(whole.clone());

@@ -25,7 +25,7 @@ use super::needs::Needs;
 use super::record::{Outcome, Played, Purpose, Record, UnknownCause};
 use super::scenario::{Family, Scenario};
 use super::sightings::sightings;
-use super::stalls::Stall;
+use super::stalls::{Certainty, Stall};
 use super::timing::{MissedFailover, Timing};
 use super::{crash_points, log_lines, situations, verdict};
 use crate::runner::{Run, RunResult};
@@ -78,6 +78,9 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         let observed = Observed { job, directory, judgement, spans: spans(&history), history };
         observed.fill(&mut record);
         began = observed.spans.len();
+    } else if let (Purpose::Explore(_), Some(directory)) = (job.purpose, run.directory()) {
+        // Other clusters have started, so this one may have met a bug.
+        record.suspicions = log_lines::crash_messages(&directory, &BTreeSet::new());
     }
     if run.was_interrupted {
         (record.outcome, record.scenarios) = (Outcome::Interrupted, Vec::new());
@@ -142,7 +145,11 @@ impl Observed<'_> {
     }
 
     fn final_outcome(&self, record: &Record) -> (Outcome, Option<UnknownCause>) {
-        let is_violated = !record.violations.is_empty() || self.is_violated(progress::NAME);
+        let is_outage =
+            self.stall().is_some_and(|it| it.observation.certainty == Certainty::Violation);
+        let is_violated = !record.violations.is_empty()
+            || self.is_violated(progress::NAME)
+            || is_outage && self.successes() > 0;
         let (outcome, cause) = if is_violated { (Outcome::Checked, None) } else { self.outcome() };
         let mut checks = self.judgement.checks.iter();
         match checks.find_map(|it| verdict::withheld(it, self.is_users_limit(it))) {

@@ -17,7 +17,7 @@ pub(super) enum Stall {
     Majority,
     /// The healed cluster stays below half of its baseline. Rates vary, so that has to recur.
     Degraded,
-    /// One node does not serve again. The search is then unknown, as the run is.
+    /// One node does not serve again. If it recurs, the search is unknown, as the run is.
     Node,
     /// Any other, which no guarantee may cover. Only ever a suspicion.
     Other,

@@ -164,7 +164,7 @@ impl Subject {
         (2 * timing.wait_limit()).max(declared.clamp(RECOVERY.0, RECOVERY.1))
     }
 
-    /// Returns how long a cluster waits before it ends as stalled. A user's limit has to be checked.
+    /// Returns how long a cluster waits before it ends as stalled: at least the user's limit.
     pub(super) fn stall_limit(&self, timing: &Timing) -> Duration {
         let required = self.overrides["expect"]["recovers_within"].as_str();
         let required = required.and_then(|text| humantime::parse_duration(text).ok());

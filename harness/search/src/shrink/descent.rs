@@ -110,34 +110,41 @@ impl Descent {
 
     fn choose(&mut self) -> Option<usize> {
         let (original, smallest) = (&self.trials[ORIGINAL], self.smallest());
-        if original.started < self.runs_max && original.rate.hits + original.running() < HITS {
-            return Some(ORIGINAL);
-        }
+        let is_unmeasured =
+            original.started < self.runs_max && original.rate.hits + original.running() < HITS;
         // A smaller case is a good bet only until the original has missed.
-        if smallest == ORIGINAL && original.rate.hits == 0 && original.started > original.running()
-        {
-            return None;
-        }
-        if smallest != ORIGINAL && self.needs_run(smallest) && self.trials[smallest].running() == 0
-        {
-            return Some(smallest);
+        if smallest == ORIGINAL && original.rate.hits == 0 && original.rate.runs > 0 {
+            return is_unmeasured.then_some(ORIGINAL);
         }
         self.expand(smallest);
-        self.merged(smallest).or_else(|| self.next_of(smallest, Phase::Faults)).or_else(|| {
-            let is_open = self.open(smallest).any(|it| self.trials[it].phase == Phase::Faults);
-            if is_open { None } else { self.next_of(smallest, Phase::Details) }
-        })
+        let has_tried_shortcuts =
+            self.shortcuts.iter().all(|it| self.known.contains_key(&text(it)));
+        if smallest == ORIGINAL && has_tried_shortcuts && self.trials[ORIGINAL].started == 0 {
+            return Some(ORIGINAL);
+        }
+        // One run with the violation shows that its faults suffice. So removing more comes before
+        // the runs that compare rates.
+        let has_open_faults = |this: &Self| this.open(smallest, Phase::Faults).next().is_some();
+        (self.merged(smallest).or_else(|| self.untried(smallest, Phase::Faults)))
+            .or_else(|| is_unmeasured.then_some(ORIGINAL))
+            .or_else(|| Some(smallest).filter(|it| *it != ORIGINAL && self.needs_run(*it)))
+            .or_else(|| self.least_run(smallest, Phase::Faults))
+            .or_else(|| (!has_open_faults(self)).then(|| self.next_detail(smallest))?)
     }
 
-    /// Returns a simplification that has not run, or else one that needs more runs.
-    fn next_of(&mut self, smallest: usize, phase: Phase) -> Option<usize> {
+    fn next_detail(&mut self, smallest: usize) -> Option<usize> {
+        self.untried(smallest, Phase::Details).or_else(|| self.least_run(smallest, Phase::Details))
+    }
+
+    /// Returns a simplification that has not run.
+    fn untried(&mut self, smallest: usize, phase: Phase) -> Option<usize> {
         while let Some((_, file)) = self.untried.pop_front_if(|(own, _)| *own == phase) {
             let depth = self.trials[smallest].depth + 1;
             match self.known.get(&text(&file)).copied().flatten() {
                 // It was first tried as a larger step from an earlier case, and may need more runs.
                 Some(it) if self.trials[it].rate.hits == 0 && it != ORIGINAL => {
-                    (self.trials[it].parent, self.trials[it].depth) = (smallest, depth);
-                    self.trials[it].phase = phase;
+                    let trial = &mut self.trials[it];
+                    (trial.parent, trial.depth, trial.phase) = (smallest, depth, phase);
                 }
                 _ if let Some(trial) = self.add(file, smallest, depth, phase) => {
                     return Some(trial);
@@ -145,15 +152,20 @@ impl Descent {
                 _ => {}
             }
         }
-        let open = self.open(smallest).filter(|it| self.trials[*it].phase == phase);
-        open.filter(|it| self.needs_run(*it)).min_by_key(|it| self.trials[*it].started)
+        None
+    }
+
+    fn least_run(&self, smallest: usize, phase: Phase) -> Option<usize> {
+        let open = self.open(smallest, phase).filter(|it| self.needs_run(*it));
+        open.min_by_key(|it| self.trials[*it].started)
     }
 
     /// Returns the undecided trials that would be smaller than the smallest.
-    fn open(&self, smallest: usize) -> impl Iterator<Item = usize> {
+    fn open(&self, smallest: usize, phase: Phase) -> impl Iterator<Item = usize> {
         let family = [smallest, self.trials[smallest].parent];
         (1..self.trials.len()).filter(move |it| {
             family.contains(&self.trials[*it].parent)
+                && self.trials[*it].phase == phase
                 && self.size(*it) < self.size(smallest)
                 && self.decision(*it).is_none()
         })

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
+use std::time::Instant;
 
 use anyhow::Context;
 use checker::verdict::ExitCode;
@@ -12,7 +13,7 @@ use super::case::Case;
 use super::descent::Descent;
 use super::failure::Failure;
 use super::journal::Journal;
-use super::rate::Rate;
+use super::rate::{HITS, Rate};
 use super::reproduction::Reproduction;
 use crate::runner::{Planner, Run, RunPlan, Variant};
 
@@ -109,17 +110,22 @@ pub(super) struct Measuring<'a> {
     pub(super) runs: Runs<'a>,
     pub(super) file: &'a Path,
     pub(super) offsets: Range<u32>,
+    /// After this time, it starts only the few runs that a rate needs.
+    pub(super) deadline: Instant,
     pub(super) found: Found,
 }
 
 impl Planner for Measuring<'_> {
     fn next(&mut self) -> Option<RunPlan> {
-        Some(self.runs.plan(self.file, self.offsets.next()?))
+        let is_in_time = |offset: &u32| *offset < HITS || Instant::now() < self.deadline;
+        Some(self.runs.plan(self.file, self.offsets.next().filter(is_in_time)?))
     }
 
     fn record(&mut self, run: Run) -> anyhow::Result<()> {
         let has_violation = self.runs.has_violation(&run)?;
-        self.found.rate.add(has_violation);
+        if has_violation || !run.was_interrupted {
+            self.found.rate.add(has_violation);
+        }
         if has_violation && self.found.example.is_none() {
             self.found.example = Some(run);
             return Ok(());

@@ -58,7 +58,7 @@ impl Timeline {
     }
 
     /// Returns a case without what came after the violation. Of rules that follow each other, it
-    /// also returns the last one alone, on a new cluster and on one of the same age.
+    /// first returns the last one alone, on a new cluster and on one of the same age.
     pub(super) fn shortcuts(&self, case: &Case) -> Vec<Value> {
         let rules = list(&case.file["faults"]).iter().zip(&case.workload.faults);
         let with = |rules: Vec<Value>| {
@@ -87,7 +87,7 @@ impl Timeline {
             steps.insert(0, json!({ "wait": duration_words(in_seconds(self.last_rule)) }));
         }
         earlier.push(last.clone());
-        [earlier, vec![last], vec![aged]].map(with).into()
+        [vec![last], vec![aged], earlier].map(with).into()
     }
 
     /// Removes the steps from the first fault on that had not begun.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use checker::history::{Access, Event, Stage};
-use checker::nemesis::{FaultLine, NodeLine, Note};
+use checker::nemesis::{FaultLine, Note};
 use checker::properties::baseline::Throughput;
 use checker::properties::{nodes_alive, progress, recovery};
 use checker::report::{Report, Warning, WarningKind};
@@ -14,7 +14,7 @@ use super::waits::Wait;
 use super::{Observed, seconds};
 use crate::search::needs::Needs;
 use crate::search::record::{Purpose, Sighting};
-use crate::search::stalls::{Certainty, Observation, Stall};
+use crate::search::stalls::{Certainty, Observation, Stall, has_full_recovery_time};
 use crate::shrink::list;
 
 /// A stall in one run.
@@ -73,6 +73,9 @@ impl Observed<'_> {
             let earlier = counted(rule as u64, "earlier scenario");
             summary += &format!("; in `{}`, after {earlier}", scenario.name);
         }
+        // A shortened wait is only a reason to repeat it.
+        let was_short = certainty == Certainty::Unexplained && !has_full_recovery_time(workload);
+        let certainty = if was_short { Certainty::Suspected } else { certainty };
         let observation = Observation { certainty, is_leaderless };
         Sighting {
             alias: None,
@@ -207,14 +210,12 @@ impl Observed<'_> {
         Some(Stalled::new(Stall::Degraded, Certainty::Suspected, &warning.message))
     }
 
-    /// Returns the stall of a node that did not serve after the last heal. One that is down may
-    /// have refused its files, and so has to do that again.
+    /// Returns the stall of a node that did not serve after the last heal. The others do, so it is
+    /// no outage, and has to recur.
     pub(super) fn unready_node(&self) -> Option<Stalled> {
         let alive = self.check(nodes_alive::NAME).filter(|it| it.verdict == Verdict::Unknown)?;
-        let is_running = self.lines(Note::NotReady).map(|it| NodeLine::of(it).running()).max()?;
-        let is_unexplained = is_running == Some(true) && !alive.is_excused();
-        let certainty = if is_unexplained { Certainty::Unexplained } else { Certainty::Suspected };
-        Some(Stalled::new(Stall::Node, certainty, &alive.detail))
+        let stalled = || Stalled::new(Stall::Node, Certainty::Suspected, &alive.detail);
+        self.lines(Note::NotReady).next().map(|_| stalled())
     }
 
     fn other_stall(&self) -> Option<Stalled> {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use checker::history::{History, Stage};
 use checker::judge::RunVerdict;
-use checker::nemesis::{FaultLine, Note};
+use checker::nemesis::Note;
 use faultline_spec::workload::{When, duration_words};
 use serde_json::{Value, json};
 
@@ -44,16 +44,16 @@ impl Timeline {
         let (start, end) = (history.phase("drive")?.time, times.min());
         let end = end.or_else(|| history.phase("heal").map(|heal| heal.time))?;
         let rules = Vec::from_iter(Note::RuleStarted.lines(history).filter(|it| it.time <= end));
-        let began = history.nemesis().iter().filter(|event| {
-            let is_of_last = FaultLine::of(event).rule() == Some(rules.len() as u64);
-            is_of_last && event.stage == Some(Stage::Plan) && event.time <= end
-        });
+        let last_rule = rules.last().map_or(0, |rule| rule.time);
+        let lines = history.nemesis().iter().filter(|it| (last_rule..=end).contains(&it.time));
+        // Faults that were skipped have a plan too.
+        let up_to_last_fault = lines.rev().skip_while(|it| it.stage != Some(Stage::Done));
         let since_start = |time: u64| Duration::from_nanos(time.saturating_sub(start));
         Some(Self {
             violation: since_start(end),
             rules: rules.len(),
-            last_rule: since_start(rules.last().map_or(0, |rule| rule.time)),
-            faults: began.count(),
+            last_rule: since_start(last_rule),
+            faults: up_to_last_fault.filter(|it| it.stage == Some(Stage::Plan)).count(),
         })
     }
 
@@ -106,4 +106,56 @@ impl Timeline {
 
 fn in_seconds(time: Duration) -> Duration {
     Duration::from_secs(time.as_secs() + 1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the history of a run whose second rule has injected two faults at 7 s, and skipped
+    /// one.
+    fn history() -> History {
+        let fault = |id, stage| json!({ "f": "kill", "fault": id, "stage": stage, "value": {} });
+        let note = |f, value| json!({ "f": f, "value": value });
+        let lines = [
+            (1, note("phase", json!({ "phase": "drive" }))),
+            (1, note("rule-started", json!({ "rule": 1 }))),
+            (2, fault("f1", "plan")),
+            (2, fault("f1", "done")),
+            (6, note("rule-started", json!({ "rule": 2 }))),
+            (7, fault("f2", "plan")),
+            (7, fault("f2", "done")),
+            (7, fault("f3", "plan")),
+            (7, fault("f3", "done")),
+            (8, fault("f4", "plan")),
+            (9, note("phase", json!({ "phase": "heal" }))),
+        ];
+        let line = |(second, mut line): (u64, Value)| {
+            (line["process"], line["type"]) = ("nemesis".into(), "info".into());
+            line["time"] = (second * 1_000_000_000).into();
+            format!("{line}\n")
+        };
+        let file = tempfile::Builder::new().suffix(".jsonl").tempfile().unwrap();
+        std::fs::write(&file, lines.map(line).concat()).unwrap();
+        History::read(file.path()).unwrap()
+    }
+
+    #[test]
+    fn last_rule_is_tried_alone_and_without_what_came_after_the_violation() {
+        let kill = |node| json!({ "inject": [{ "kill": { "node": node } }] });
+        let rule = |steps: &[Value]| json!({ "after": "recovery", "sequence": steps });
+        let (first, last) = (rule(&[kill("n3")]), rule(&[kill("n1"), kill("n2")]));
+        let file = json!({
+            "system": { "kind": "raft", "nodes": 3 },
+            "clients": { "count": 3, "rate": "9/s" },
+            "workload": { "kind": "register", "keys": 1 },
+            "duration": "1m",
+            "faults": [first, rule(&[kill("n1"), kill("n2"), kill("n3")]), first],
+        });
+        let timeline = Timeline::of(&history(), &RunVerdict::of_checks(Vec::new()), &[]).unwrap();
+        let shortcuts = timeline.shortcuts(&Case::new(file).unwrap());
+        let aged = rule(&[json!({ "wait": "6s" }), kill("n1"), kill("n2")]);
+        let faults = Value::from_iter(shortcuts.iter().map(|file| file["faults"].clone()));
+        assert_eq!(faults, json!([[last], [aged], [first, last]]));
+    }
 }

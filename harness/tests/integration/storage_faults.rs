@@ -136,3 +136,29 @@ fn errors_reach_asynchronous_io_and_mappings() {
         run("features.py asynchronous", &faults, "{ wait: 1ms }", "ext4");
     }
 }
+
+#[test]
+fn reference_node_writes_again_what_a_failed_sync_left_in_the_cache() {
+    if !can_lose_power() {
+        return;
+    }
+    // The partition keeps later entries from being written to the same page.
+    let workload = "\
+system: { kind: raft, nodes: 3 }
+clients: { count: 4, rate: 100/s, routing: leader }
+workload: { kind: register, keys: 3, mix: { read: 1, write: 1 } }
+duration: 1h
+faults:
+  - after: recovery
+    sequence:
+      - name: { v: follower }
+      - inject: [disk: { node: $v, on: fsync, error: EIO, lose: true }]
+      - { on: { served: { writes: 50 } }, within: 1m }
+      - { for: 3s, next: 0s, all_of: [partition: { isolate: $v }] }
+      - heal: $v
+      - { on: { ready: $v }, within: 1m }
+      - inject: [kill: { node: $v }]
+expect: { faults: 0 }
+";
+    Place::new().run(workload, 0, &["gave up"]);
+}

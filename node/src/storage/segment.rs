@@ -118,10 +118,23 @@ impl Segment {
 
     /// Opens the last segment for writing at `end`. Bytes behind it are removed, and those before
     /// it synced, because the previous process may have been killed before its sync.
-    pub(super) fn open(dir: &Directory, end: Position, bytes_max: u64) -> Result<Self, Error> {
+    ///
+    /// What follows `synced` is written again first. If a sync of it has failed, Linux keeps it in
+    /// the page cache as clean, and another sync would succeed without writing it.
+    pub(super) fn open(
+        dir: &Directory,
+        (synced, end): (Position, Position),
+        bytes_max: u64,
+    ) -> Result<Self, Error> {
         let path = dir.numbered(end.segment, EXTENSION);
         let file = dir.open_file(&path)?;
         file.set_len(end.offset).map_err(io("truncate", &path))?;
+        if synced < end {
+            let from = if synced.segment == end.segment { synced.offset } else { 0 };
+            let bytes = dir.read_file(&path)?;
+            let unsynced = bytes.get(from as usize..).unwrap_or_default();
+            file.write_all_at(unsynced, from).map_err(io("write", &path))?;
+        }
         file.sync_all().map_err(io("sync", &path))?;
         Ok(Self {
             file,

@@ -223,12 +223,12 @@ impl Storage {
         }
         // The previous process may have been killed between a rename and its sync.
         dir.sync()?;
-        let (sequence, _) = found.slots.newest.expect("a sound directory has a watermark");
+        let (sequence, synced) = found.slots.newest.expect("a sound directory has a watermark");
         let mut structure = found.structure.clone();
         let (segment, chain) = if found.end.segment == 0 {
             Segment::create(dir, (id, 1), (&mut structure, 0), bytes_max)?
         } else {
-            (Segment::open(dir, found.end, bytes_max)?, found.chain)
+            (Segment::open(dir, (synced.position, found.end), bytes_max)?, found.chain)
         };
         let mut storage = Self {
             dir: dir.clone(),

@@ -25,10 +25,17 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
         }
     }
     while let Some((first, other)) = link(&groups, known) {
-        let (title, old) = (groups[first].title.clone(), groups[other].title.clone());
-        groups.iter_mut().filter(|it| it.title == old).for_each(|it| it.title.clone_from(&title));
+        for place in 0..groups.len() {
+            if are_variants(&groups[place], &other, known) {
+                groups[place].title.clone_from(&first);
+            }
+        }
     }
     groups
+}
+
+fn are_variants(one: &Group, other: &Group, known: &Known) -> bool {
+    one.title == other.title && are_alike(one, other, known)
 }
 
 /// Whether two groups count the same for the exit code. A new bug must not get a known one's title.
@@ -69,17 +76,14 @@ fn absorb(first: &mut Group, other: Group) {
     }
 }
 
-/// Returns two groups with one cause and different titles, the worse one first.
-fn link(groups: &[Group], known: &Known) -> Option<(usize, usize)> {
-    let place_of_title =
-        |place: usize| groups.iter().position(|it| it.title == groups[place].title);
-    let mut pairs = (0..groups.len()).flat_map(|a| (0..groups.len()).map(move |b| (a, b)));
-    let (a, b) = pairs.find(|(a, b)| {
-        let (a, b) = (&groups[*a], &groups[*b]);
-        a.title != b.title && are_alike(a, b, known) && have_one_cause(a, b)
-    })?;
-    let (a, b) = (place_of_title(a)?, place_of_title(b)?);
-    Some((a.min(b), a.max(b)))
+/// Finds two findings with one cause. Returns the worse one's title, and a variant of the other.
+fn link(groups: &[Group], known: &Known) -> Option<(String, Group)> {
+    let mut pairs = groups.iter().flat_map(|a| groups.iter().map(move |b| (a, b)));
+    let (a, b) = pairs
+        .find(|(a, b)| a.title != b.title && are_alike(a, b, known) && have_one_cause(a, b))?;
+    let place = |group| groups.iter().position(|it| are_variants(it, group, known));
+    let (worse, other) = if place(a) < place(b) { (a, b) } else { (b, a) };
+    Some((worse.title.clone(), other.clone()))
 }
 
 fn have_one_cause(one: &Group, other: &Group) -> bool {

@@ -3,7 +3,7 @@
 use super::catalog;
 use super::crash_points::{never_syncs, tour};
 use super::record::Purpose;
-use super::scenario::Writer;
+use super::scenario::{ABSENCES, Writer};
 use super::setup::{CLIENT, choice};
 use super::state::State;
 use super::subject::Subject;
@@ -79,6 +79,10 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     for (fault, _) in state.timing.failover.iter().filter(|(_, seconds)| seconds.is_none()) {
         let seen = state.timing.missed_failover(fault);
         all.push(format!("the check for outages while the leader is away: {seen}"));
+    }
+    let is_unmeasured = |it: &&str| subject.allows(it) && !state.timing.failover.contains_key(*it);
+    for fault in ABSENCES.into_iter().filter(is_unmeasured).filter(|_| writer.voters() > 1) {
+        all.push(format!("the check for outages after a {fault} of the leader: raise --time"));
     }
     let catalog = catalog::scenarios(subject, &state.timing, points);
     for kind in ["packets", "connections", "clock"].into_iter().filter(|it| subject.allows(it)) {

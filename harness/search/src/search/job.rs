@@ -5,6 +5,8 @@ use std::time::Duration;
 use faultline_spec::workload::duration_words;
 use serde_json::Value;
 
+use super::data_loss::of_checker;
+use super::findings::Group;
 use super::record::Purpose;
 use super::scenario::{Family, Scenario};
 use super::setup::{BASELINE, Setup};
@@ -69,9 +71,13 @@ pub(super) struct Jobs<'a> {
 }
 
 impl Jobs<'_> {
-    /// Whether the search fails, whatever else it finds.
+    /// Whether the search fails, whatever else it finds. `--allow-known` may yet accept a violation
+    /// whose faults are still being reduced.
     pub(super) fn has_finding(&self) -> bool {
-        self.state.findings.groups().iter().any(|it| !is_suspicion(it) && !it.is_known(self.known))
+        let is_open =
+            |it: &Group| !it.is_shrunk && self.known.mentions(of_checker(&it.fingerprint));
+        let mut groups = self.state.findings.groups().iter();
+        groups.any(|it| !is_suspicion(it) && !it.is_known(self.known) && !is_open(it))
     }
 
     /// A second baseline is longer and lighter, in case the first saw too few operations, or too

@@ -73,9 +73,13 @@ impl<'a> Shrinker<'a> {
             cases.splice(0..0, self.larger_and_frequent(before)?);
         }
         let (steps, original) = self.descend(&cases, &self.failure.variant)?;
-        let Some((last, before)) = steps.split_last() else { return Ok(None) };
+        let Some((last, before)) = steps.split_last() else {
+            // Smaller cases may have used up the time.
+            let untried = (original.runs == 0).then(|| self.measure(&self.failure.original, file));
+            return Ok(untried.transpose()?.filter(|found| found.rate.hits > 0));
+        };
         let found = self.measure(last, file)?;
-        let is_as_before = found.rate.hits > 0 && original.share() < FREQUENT;
+        let is_as_before = found.rate.hits > 0 && original.runs > 0 && original.share() < FREQUENT;
         if is_frequent(&found) || is_as_before || before.is_empty() {
             return Ok(Some(found));
         }
@@ -122,6 +126,7 @@ impl<'a> Shrinker<'a> {
     /// case last, and the rate of the first. There are no steps if no case shows it.
     fn descend(&self, cases: &[&Case], variant: &Variant) -> anyhow::Result<(Vec<Case>, Rate)> {
         let runner = Runner { deadline: Some(self.deadline), ..self.runner.clone() };
+        let mut original = Rate::default();
         for &case in cases {
             self.journal.measure(case);
             let shortcuts = self.failure.timeline.iter().flat_map(|it| it.shortcuts(case));
@@ -138,8 +143,9 @@ impl<'a> Shrinker<'a> {
             if !steps.is_empty() {
                 return Ok((steps, rate));
             }
+            original = rate;
         }
-        Ok(Default::default())
+        Ok((Vec::new(), original))
     }
 
     /// Returns the smallest of these steps that shows the violation often. Halves the list, as if

@@ -153,14 +153,15 @@ impl Observed<'_> {
     /// Returns none if no majority was healthy, which explains the outage.
     fn unproven_outage<'a>(&'a self, wait: &Wait<'a>) -> Option<(Certainty, &'a str)> {
         let missed = self.missed_writes(wait)?;
-        let excuse = self.check(progress::NAME).filter(|it| it.is_excused()).map(|it| &it.detail);
-        let warning = || self.warning(WarningKind::WriteOutage).map(|it| &it.message);
-        match excuse.or_else(warning).filter(|_| wait.has_run_out() && !self.had_operator()) {
-            Some(why) => Some((Certainty::Unexplained, why)),
-            None => {
-                Some((self.certainty(None, wait.is_after_rule || !wait.has_run_out())?, missed))
-            }
+        if !wait.has_run_out() || self.had_operator() {
+            return Some((self.certainty(None, true)?, missed));
         }
+        let doubt = self.check(progress::NAME).filter(|it| it.verdict != Verdict::Valid);
+        let warning = || self.warning(WarningKind::WriteOutage).map(|it| &it.message);
+        let why = doubt.map(|it| &it.detail).or_else(warning).map(String::as_str);
+        // A node that refuses its files is down, and may be needed.
+        let is_whole = wait.is_after_rule && self.lines(Note::NodeDied).next().is_none();
+        Some((Certainty::Unexplained, why.or_else(|| is_whole.then_some(missed))?))
     }
 
     fn had_operator(&self) -> bool {
@@ -207,7 +208,9 @@ impl Observed<'_> {
             return Some(Stalled::new(Stall::Degraded, Certainty::Violation, summary));
         }
         let warning = self.warning(WarningKind::Degraded)?;
-        Some(Stalled::new(Stall::Degraded, Certainty::Suspected, &warning.message))
+        let has_lasted = has_full_recovery_time(&self.job.workload);
+        let kind = if has_lasted { Stall::Degraded } else { Stall::Other };
+        Some(Stalled::new(kind, Certainty::Suspected, &warning.message))
     }
 
     /// Returns the stall of a node that did not serve after the last heal. The others do, so it is

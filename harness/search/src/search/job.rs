@@ -124,9 +124,12 @@ impl Jobs<'_> {
         {
             workload["expect"]["recovers_between_rules"] = true.into();
         }
-        // A run that the end of the search interrupts loses its scenarios.
-        let left = Duration::try_from_secs_f64(self.left).unwrap_or_default();
-        workload["duration"] = in_seconds(full.min(left).max(timing.t(15.0) + timing.wait_limit()));
+        // A run that the end of the search interrupts loses all its scenarios. So its faults end
+        // in time for a last recovery, even if its start was slow.
+        let left = Duration::try_from_secs_f64(self.left - timing.start).unwrap_or_default();
+        let longest = scenarios.iter().map(Scenario::length_max).max().unwrap_or_default();
+        let duration = full.min(left.saturating_sub(timing.t(1.0)));
+        workload["duration"] = in_seconds(duration.max(longest + Duration::from_secs(2)));
         Job { scenarios, full_duration: Some(full), ..self.on(setup, purpose, workload) }
     }
 

@@ -111,6 +111,12 @@ impl Scenario {
         self.family.is_simple() && !self.steps.iter().any(requires_writes)
     }
 
+    /// Adds up its steps that have a length. No shorter `duration` is valid.
+    pub(super) fn length_max(&self) -> Duration {
+        let lengths = self.steps.iter().flat_map(|step| [&step["for"], &step["wait"]]);
+        lengths.filter_map(|length| humantime::parse_duration(length.as_str()?).ok()).sum()
+    }
+
     /// Returns all choices that its cluster must have.
     pub(super) fn requirements(&self) -> Setup {
         self.setup.clone().prepared_for(self.needs.kinds())

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::catalog::jobs;
 use super::{record, subject, timing, workload};
+use crate::search::catalog::scenarios;
 use crate::search::confirming::before_exploring;
 use crate::search::job::Jobs;
 use crate::search::record::{Line, Purpose, Record};
@@ -124,4 +125,17 @@ fn new_leader_without_a_write_is_a_failover_time_and_no_warning() {
     let learned = state.timing.to_string();
     assert!(learned.ends_with("a new leader in 3.0 s but no write within 60 s after pause"));
     assert_eq!((state.timing.t(1.0).as_secs(), no_failover(&state)), (3, None));
+}
+
+#[test]
+fn last_cluster_ends_its_faults_before_the_search_ends_and_is_still_valid() {
+    let (subject, state) = (subject("etcd"), State { timing: timing(), ..State::default() });
+    let duration = |left| {
+        let returns = scenarios(&subject, &timing(), None).into_iter().take(9).collect();
+        let jobs = Jobs { left, ..jobs(&subject, &state) };
+        let workload = jobs.of_scenarios(EXPLORE, subject.default_setup(), returns).workload;
+        subject.validate(&workload).unwrap().duration.as_secs()
+    };
+    assert_eq!(duration(25.0), 22);
+    assert!(duration(0.0) < 22);
 }

@@ -19,7 +19,7 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
     let mut groups: Vec<Group> = Vec::new();
     for group in all {
         let mut alike = groups.iter_mut().filter(|it| are_alike(it, &group, known));
-        match alike.find(|it| is_repetition(it, &group) || comes_with(it, &group)) {
+        match alike.find(|it| is_repetition(it, &group) || comes_with(it, &group, findings)) {
             Some(first) => absorb(first, group),
             None => groups.push(group),
         }
@@ -57,13 +57,15 @@ fn is_repetition(first: &Group, other: &Group) -> bool {
 
 /// Whether a group is another symptom of the same faults. Bugs that need no fault show in any run,
 /// so sharing one says nothing about them.
-fn comes_with(first: &Group, other: &Group) -> bool {
+fn comes_with(first: &Group, other: &Group, findings: &Findings) -> bool {
     let run = &first.example.directory;
-    let is_same_run = has_fault(first) && run.is_some() && *run == other.example.directory;
+    let is_same_run = run.is_some() && *run == other.example.directory
+        || findings.rate(&first.workload, &other.fingerprint).hits > 0;
     first.fingerprint != other.fingerprint
         && first.needs == other.needs
         && first.is_reproduced() >= other.is_reproduced()
-        && (have_one_check(first, other) || is_same_run && signature(other).is_none())
+        && (have_one_check(first, other)
+            || has_fault(first) && is_same_run && signature(other).is_none())
 }
 
 fn absorb(first: &mut Group, other: Group) {

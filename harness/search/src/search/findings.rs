@@ -210,7 +210,7 @@ impl Findings {
         self.trials.get(&workload.to_string())
     }
 
-    fn rate(&self, workload: &Value, fingerprint: &str) -> Rate {
+    pub(super) fn rate(&self, workload: &Value, fingerprint: &str) -> Rate {
         let Some(trial) = self.trial(workload) else { return Rate::default() };
         Rate { runs: trial.runs, hits: trial.hits.get(fingerprint).map_or(0, |(hits, _)| *hits) }
     }

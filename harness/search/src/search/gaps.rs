@@ -74,7 +74,7 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
         all.push(format!("crash points during {}: no run has observed that phase", phase.name));
     }
     for kind in &state.pointless {
-        all.push(format!("most `{kind}` faults: they had no effect on a cluster under load"));
+        all.push(format!("`{kind}` faults: they had no effect on a cluster under load"));
     }
     for (fault, _) in state.timing.failover.iter().filter(|(_, seconds)| seconds.is_none()) {
         let seen = state.timing.missed_failover(fault);

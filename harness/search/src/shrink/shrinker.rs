@@ -75,7 +75,8 @@ impl<'a> Shrinker<'a> {
         let (steps, original) = self.descend(&cases, &self.failure.variant)?;
         let Some((last, before)) = steps.split_last() else {
             // Smaller cases may have used up the time.
-            let untried = (original.runs == 0).then(|| self.measure(&self.failure.original, file));
+            let was_left_out = original.runs == 0 && self.journal.count() > 0;
+            let untried = was_left_out.then(|| self.measure(&self.failure.original, file));
             return Ok(untried.transpose()?.filter(|found| found.rate.hits > 0));
         };
         let found = self.measure(last, file)?;

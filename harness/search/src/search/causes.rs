@@ -25,10 +25,8 @@ pub(super) fn grouped(findings: &Findings, known: &Known) -> Vec<Group> {
         }
     }
     while let Some((first, other)) = link(&groups, known) {
-        for place in 0..groups.len() {
-            if are_variants(&groups[place], &other, known) {
-                groups[place].title.clone_from(&first);
-            }
+        for group in groups.iter_mut().filter(|it| are_variants(it, &other, known)) {
+            group.title.clone_from(&first);
         }
     }
     groups

@@ -161,7 +161,8 @@ impl Subject {
     /// Returns how long a healed cluster may take to recover. A longer outage counts as endless.
     pub(super) fn recovery(&self, timing: &Timing) -> Duration {
         let declared = self.file.as_ref().map_or(Duration::ZERO, SystemFile::ready_limit);
-        (2 * timing.wait_limit()).max(declared.clamp(RECOVERY.0, RECOVERY.1))
+        let wait_limit = Timing { shortens_waits: false, ..timing.clone() }.wait_limit();
+        (2 * wait_limit).max(declared.clamp(RECOVERY.0, RECOVERY.1))
     }
 
     /// Returns how long a cluster waits before it ends as stalled: at least the user's limit.

@@ -86,10 +86,13 @@ impl Timing {
 
     /// Returns how long a healthy majority may serve no write before that counts as a stall: the
     /// longest of five failovers, three starts, and 1.5 times the longest successful wait so far.
-    /// The last is kept between 10 and 60 s.
+    /// The last is kept between 10 and 60 s, or between 5 and 10 s if waits are shortened.
     pub(super) fn wait_limit(&self) -> Duration {
-        let measured = (1.5 * self.longest_wait).clamp(10.0, 60.0);
-        self.t(5.0).max(rounded(measured.max(3.0 * self.start)))
+        let (factor, measured) = match self.shortens_waits {
+            true => (2.0, (1.5 * self.longest_wait).clamp(5.0, 10.0)),
+            false => (5.0, (1.5 * self.longest_wait).clamp(10.0, 60.0)),
+        };
+        self.t(factor).max(rounded(measured.max(3.0 * self.start)))
     }
 
     /// Says what was seen after a fault on the leader, if no write was.

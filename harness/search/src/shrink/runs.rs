@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
-use std::time::Instant;
 
 use anyhow::Context;
 use checker::verdict::ExitCode;
@@ -13,7 +12,7 @@ use super::case::Case;
 use super::descent::Descent;
 use super::failure::Failure;
 use super::journal::Journal;
-use super::rate::{HITS, Rate};
+use super::rate::Rate;
 use super::reproduction::Reproduction;
 use crate::runner::{Planner, Run, RunPlan, Variant};
 
@@ -110,15 +109,12 @@ pub(super) struct Measuring<'a> {
     pub(super) runs: Runs<'a>,
     pub(super) file: &'a Path,
     pub(super) offsets: Range<u32>,
-    /// After this time, it starts only the few runs that a rate needs.
-    pub(super) deadline: Instant,
     pub(super) found: Found,
 }
 
 impl Planner for Measuring<'_> {
     fn next(&mut self) -> Option<RunPlan> {
-        let is_in_time = |offset: &u32| *offset < HITS || Instant::now() < self.deadline;
-        Some(self.runs.plan(self.file, self.offsets.next().filter(is_in_time)?))
+        Some(self.runs.plan(self.file, self.offsets.next()?))
     }
 
     fn record(&mut self, run: Run) -> anyhow::Result<()> {

@@ -164,14 +164,14 @@ impl<'a> Shrinker<'a> {
         Ok(best)
     }
 
-    /// Measures how often a case shows the violation. The runs are those of `file`, and the first
-    /// one with the violation is kept beside it.
+    /// Measures how often a case shows the violation, without a deadline. The runs are those of
+    /// `file`, and the first one with the violation is kept beside it.
     fn measure(&self, case: &Case, file: &Path) -> anyhow::Result<Found> {
         self.journal.measure(case);
         write(case, file)?;
         let found = Found { case: case.clone(), rate: Rate::default(), example: None };
         let (runs, offsets) = (self.runs(&self.failure.variant), 0..self.times);
-        let mut planner = Measuring { runs, file, offsets, deadline: self.deadline, found };
+        let mut planner = Measuring { runs, file, offsets, found };
         self.runner.run_processes(&mut planner, file.parent().unwrap_or(file))?;
         Ok(planner.found)
     }

@@ -106,7 +106,8 @@ fn search_that_mostly_stalls_can_shorten_the_wait_but_not_the_limit_of_a_finding
     let mut state = State::default();
     observe(&mut state, Stall::Outage, Certainty::Violation, false);
     assert!(state.mostly_stalls());
-    let (subject, timing) = (subject("etcd"), Timing { shortens_waits: true, ..timing() });
+    let (subject, timing) =
+        (subject("etcd"), Timing { shortens_waits: true, longest_wait: 30.0, ..timing() });
     let limits = [subject.stall_limit(&timing), subject.recovery(&timing)];
-    assert_eq!(limits.map(|limit| limit.as_secs()), [10, 60]);
+    assert_eq!(limits.map(|limit| limit.as_secs()), [10, 90]);
 }

@@ -101,6 +101,7 @@ fault_kinds! {
     Hook: "hook", "end-hook", [];
     Damage: "damage-files", "restart", [LosesDurableData];
     Disk: "start-disk", "stop-disk", [DisturbsCalls];
+    Responses: "start-responses", "stop-responses", [];
 }
 
 impl Effect {

@@ -114,6 +114,7 @@ lines! {
         cut: texts,
         links: json,
         protocol: json,
+        requests: json,
         // The schedule.
         rule: number,
         occurrence: number,
@@ -235,6 +236,8 @@ notes! {
     CrashMessage: "crash-message",
     InvariantViolated: "invariant-violated",
     Invariants: "invariants",
+    ResponseLost: "response-lost",
+    Requests: "requests",
 }
 
 impl Note {

@@ -43,7 +43,10 @@ pub use messages::{
 pub use packets::{LinkName, PacketRelays};
 pub use protocols::Reading;
 pub use streams::StreamRelays;
-pub use switch::{Break, Bridge, Exchange, Switch, Tap, enter_network_namespace, try_switch};
+pub use switch::{
+    Break, Bridge, Exchange, Replacement, Selector, Switch, Tap, Turn, enter_network_namespace,
+    try_switch,
+};
 
 /// The links of a run. They close when this is dropped.
 pub trait Links: Debug + Send + Sync {

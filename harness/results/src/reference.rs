@@ -117,6 +117,7 @@ const SYNONYMS: &[(&[&str], &[&str])] = &[
     (&["split brain"], &["election-safety", "partition"]),
     (&["network partition"], &["partition"]),
     (&["packet loss"], &["packets"]),
+    (&["lost response", "retry", "idempotence"], &["responses"]),
     (&["gc pause"], &["pause"]),
     (&["data loss"], &["power_loss", "set-full", durable_copies::NAME]),
     (&["mutation", "mutation testing", "mutant", "mutants"], &[mutation::NAME]),

@@ -9,6 +9,7 @@ pub mod cluster;
 mod faults;
 mod observer;
 pub mod on_demand;
+mod protocols;
 mod run;
 pub mod simulation;
 mod suite;

@@ -1,5 +1,5 @@
 # yaml-language-server: $schema=../../../docs/schema/system.json
-# Distributed MinIO with one drive on each node. Registers are objects, and `cas` is a conditional
+# MinIO with one drive on each node. Registers are objects, and `cas` is a conditional
 # PUT. The bucket is public, because `http` does not sign requests.
 name: minio
 install: micromamba create --prefix DIR --channel conda-forge minio-server curl, and add DIR/bin to PATH
@@ -11,7 +11,7 @@ node:
   working_directory: "{{ node.data }}"
   environment:
     # All nodes need the same list of absolute paths. This one leads each to its own data.
-    MINIO_VOLUMES: "{% for it in nodes %}http://{{ it.address }}:9000/proc/self/cwd/drive {% endfor %}"
+    MINIO_VOLUMES: "{% for it in nodes if peers %}http://{{ it.address }}:9000/proc/self/cwd/drive {% else %}drive{% endfor %}"
     MINIO_CI_CD: "on"   # allows drives on the root file system
     MINIO_BROWSER: "off"
     MINIO_UPDATE: "off"

@@ -3,6 +3,8 @@
 //! Each port has a thread that receives, judges and sends. One lock covers the decision about a
 //! packet and its sending, so that no packet passes a link after it was cut.
 
+mod responses;
+
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
@@ -19,6 +21,7 @@ use super::frame::{self, Fragmented, Packets};
 use super::outbox::{Outbox, send_changed};
 use super::port::{FRAME_BYTES_MAX, Port};
 use super::relayed::RelayedPort;
+use super::responses::Interceptor;
 
 const NO_PANIC: &str = "no thread panics while it holds a link";
 /// How many frames a port forwards before it looks for delayed ones that are due.
@@ -45,6 +48,10 @@ pub(super) struct Fabric {
     breakers: Mutex<Vec<BrokenLinks>>,
     /// Whether there are any breakers. Most packets then pass without another lock.
     has_breakers: AtomicBool,
+    /// The faults of responses. Its lock is taken before that of any link.
+    interceptor: Mutex<Interceptor>,
+    /// Whether it has anything to do.
+    intercepts: AtomicBool,
 }
 
 /// A fault of TCP connections in force on some links.
@@ -88,6 +95,8 @@ impl Fabric {
             is_closing: AtomicBool::new(false),
             breakers: Mutex::default(),
             has_breakers: AtomicBool::new(false),
+            interceptor: Mutex::default(),
+            intercepts: AtomicBool::new(false),
         }
     }
 
@@ -239,7 +248,7 @@ impl Fabric {
 
     /// Sends the delayed packets from a port that are due. Returns when the next ones are.
     fn release(&self, port: usize) -> Option<Duration> {
-        let mut next = None::<Duration>;
+        let mut next = self.release_replacements();
         for to in 0..self.ports.len() {
             let mut link = self.link((port, to));
             if link.next_due().is_some() {
@@ -273,7 +282,9 @@ impl Fabric {
             None => return,
         };
         for to in receivers.filter(|to| *to != from) {
-            self.judge((from, to), &packets, cut, passages);
+            if !self.is_intercepted((from, to), &packets) {
+                self.judge((from, to), &packets, cut, passages);
+            }
         }
     }
 
@@ -335,9 +346,9 @@ impl Fabric {
 
     /// Asks the faults of connections about a segment. The first that objects decides.
     fn fate_of_connection(&self, link: (usize, usize), packets: &Packets<'_>) -> Fate {
-        let Some(segment) = packets.segment() else { return Fate::Pass };
-        let relayed = self.relayed.map(|relayed| relayed.link_of_dialer(link, segment));
-        let Some(link) = relayed.unwrap_or(Some(link)) else { return Fate::Pass };
+        let Some((link, segment)) = self.logical_link(link, packets).zip(packets.segment()) else {
+            return Fate::Pass;
+        };
         let mut breakers = self.breakers.lock().expect(NO_PANIC);
         let fates = breakers.iter_mut().filter_map(|BrokenLinks { links, breaker, .. }| {
             let is_struck = links.contains(&link);
@@ -345,6 +356,12 @@ impl Fabric {
             concerns.then(|| breaker.judge(segment, is_struck))
         });
         fates.fold(Fate::Pass, |fate, next| if fate == Fate::Pass { next } else { fate })
+    }
+
+    /// Returns the link between the ends of a TCP connection, on which its faults apply.
+    fn logical_link(&self, link: (usize, usize), packets: &Packets<'_>) -> Option<(usize, usize)> {
+        let segment = packets.segment()?;
+        self.relayed.map_or(Some(link), |relayed| relayed.link_of_dialer(link, segment))
     }
 
     /// Judges each packet of a frame, and sends those that pass at once.

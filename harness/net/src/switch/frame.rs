@@ -5,12 +5,15 @@
 //! says how (`struct virtio_net_hdr`). Faults are for single packets, so this module does the work
 //! of the card where a fault needs it.
 
+mod tcp;
+
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::ops::Range;
 
 use netns::PacketSocket;
 
+pub(super) use self::tcp::{Sequence, Tcp};
 use super::checksum;
 use super::connections::Segment;
 use crate::engine::{Class, Item};
@@ -50,11 +53,11 @@ const CHECKSUM_OFFSET: usize = 8;
 /// The flag that the checksum is still to be filled in.
 const NEEDS_CHECKSUM: u8 = 1;
 
-const FIN: u8 = 0x01;
-const SYN: u8 = 0x02;
-const RST: u8 = 0x04;
-const PSH: u8 = 0x08;
-const ACK: u8 = 0x10;
+pub(super) const FIN: u8 = 0x01;
+pub(super) const SYN: u8 = 0x02;
+pub(super) const RST: u8 = 0x04;
+pub(super) const PSH: u8 = 0x08;
+pub(super) const ACK: u8 = 0x10;
 const CWR: u8 = 0x80;
 
 /// One frame: an IP packet, several of them, or something else.
@@ -380,20 +383,22 @@ impl<'a> Packets<'a> {
 
     /// Builds a frame from the receiver of these packets to their sender.
     fn answer(&self, protocol: u8, content: &[u8]) -> Vec<u8> {
-        let mut frame = vec![0; ETHERNET];
-        frame.extend_from_slice(&self.bytes[ETHERNET + 6..ETHERNET + 12]);
-        frame.extend_from_slice(&self.bytes[ETHERNET..ETHERNET + 6]);
-        frame.extend_from_slice(&IPV4);
-        let length = (20 + content.len()) as u16;
-        frame.extend_from_slice(&[0x45, 0]);
-        frame.extend_from_slice(&length.to_be_bytes());
-        frame.extend_from_slice(&[0, 0, 0x40, 0, 64, protocol, 0, 0]);
-        frame.extend_from_slice(&self.bytes[IP + 16..IP + 20]);
-        frame.extend_from_slice(&self.bytes[IP + 12..IP + 16]);
-        checksum::write_ip(&mut frame[IP..]);
-        frame.extend_from_slice(content);
-        frame
+        let swapped = |at: usize, length: usize| {
+            let (first, second) = self.bytes[at..at + 2 * length].split_at(length);
+            [second, first].concat()
+        };
+        ipv4_frame(&swapped(ETHERNET, 6), &swapped(IP + 12, 4), protocol, content)
     }
+}
+
+/// Builds a frame. The addresses of both layers are in the order of their headers.
+fn ipv4_frame(link_layer: &[u8], addresses: &[u8], protocol: u8, content: &[u8]) -> Vec<u8> {
+    let [high, low] = ((20 + content.len()) as u16).to_be_bytes();
+    let header = [0x45, 0, high, low, 0, 0, 0x40, 0, 64, protocol, 0, 0];
+    let mut frame = [&[0; ETHERNET], link_layer, &IPV4, &header, addresses].concat();
+    checksum::write_ip(&mut frame[IP..]);
+    frame.extend_from_slice(content);
+    frame
 }
 
 /// Changes the ECN mark of the IPv4 packets in a frame.

@@ -15,15 +15,17 @@ mod checksum;
 mod connections;
 mod fabric;
 mod frame;
+mod listeners;
 mod outbox;
 mod port;
 mod relayed;
+mod responses;
 mod tap;
 #[cfg(test)]
 mod tests;
 mod trial;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, UdpSocket};
 use std::sync::Arc;
@@ -41,6 +43,7 @@ pub use self::connections::Break;
 use self::fabric::Fabric;
 use self::port::Port;
 use self::relayed::RelayedPort;
+pub use self::responses::{Replacement, Selector, Turn};
 pub use self::tap::{Exchange, Tap};
 pub use self::trial::try_switch;
 use super::engine::{Delay, Impairment, Rule, Tally};
@@ -177,8 +180,30 @@ impl Switch {
         }
     }
 
+    /// Lets a selector decide about the responses on these links, from servers to their clients.
+    pub fn intercept_responses(
+        &self,
+        fault: &str,
+        links: &[LinkName],
+        selector: Arc<dyn Selector>,
+    ) -> io::Result<()> {
+        let mut servers = BTreeSet::new();
+        for (_, end) in self.ends.iter().filter(|(name, _)| links.iter().any(|it| it.0 == **name)) {
+            let ports = end.namespace.within(listeners::ports)?;
+            servers.extend(ports.into_iter().map(|port| (end.port, port)));
+        }
+        let links = links.iter().map(|name| (self.link(name), name.clone())).collect();
+        self.fabric.intercept(responses::Rule { fault: fault.into(), links, selector }, servers);
+        Ok(())
+    }
+
+    /// Ends that. Replacements that are delayed still arrive.
+    pub fn end_intercepting(&self, fault: &str) {
+        self.fabric.end_intercepting(fault);
+    }
+
     /// Returns the names of all directed links.
-    fn links(&self) -> impl Iterator<Item = LinkName> {
+    pub fn links(&self) -> impl Iterator<Item = LinkName> {
         let pairs = self.ends.keys().flat_map(|from| self.ends.keys().map(move |to| (from, to)));
         pairs.filter(|(from, to)| from != to).map(|(from, to)| (from.clone(), to.clone()))
     }

@@ -66,6 +66,7 @@ fn of_observation(event: &history::Event) -> Option<Line> {
             let nodes = Vec::from_iter(FaultLine::of(event).nodes().filter_map(|it| it.node()));
             ("restart", format!("{} restarted", nodes.join(", ")))
         }
+        _ if Note::ResponseLost.is(event) => ("response", field("what").into()),
         _ if Note::Unsupported.is(event) => ("refused", format!("{node} used {}", field("what"))),
         _ if Note::NotReady.is(event) || Note::Problem.is(event) => {
             ("problem", format!("{node} {}", field("what")).trim().into())

@@ -21,6 +21,7 @@ pub(super) fn method(fault: &Fault) -> Method<'_> {
         Fault::Partition(fault) => Direct(fault),
         Fault::Packets(fault) => Direct(fault),
         Fault::Connections(fault) => Direct(fault),
+        Fault::Responses(fault) => Direct(fault),
         Fault::Messages(fault) => Direct(fault),
         Fault::Kill(fault) => Direct(fault),
         Fault::PowerLoss(fault) => Direct(fault),

@@ -52,6 +52,7 @@ use self::prepared::Preparation;
 pub use self::simulate::{Simulated, simulate};
 use self::test_bed::TestBed;
 use crate::cluster::OptionalDisks;
+use crate::faults::Census;
 use crate::watch::Watch;
 
 /// How much of the history of a simulation is written at once. Nobody follows it.
@@ -357,10 +358,15 @@ async fn run_phases(
         return Ok(());
     }
     let first_digest = bed.first_digest(workload).await;
+    let observed = bed.injector.network().switch().filter(|_| workload.system.observe_requests);
+    let census = observed.map(Census::start).transpose().context("cannot observe requests")?;
     let driving = bed.drive(workload, seed, plan, stop).await;
     bed.injector.heal_all().await;
     let _watch = bed.stop_without_majority(workload, stop);
     bed.heal(workload, driving, stop).await?;
+    if let Some((census, switch)) = census.zip(bed.injector.network().switch()) {
+        census.finish(switch, &bed.recorder);
+    }
     if !stop.is_cancelled() && !bed.has_stalled(workload) {
         bed.read_finally(workload, first_digest.as_ref(), stop).await;
     }

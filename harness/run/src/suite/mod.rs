@@ -11,7 +11,6 @@ mod journal;
 mod outcome;
 mod output;
 mod process;
-mod protocols;
 mod requesters;
 mod responses;
 

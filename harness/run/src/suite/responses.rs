@@ -8,7 +8,7 @@ use faultline_base::sanitize::secrets::masked_bytes;
 use faultline_net::{Exchange, Tap};
 use faultline_systems::system_file::suite::InstalledSuite;
 
-use super::protocols::{Statements, Status, statuses};
+use crate::protocols::{Statements, Status, statuses};
 
 /// The most kinds of request. Only paths with random keys are that many, and those also count
 /// under their method.

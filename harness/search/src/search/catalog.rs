@@ -7,8 +7,12 @@ mod disks;
 mod messages;
 mod network;
 mod operations;
+mod responses;
 mod returns;
 
+use std::collections::BTreeSet;
+
+use faultline_spec::workload::RequestKind;
 use serde_json::Value;
 
 use super::crash_points::{self, CrashPoint};
@@ -19,11 +23,12 @@ use super::timing::Timing;
 use crate::shrink::{FAULT_KEYS, list};
 
 /// Returns the scenarios that the system supports. `points` is None until a run has observed the
-/// file operations of its nodes.
+/// file operations of its nodes. `requests` are those that runs have seen.
 pub(super) fn scenarios(
     subject: &Subject,
     timing: &Timing,
     points: Option<&[CrashPoint]>,
+    requests: &BTreeSet<RequestKind>,
 ) -> Vec<Scenario> {
     let writers = Writer::all(subject, timing);
     let usual = &writers[0];
@@ -33,6 +38,7 @@ pub(super) fn scenarios(
         messages::late_messages(usual),
         supported(usual, network::links(usual)),
         supported(usual, network::clocks(usual)),
+        responses::lost_responses(usual, requests),
         disks::disks(usual),
         disks::new_cluster(usual),
         operations::hooks(usual),

@@ -84,7 +84,7 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
     for fault in ABSENCES.into_iter().filter(is_unmeasured).filter(|_| writer.voters() > 1) {
         all.push(format!("the check for outages after a {fault} of the leader: raise --time"));
     }
-    let catalog = catalog::scenarios(subject, &state.timing, points);
+    let catalog = catalog::scenarios(subject, &state.timing, points, &state.requests);
     for kind in ["packets", "connections", "clock"].into_iter().filter(|it| subject.allows(it)) {
         if !catalog.iter().any(|scenario| scenario.needs.has(kind)) {
             let why = match (kind, writer.voters()) {
@@ -94,6 +94,9 @@ pub(super) fn skipped(subject: &Subject, state: &State) -> Vec<String> {
             };
             all.push(format!("`{kind}` faults: {why}"));
         }
+    }
+    if subject.file.is_some() && subject.allows("responses") && state.requests.is_empty() {
+        all.push("`responses` faults: no request over TCP was seen between two hosts".into());
     }
     for name in subject.clients.iter().map(|client| client.name.as_str()) {
         if !state.choices.contains_key(&choice(CLIENT, &name.into())) {

@@ -90,7 +90,11 @@ impl Jobs<'_> {
             workload["clients"]["rate"] =
                 format!("{}/s", self.subject.client(&setup).rate_max() / 2).into();
         }
-        self.on(setup, Purpose::Baseline, workload)
+        let mut observed = workload.clone();
+        observed["system"]["observe_requests"] = true.into();
+        let can_observe =
+            self.subject.allows("responses") && self.subject.validate(&observed).is_ok();
+        self.on(setup, Purpose::Baseline, if can_observe { observed } else { workload })
     }
 
     pub(super) fn is_running(&self, scenario: &Scenario) -> bool {

@@ -1,9 +1,12 @@
 //! The load of a cluster: how many clients send how much to which nodes.
 
+use std::time::Duration;
+
 use faultline_base::random::{Random, stream};
 use faultline_spec::workload::duration_words;
 use serde_json::{Value, json};
 
+use super::needs::Needs;
 use super::setup::{IDLE, ROUTING, Setup};
 use super::subject::Subject;
 use super::timing::Timing;
@@ -23,6 +26,10 @@ const MORE_CLIENTS_MAX: f64 = 3.0;
 /// The most clients, and the operations per second of each one in such a crowd.
 const CROWD: (usize, f64) = (30, 3.0);
 
+/// A client that has lost a response gets so much more time. What it reports after its retries is
+/// what is tested, and a timeout would hide that.
+const RETRIES: Duration = Duration::from_secs(10);
+
 impl Subject {
     /// Returns the section `clients` of a run with faults.
     pub(super) fn load_of(
@@ -30,12 +37,12 @@ impl Subject {
         setup: &Setup,
         timing: &Timing,
         seed: u64,
-        has_crash_point: bool,
+        needs: &Needs,
     ) -> Value {
         let (client, mut random) = (self.client(setup), stream(seed, "search load"));
         let writes = match *random.pick(&WRITES).expect("there are rates") {
             _ if setup.0.contains_key(IDLE) => IDLE_WRITES,
-            _ if has_crash_point => CRASH_POINT_WRITES,
+            _ if needs.crash_point().is_some() => CRASH_POINT_WRITES,
             drawn => drawn,
         };
         let routing = self.routing(setup, &mut random);
@@ -49,7 +56,8 @@ impl Subject {
         let few = self.client_count(setup);
         let crowd = if is_crowd { ((rate / CROWD.1) as usize).min(CROWD.0) } else { 0 };
         let count = crowd.max(few * more.round() as usize);
-        let timeout = duration_words(timing.timeout(few));
+        let retries = needs.has("responses").then_some(RETRIES).filter(|_| self.has_own_clients());
+        let timeout = duration_words(timing.timeout(few) + retries.unwrap_or_default());
         let is_routed =
             routing == "leader" && self.file.is_some() && self.required_routing().is_none();
         json!({

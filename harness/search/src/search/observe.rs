@@ -1,5 +1,6 @@
 //! Reduces a finished run to its record: which scenarios it played, and what went wrong in which.
 
+mod requests;
 mod stalls;
 mod waits;
 
@@ -64,6 +65,7 @@ pub(super) fn observe(job: &Job, run: &Run, ended: f64) -> Record {
         workload: Value::Null,
         schedule: None,
         points: Vec::new(),
+        requests: BTreeSet::new(),
         unsupported: Vec::new(),
         pointless: BTreeSet::new(),
         copies: None,
@@ -130,6 +132,7 @@ impl Observed<'_> {
         self.fill_scenarios(record);
         record.assertions = commands::reached(&self.judgement.checks);
         record.copies = self.copies();
+        record.requests = requests::seen(&self.history);
         let refusals =
             self.judgement.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();
@@ -382,12 +385,14 @@ impl Observed<'_> {
         let faults = || self.judgement.faults.iter().filter(|fault| ids.contains(&fault.id));
         // A crash within a hook makes the hook fail.
         let is_cut_short = |kind: &str| kind == "hook" && needs.crash_point().is_some();
-        // A reset may come before the connections of the last one are back.
-        let was_reset = |kind: &str| {
-            kind == "connections" && faults().any(|it| it.kind == kind && it.effective)
+        // A reset may come before the connections of the last one are back, and clients may not
+        // get as far as the nth request.
+        let had_other_hit = |kind: &str| {
+            ["connections", "responses"].contains(&kind)
+                && faults().any(|it| it.kind == kind && it.effective)
         };
-        let fault =
-            faults().find(|it| !it.effective && !is_cut_short(&it.kind) && !was_reset(&it.kind))?;
+        let fault = faults()
+            .find(|it| !it.effective && !is_cut_short(&it.kind) && !had_other_hit(&it.kind))?;
         Some(format!("{}: {}", fault.kind, fault.effect))
     }
 

@@ -127,6 +127,8 @@ impl Planner for SearchPlanner<'_> {
         let job = self.running.remove(&run.plan).context("a run ended that was not planned")?;
         let mut record = observe(&job, &run, self.now());
         situations::keep_new(&mut record.scenarios, &self.archive.state.situations);
+        record.requests.retain(|kind| !self.archive.state.requests.contains(kind));
+        let has_new_requests = !record.requests.is_empty();
         self.failures =
             if matches!(record.outcome, Outcome::Failed(_)) { self.failures + 1 } else { 0 };
         let limits = |timing: &Timing| (timing.wait_limit(), timing.shortens_waits);
@@ -135,6 +137,7 @@ impl Planner for SearchPlanner<'_> {
         self.archive.state.timing.shortens_waits =
             self.archive.state.mostly_stalls() && self.jobs().has_finding();
         if !matches!(job.purpose, Purpose::Explore(_) | Purpose::Confirm)
+            || has_new_requests
             || before != limits(&self.archive.state.timing)
         {
             self.list_scenarios()?;
@@ -240,7 +243,8 @@ impl<'a> SearchPlanner<'a> {
         if state.timing.rate <= 0.0 {
             return Ok(());
         }
-        let mut all = catalog::scenarios(subject, &state.timing, state.points.as_deref());
+        let mut all =
+            catalog::scenarios(subject, &state.timing, state.points.as_deref(), &state.requests);
         let jobs = self.jobs();
         let is_pointless = |it: &&mut Scenario| !it.needs.kinds().all(|it| jobs.may_affect(it));
         all.iter_mut().filter(is_pointless).for_each(Scenario::postpone);

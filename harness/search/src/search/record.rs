@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use faultline_spec::workload::RequestKind;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -73,7 +74,7 @@ impl Header {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Purpose {
-    /// To measure start and throughput, without faults.
+    /// To measure start and throughput, and to see the kinds of request, without faults.
     Baseline,
     /// To measure the failover time.
     Failover,
@@ -172,6 +173,9 @@ pub(super) struct Record {
     /// The faults of a swarm run, each with its time.
     pub(super) schedule: Option<Vec<Value>>,
     pub(super) points: Vec<CrashPoint>,
+    /// The kinds of request that it was the first to see.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) requests: BTreeSet<RequestKind>,
     /// The operations that the client adapter does not support.
     pub(super) unsupported: Vec<String>,
     /// The kinds of faults that were injected in a learning run, and had no effect.

@@ -24,6 +24,8 @@ const WRITES: u32 = 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(super) enum Family {
+    Commit,
+    Response,
     Return,
     Random,
     NewCluster,
@@ -43,8 +45,10 @@ impl Family {
     /// Returns its name in reports, and its share of the time relative to the others.
     pub(super) fn row(self) -> (&'static str, f64) {
         match self {
+            Self::Commit => ("lost commits", 80.0),
+            Self::Response => ("lost responses", 12.0),
             Self::Return => ("returns", 12.0),
-            // As much as all the others together.
+            // As much as all the others together that most systems have.
             Self::Random => ("random combinations", 107.0),
             Self::NewCluster => ("new cluster", 1.0),
             Self::Crash => ("crashes", 6.0),
@@ -62,7 +66,8 @@ impl Family {
 
     /// Whether its scenarios make sense with any failover time.
     pub(super) fn is_simple(self) -> bool {
-        matches!(self, Self::NewCluster | Self::Crash | Self::Disk | Self::Hook)
+        use Family::{Commit, Crash, Disk, Hook, NewCluster, Response};
+        matches!(self, Commit | Response | NewCluster | Crash | Disk | Hook)
     }
 
     /// Whether each scenario needs its own cluster, because it changes one permanently or needs a

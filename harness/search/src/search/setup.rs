@@ -92,8 +92,8 @@ impl Subject {
         (timing, duration): (&Timing, Duration),
         seed: u64,
     ) -> Value {
-        let has_crash_point = Needs::of_rules(&Value::Null, &rules).crash_point().is_some();
-        let mut own = self.with_faults(setup, timing, seed, has_crash_point);
+        let needs = Needs::of_rules(&Value::Null, &rules);
+        let mut own = self.with_faults(setup, timing, seed, &needs);
         own["duration"] = duration_words(Duration::from_secs(duration.as_secs())).into();
         own["faults"] = rules.into();
         self.workload(setup, self.client(setup), &own)
@@ -122,7 +122,7 @@ impl Subject {
             merge(&mut swarm, &self.overrides);
             return swarm;
         }
-        let mut own = self.with_faults(setup, timing, seed, false);
+        let mut own = self.with_faults(setup, timing, seed, &Needs::default());
         for key in ["duration", "swarm", "budget", "faults", "seed"] {
             own[key] = swarm[key].take();
         }
@@ -135,15 +135,8 @@ impl Subject {
     }
 
     /// Returns the load and the expectations of a run with faults.
-    fn with_faults(
-        &self,
-        setup: &Setup,
-        timing: &Timing,
-        seed: u64,
-        has_crash_point: bool,
-    ) -> Value {
-        let (client, clients) =
-            (self.client(setup), self.load_of(setup, timing, seed, has_crash_point));
+    fn with_faults(&self, setup: &Setup, timing: &Timing, seed: u64, needs: &Needs) -> Value {
+        let (client, clients) = (self.client(setup), self.load_of(setup, timing, seed, needs));
         let few = self.client_count(setup);
         let is_crowd = clients["count"] != few;
         let samples_status = self.file.as_ref().is_some_and(|file| file.has_status());

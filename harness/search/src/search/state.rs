@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use checker::properties::{evidence, nodes_alive};
 use checker::report::check_of;
+use faultline_spec::workload::RequestKind;
 
 use super::crash_points::CrashPoint;
 use super::findings::Findings;
@@ -47,6 +48,8 @@ pub struct State {
     pub(super) unsupported: BTreeSet<(String, String)>,
     /// None until nodes have run with their file operations intercepted.
     pub(super) points: Option<Vec<CrashPoint>>,
+    /// The kinds of request that nodes have responded to.
+    pub(super) requests: BTreeSet<RequestKind>,
     /// The fewest durable copies of a write while the search learned.
     pub(super) copies: Option<u64>,
     /// Why the system cannot be searched at all.
@@ -272,6 +275,7 @@ impl State {
             self.unsupported
                 .extend(record.unsupported.iter().map(|it| (it.clone(), client.into())));
         }
+        self.requests.extend(record.requests.clone());
         self.pointless.extend(record.pointless.clone());
         match (record.purpose, &record.outcome) {
             (Purpose::Baseline, Outcome::Failed(why)) => self.failure = Some(why.clone()),

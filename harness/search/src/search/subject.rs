@@ -88,7 +88,7 @@ impl Subject {
         (subject.clients, subject.omitted) = clients::offered(&subject)?;
         if subject.overrides["system"]["links"] == "loopback" {
             let why = "`links: loopback` has no network faults (see `faultline doctor`)";
-            let faults = ["partition", "packets", "connections", "messages"];
+            let faults = ["partition", "packets", "connections", "responses", "messages"];
             subject.omitted.extend(faults.map(|fault| (fault.into(), why.into())));
         }
         for place in 0..subject.sizes.len() {
@@ -185,6 +185,11 @@ impl Subject {
 
     pub(super) fn required_routing(&self) -> Option<&str> {
         self.overrides["clients"]["routing"].as_str()
+    }
+
+    /// Whether the clients are programs of the user, which may retry.
+    pub(super) fn has_own_clients(&self) -> bool {
+        self.file.as_ref().is_some_and(SystemFile::has_client_programs)
     }
 
     pub(super) fn has_operator(&self) -> bool {

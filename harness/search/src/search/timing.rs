@@ -109,6 +109,11 @@ impl Timing {
         (0.75 * self.writes.unwrap_or(self.rate / 2.0)).max(5.0)
     }
 
+    /// Returns the time in which another client can complete a write.
+    pub(super) fn rival_write(&self) -> Duration {
+        rounded((5.0 / self.sustainable_writes()).max(0.5))
+    }
+
     /// Returns a client timeout that only faults cause.
     pub(super) fn timeout(&self, clients: usize) -> Duration {
         let latency = clients as f64 / self.rate.max(1.0);

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{ClusterView, Link, links_between, partition, targets};
+use super::{ClusterView, Link, links_between, links_of_responses, partition, targets};
 use crate::workload::fault::Harm;
 use crate::workload::{Fault, Layout};
 
@@ -33,6 +33,10 @@ impl Damage {
             }
             Harm::LinksImpaired { from, to } => {
                 let links = links_between(from, to, view).unwrap_or_default();
+                Self { impaired: links.into_iter().collect(), ..Self::default() }
+            }
+            Harm::ResponsesLost(fault) => {
+                let links = links_of_responses(fault, view).unwrap_or_default();
                 Self { impaired: links.into_iter().collect(), ..Self::default() }
             }
             Harm::LinksCut(cut) => {

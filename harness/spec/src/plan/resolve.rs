@@ -3,7 +3,7 @@
 use faultline_base::random::{Random, stream};
 
 use super::Link;
-use crate::workload::{Packets, Part, Role, Target, votes};
+use crate::workload::{Packets, Part, Responses, Role, Target, votes};
 
 /// The state of the cluster at the moment when a fault is applied.
 #[derive(Clone, Copy, Debug, Default)]
@@ -170,6 +170,19 @@ pub fn links_between(
     ends.push(CLIENTS.to_string());
     let links = pairs(&ends, |a, b| from.contains(a) && to.contains(b));
     if links.is_empty() { Err(TargetError::NoNode) } else { Ok(links) }
+}
+
+/// Returns the links from the servers of a fault to their clients, by default to all other ends.
+pub fn links_of_responses(
+    fault: &Responses,
+    view: &ClusterView<'_>,
+) -> Result<Vec<Link>, TargetError> {
+    let mut links =
+        links_between(&fault.from, fault.to.as_ref().unwrap_or(&Target::Clients), view)?;
+    if fault.to.is_none() {
+        links.extend(pairs(view.nodes, |from, _| links.iter().any(|link| link.0 == *from)));
+    }
+    Ok(links)
 }
 
 /// Returns the nodes at one end of the links, given those at the other end.

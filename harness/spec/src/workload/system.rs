@@ -114,6 +114,9 @@ pub struct SystemSection {
     /// Whether to record which files the nodes write, sync and rename.
     #[serde(default)]
     pub observe_files: bool,
+    /// Whether to record which kinds of request the nodes receive.
+    #[serde(default)]
+    pub observe_requests: bool,
     /// The least pause between two `status` requests to a node, unless the system file sets
     /// `every`. A longer one saves CPU time, and may miss a brief violation of an invariant.
     #[serde(default, with = "units::SomeDurationText")]

@@ -49,7 +49,7 @@ pub enum Target {
     Node(String),
     /// The nodes in this list.
     Nodes(Vec<String>),
-    /// The clients instead of nodes. Only valid as one end of links in `packets`.
+    /// The clients instead of nodes. Only valid as one end of links.
     Clients,
     /// Nodes of a role of the system file, such as `any of proxy`.
     OfRole(Part, String),
@@ -168,7 +168,8 @@ impl Target {
             require(nodes.contains(name), &unknown_node(name, layout));
             require(!named[..place].contains(name), &format!("{name} is named twice"));
         }
-        let message = "`clients` is not a node: use it only in `from` or `to` of `packets`";
+        let message = "`clients` is not a node: use it only in `from` or `to` of `packets`, \
+                       `connections` or `responses`";
         require(*self != Self::Clients, message);
         require(*self != Self::Nodes(Vec::new()), "the list of nodes is empty");
         found

@@ -3,6 +3,7 @@
 mod commands;
 mod dry_run;
 mod existing;
+mod extends;
 mod node;
 mod prepare;
 mod problems;
@@ -19,7 +20,7 @@ use faultline_spec::template::{Expression, Template};
 use faultline_spec::workload::{
     Check, ObjectKind, Protocol, Role, Suite, SystemFacts, SystemSection, units,
 };
-use faultline_spec::yaml::{self, Diagnostics, schema};
+use faultline_spec::yaml::{self, Diagnostic, Diagnostics, schema};
 use schemars::{JsonSchema, json_schema};
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{MapAccess, SeqAccess};
@@ -47,6 +48,8 @@ pub(super) const INITIALIZE_LIMIT: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SystemFile {
+    /// A built-in system, whose sections this file has too, except those that it defines itself.
+    extends: Option<String>,
     /// The name of the system; defaults to that of its directory.
     #[serde(default)]
     pub name: String,
@@ -290,6 +293,15 @@ impl SystemFile {
     /// Parses the text of a system file. `path` is used in messages.
     fn parse(path: &Path, text: &str, folder: PathBuf) -> Result<Self, Diagnostics> {
         let (mut file, map): (Self, _) = yaml::parse(path, text)?;
+        if let Some(base) = &file.extends {
+            let completed = extends::completed(text, base).map_err(|message| {
+                let place = Some(map.at(&["extends".into()]).place);
+                Diagnostics::new(path, text, vec![Diagnostic { place, message }])
+            })?;
+            if completed != text {
+                return Self::parse(path, &completed, folder);
+            }
+        }
         if file.name.is_empty() {
             file.name = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
         }

@@ -34,6 +34,7 @@ mod partition;
 mod pause;
 mod power_loss;
 mod replace;
+mod responses;
 mod restart;
 mod starve;
 mod terminate;
@@ -94,6 +95,8 @@ pub enum Harm<'a> {
     NodesDown,
     /// The quality of the links between two targets. They can still serve.
     LinksImpaired { from: &'a Target, to: &'a Target },
+    /// The links from servers to their clients, likewise.
+    ResponsesLost(&'a Responses),
     /// The links that a partition cuts.
     LinksCut(&'a Partition),
 }
@@ -230,6 +233,9 @@ faults! {
     /// Resets TCP connections, leaves them half open, or closes them late.
     #[schemars(example = json!({"reset": true, "from": "clients"}))]
     connections: Connections(Connections),
+    /// Lets requests reach the server, and loses their responses.
+    #[schemars(example = json!({"request": "COMMIT", "instead": "close"}))]
+    responses: Responses(Responses),
     /// Drops, delays, duplicates, reorders or holds back messages between nodes.
     #[schemars(example = json!({"type": "append_entries", "duplicate": "20%"}))]
     messages: Messages(Messages),
@@ -338,6 +344,8 @@ mod tests {
             r#"{"connections":{"half_open":true,"from":"leader"}}"#,
             r#"{"connections":{"slow_close":"5s"}}"#,
             r#"{"connections":{"limit":"64kB"}}"#,
+            r#"{"responses":{"request":"^PUT","instead":500,"delay":"500ms","share":"10%"}}"#,
+            r#"{"responses":{"from":"n1","to":"all","instead":"reset","nth":2}}"#,
             r#"{"messages":{"type":["append_entries"],"from":"leader","duplicate":"20%","behind":"1s"}}"#,
             r#"{"messages":{"to":"n1","nth":3,"drop":"100%"}}"#,
             r#"{"messages":{"hold":true,"delay":"40ms","jitter":"20ms","reorder":"5%"}}"#,

@@ -168,7 +168,8 @@ impl Validation<'_> {
         for (key, target) in fault.targets() {
             let at = extended(path, [key.into()]);
             match fault {
-                Fault::Packets(_) | Fault::Connections(_) if *target == Target::Clients => {}
+                Fault::Packets(_) | Fault::Connections(_) | Fault::Responses(_)
+                    if *target == Target::Clients => {}
                 // `partition` validates both sides of each grudge, at their own positions.
                 Fault::Partition(_) if key == "grudge" => {}
                 _ => self.target(&at, target),

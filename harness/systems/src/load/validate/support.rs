@@ -58,9 +58,10 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
             return None;
         }
 
-        (Fault::Partition(_) | Fault::Packets(_) | Fault::Connections(_), _)
-            if system.links == Some(LinkKind::Loopback) =>
-        {
+        (
+            Fault::Partition(_) | Fault::Packets(_) | Fault::Connections(_) | Fault::Responses(_),
+            _,
+        ) if system.links == Some(LinkKind::Loopback) => {
             "`links: loopback` has no network faults: they need the switch (see `faultline doctor`)"
         }
 
@@ -71,13 +72,7 @@ fn unsupported(fault: &Fault, platform: Platform<'_>, system: &SystemSection) ->
 
         (Fault::Packets(packets), _) => of_packets(packets, platform, system.links)?,
 
-        (Fault::Connections(_), Reference) => {
-            "the reference node uses QUIC and has no TCP connections"
-        }
-        (Fault::Connections(_), Simulation) => "a simulation has no TCP connections",
-        (Fault::Connections(_), Maelstrom) => "Maelstrom programs have no connections",
-        (Fault::Connections(_), Custom(_)) if system.links == Some(LinkKind::Proxy) => PROXY_DELAYS,
-        (Fault::Connections(_), Custom(_)) => return None,
+        (Fault::Connections(_) | Fault::Responses(_), _) => without_tcp(platform, system.links)?,
 
         (Fault::Messages(messages), Custom(file)) => match system.protocol() {
             Some(protocol) => return of_protocol(protocol, messages),
@@ -145,6 +140,15 @@ impl Validation<'_> {
         let error = unknown_role(needs, platform).or_else(|| unsupported(fault, platform, system));
         if let Some(message) = error {
             self.require(false, path, message);
+        }
+    }
+
+    /// Refuses to observe requests where they cannot be seen.
+    pub(super) fn requests_are_visible(&mut self) {
+        let system = &self.workload.system;
+        let why_not = without_tcp(Platform::of(system), system.links);
+        if let Some(message) = why_not.filter(|_| system.observe_requests) {
+            self.require(false, &["system".into(), "observe_requests".into()], message);
         }
     }
 
@@ -216,6 +220,21 @@ fn unknown_role((leader, candidate): (bool, bool), platform: Platform<'_>) -> Op
 
 const PROXY_DELAYS: &str = "`links: proxy` supports only `delay` and `jitter`; other packet faults \
     need the switch (`faultline doctor` shows how to enable it)";
+
+/// Returns why Faultline cannot see the TCP connections of a system, if so.
+fn without_tcp(platform: Platform<'_>, links: Option<LinkKind>) -> Option<&'static str> {
+    Some(match (platform, links) {
+        (Reference, _) => "the reference node uses QUIC and has no TCP connections",
+        (Simulation, _) => "a simulation has no TCP connections",
+        (Maelstrom, _) => "Maelstrom programs have no connections",
+        (Existing(_), _) => "Faultline does not carry the connections of an existing cluster",
+        (Custom(_), Some(LinkKind::Proxy | LinkKind::Loopback)) => {
+            "with `links: proxy` or `loopback`, Faultline cannot act on single connections or \
+             requests: that needs the switch (`faultline doctor` shows how to enable it)"
+        }
+        (Custom(_), _) => return None,
+    })
+}
 
 fn of_packets(
     packets: &Packets,

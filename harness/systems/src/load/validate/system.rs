@@ -26,6 +26,7 @@ impl Validation<'_> {
         let message =
             "specify exactly one system: `kind: raft`, a built-in system, or `file: system.yaml`";
         self.require(named, &path, message);
+        self.requests_are_visible();
         if system.maelstrom.is_some() {
             return self.maelstrom();
         }

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::SystemFile;
+use super::{ClientSpec, Request, SystemFile};
 
 /// What `faultline search` may vary, and what it must omit.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
@@ -64,6 +64,18 @@ impl SystemFile {
             .map(|kind| kind.name())
             .chain(self.has_commands().then_some("commands"))
             .collect()
+    }
+
+    /// Whether some client is a program of the user, and not one that is built in.
+    pub fn has_client_programs(&self) -> bool {
+        let is_program = |client: &ClientSpec| match client {
+            ClientSpec::Adapter(_) => true,
+            ClientSpec::Requests(all) => {
+                all.values().any(|it| matches!(it.request, Request::Command(_)))
+            }
+            ClientSpec::Redis(_) | ClientSpec::Postgres(_) | ClientSpec::Mysql(_) => false,
+        };
+        self.has_commands() || self.clients.values().any(is_program)
     }
 
     /// Returns the errors in `search`, each with the path of its key.

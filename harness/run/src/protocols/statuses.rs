@@ -2,22 +2,21 @@
 
 use std::collections::BTreeMap;
 
-/// The kind of a request that has only the number of a statement and its data.
-const PREPARED: &str = "EXECUTE";
+use super::{PREPARED, after_value, first_word, sql_verb};
 
 /// The first words of the statements that a connection has prepared, by their names or numbers.
-pub(super) type Statements = BTreeMap<Vec<u8>, String>;
+pub(crate) type Statements = BTreeMap<Vec<u8>, String>;
 
 /// How a server responded to a kind of request, such as `PUT`, `INCR` or `UPDATE`.
 #[derive(Debug)]
-pub(super) struct Status {
-    pub(super) kind: String,
+pub(crate) struct Status {
+    pub(crate) kind: String,
     /// None for a plain success: any 2xx of HTTP, or a response without an error code.
-    pub(super) code: Option<String>,
+    pub(crate) code: Option<String>,
 }
 
 /// Reads the beginnings of a request and its response. None if the protocol is another one.
-pub(super) fn statuses(
+pub(crate) fn statuses(
     request: &[u8],
     response: &[u8],
     prepared: &mut Statements,
@@ -67,26 +66,6 @@ fn redis(mut request: &[u8], mut response: &[u8]) -> Option<Vec<Status>> {
         (request, response) = after_value(request).zip(after_value(response)).unwrap_or_default();
     }
     Some(statuses)
-}
-
-/// Skips a value of RESP, the protocol of Redis. None if it is incomplete.
-fn after_value(mut bytes: &[u8]) -> Option<&[u8]> {
-    let mut left = 1_u64;
-    while left > 0 {
-        let end = bytes.windows(2).position(|it| it == b"\r\n")?;
-        let (kind, line) = bytes[..end].split_first()?;
-        // The length of nil is -1.
-        let length = str::from_utf8(line).ok().and_then(|it| it.parse::<u32>().ok());
-        (bytes, left) = (&bytes[end + 2..], left - 1);
-        match (kind, length) {
-            (b'$' | b'=', Some(length)) => bytes = bytes.get(length as usize + 2..)?,
-            (b'*' | b'~' | b'>', Some(length)) => left += u64::from(length),
-            (b'%', Some(length)) => left += 2 * u64::from(length),
-            _ if b"+-:_,#($*".contains(kind) => {}
-            _ => return None,
-        }
-    }
-    Some(bytes)
 }
 
 /// A message has a letter, its length in four bytes, and its content.
@@ -145,22 +124,6 @@ fn mysql(mut request: &[u8], response: &[u8], prepared: &mut Statements) -> Opti
         _ => return None,
     };
     Some(with_code(kinds, code.as_ref()))
-}
-
-/// Returns the first word of a statement. Frameworks put comments before it.
-fn sql_verb(query: &[u8]) -> String {
-    let query = String::from_utf8_lossy(query);
-    let mut rest = query.trim_start_matches(|it: char| it.is_whitespace() || it.is_control());
-    while let Some((_, end)) = [("/*", "*/"), ("--", "\n")].iter().find(|it| rest.starts_with(it.0))
-    {
-        rest = rest.split_once(end).map_or("", |(_, after)| after.trim_start());
-    }
-    first_word(rest.as_bytes())
-}
-
-fn first_word(text: &[u8]) -> String {
-    let word = text.split(|byte| !byte.is_ascii_alphabetic()).find(|word| !word.is_empty());
-    String::from_utf8_lossy(word.unwrap_or_default()).to_uppercase()
 }
 
 #[cfg(test)]

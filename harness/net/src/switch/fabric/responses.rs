@@ -1,0 +1,54 @@
+//! Shows segments to the faults of responses, and sends what they forge.
+
+use std::collections::BTreeSet;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use super::{Fabric, NO_PANIC};
+use crate::switch::cabling::link_layer_address;
+use crate::switch::frame::Packets;
+use crate::switch::responses::{Forged, Interceptor, Link, Route, Rule};
+
+impl Fabric {
+    pub(in crate::switch) fn intercept(&self, rule: Rule, servers: BTreeSet<(usize, u16)>) {
+        self.with_interceptor(|interceptor, _| interceptor.begin(rule, servers));
+    }
+
+    pub(in crate::switch) fn end_intercepting(&self, fault: &str) {
+        self.with_interceptor(|interceptor, _| interceptor.end(fault));
+    }
+
+    /// Whether a fault of responses takes these packets off their link.
+    pub(super) fn is_intercepted(&self, link: Link, packets: &Packets<'_>) -> bool {
+        if !self.intercepts.load(Ordering::Relaxed) || self.ignores_faults.load(Ordering::Relaxed) {
+            return false;
+        }
+        let Some((logical, tcp)) = self.logical_link(link, packets).zip(packets.tcp()) else {
+            return false;
+        };
+        let route = Route { physical: link, logical };
+        !self.with_interceptor(|interceptor, out| interceptor.read(route, &tcp, self.now(), out))
+    }
+
+    /// Sends the replacements that are due. Returns when the next ones are.
+    pub(super) fn release_replacements(&self) -> Option<Duration> {
+        let tick = || self.with_interceptor(|interceptor, out| interceptor.tick(self.now(), out));
+        self.intercepts.load(Ordering::Relaxed).then(tick)?
+    }
+
+    /// Forged segments travel the links like real ones, so that other faults affect them.
+    fn with_interceptor<T>(&self, call: impl FnOnce(&mut Interceptor, &mut Forged) -> T) -> T {
+        let (mut interceptor, mut forged) = (self.interceptor.lock().expect(NO_PANIC), Vec::new());
+        let result = call(&mut interceptor, &mut forged);
+        self.intercepts.store(interceptor.is_active(), Ordering::Relaxed);
+        for (link, tcp) in forged {
+            let frame =
+                tcp.frame([link.0, link.1].map(|end| link_layer_address(self.ports[end].address)));
+            let Some(packets) = Packets::read(&frame) else { continue };
+            self.judge(link, &packets, &mut Vec::new(), &mut Vec::new());
+            // Its thread sends what the link delays.
+            self.ports[link.0].wake();
+        }
+        result
+    }
+}

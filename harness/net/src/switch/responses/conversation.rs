@@ -1,0 +1,195 @@
+//! Pairs the requests of one connection with the beginnings of their responses.
+//!
+//! HTTP/1 says where its messages end. In any other protocol, a request is what the server has
+//! received since it last sent something.
+
+use std::collections::VecDeque;
+
+use super::http::{self, Message, NotHttp};
+use super::{REQUEST_BYTES_MAX, Turn};
+use crate::switch::frame::{Sequence, Tcp};
+
+/// The most pipelined requests that may wait for their responses.
+const WAITING_MAX: usize = 10_000;
+/// No window of TCP is larger, so a longer gap is not from this connection.
+const GAP_BYTES_MAX: usize = 64 << 20;
+
+#[derive(Debug)]
+pub(super) struct Conversation {
+    /// How far the data of the client, and that of the server, has been read.
+    pub(super) requests_end: Sequence,
+    responses_end: Sequence,
+    reader: Reader,
+}
+
+#[derive(Debug)]
+enum Reader {
+    /// The data that has no response yet, and where it begins.
+    Opaque(Vec<u8>, Sequence),
+    Http(Pipeline),
+}
+
+#[derive(Debug, Default)]
+struct Pipeline {
+    /// The requests without a response, each with its end once that has been sent.
+    waiting: VecDeque<(Vec<u8>, Option<Sequence>)>,
+    request: Option<Message>,
+    response: Option<Message>,
+}
+
+/// Decides whether the response to a request is lost.
+pub(super) type Loses<'a> = &'a mut dyn FnMut(Turn<'_>) -> bool;
+
+impl Conversation {
+    /// Begins at a segment of the client.
+    pub(super) fn new(first: &Tcp<'_>) -> Self {
+        let reader = Reader::Opaque(Vec::new(), first.sequence);
+        Self { requests_end: first.sequence, responses_end: first.acknowledged, reader }
+    }
+
+    pub(super) fn read_client(&mut self, segment: &Tcp<'_>) {
+        let start = self.requests_end;
+        let data = new_data(&mut self.requests_end, segment);
+        let is_read = match (&mut self.reader, data) {
+            (_, None) => false,
+            (Reader::Http(pipeline), Some(data)) => pipeline.read_client(&data, start).is_ok(),
+            (Reader::Opaque(bytes, from), Some(data)) => {
+                // A request that was too long has left a gap.
+                if from.plus(bytes.len()) == start {
+                    keep(bytes, &data);
+                }
+                self.recognise_http(start, &data).is_ok()
+            }
+        };
+        if !is_read {
+            self.start_again();
+        }
+    }
+
+    /// Returns where the first lost response begins, if one does in this segment.
+    pub(super) fn read_server(&mut self, segment: &Tcp<'_>, loses: Loses<'_>) -> Option<Sequence> {
+        let mut start = self.responses_end;
+        let data = new_data(&mut self.responses_end, segment);
+        let lost = match (&mut self.reader, data) {
+            (_, None) => Err(NotHttp),
+            (_, Some(data)) if data.is_empty() => Ok(None),
+            (Reader::Http(pipeline), Some(data)) => pipeline.read_server(&data, segment, loses),
+            (Reader::Opaque(bytes, from), Some(data)) => {
+                let received = segment.acknowledged.beyond(*from);
+                from.advance(segment.acknowledged);
+                let request = Vec::from_iter(bytes.drain(..received.min(bytes.len())));
+                let turn = Turn { request: without_tls_overhead(&request), response: &data };
+                Ok((!turn.request.is_empty() && loses(turn)).then_some(0))
+            }
+        };
+        let offset = lost.map_err(|NotHttp| self.start_again()).ok()??;
+        // Data before this segment has passed, even if it was not seen.
+        start = start.plus(offset);
+        start.advance(segment.sequence);
+        Some(start)
+    }
+
+    /// Switches to HTTP if the unanswered data, which ends with this data, begins like it.
+    fn recognise_http(&mut self, start: Sequence, data: &[u8]) -> Result<(), NotHttp> {
+        let Reader::Opaque(bytes, from) = &self.reader else { return Ok(()) };
+        let Some(earlier) = bytes.get(..start.beyond(*from)).filter(|_| http::is_request(bytes))
+        else {
+            return Ok(());
+        };
+        let mut pipeline = Pipeline::default();
+        pipeline.read_client(&[earlier, data].concat(), *from)?;
+        self.reader = Reader::Http(pipeline);
+        Ok(())
+    }
+
+    /// Forgets the unanswered requests, so that no response is lost that belongs to another one.
+    fn start_again(&mut self) {
+        self.reader = Reader::Opaque(Vec::new(), self.requests_end);
+    }
+}
+
+impl Pipeline {
+    fn read_client(&mut self, mut data: &[u8], mut position: Sequence) -> Result<(), NotHttp> {
+        while !data.is_empty() {
+            let message = self.request.get_or_insert_with(|| {
+                self.waiting.push_back((Vec::new(), None));
+                Message::request()
+            });
+            let (own, rest) = data.split_at(message.read(data)?);
+            (data, position) = (rest, position.plus(own.len()));
+            // It no longer waits if the server has responded early.
+            if let Some((bytes, end @ None)) = self.waiting.back_mut() {
+                keep(bytes, own);
+                *end = message.has_ended().then_some(position);
+            }
+            self.request.take_if(|message| message.has_ended());
+        }
+        if self.waiting.len() > WAITING_MAX { Err(NotHttp) } else { Ok(()) }
+    }
+
+    /// Returns the offset of the first lost response.
+    fn read_server(
+        &mut self,
+        data: &[u8],
+        segment: &Tcp<'_>,
+        loses: Loses<'_>,
+    ) -> Result<Option<usize>, NotHttp> {
+        let mut offset = 0;
+        while let response @ [_, ..] = &data[offset..] {
+            let mut message = match (self.response.take(), http::status(response)) {
+                (Some(message), _) => message,
+                // After 101, the connection has another protocol.
+                (None, None | Some(101)) => return Err(NotHttp),
+                (None, Some(100..200)) => Message::response(false),
+                (None, Some(status)) => {
+                    let (request, end) = self.waiting.pop_front().ok_or(NotHttp)?;
+                    // A server may refuse a request before it has all of it.
+                    let has_arrived = end.is_some_and(|end| segment.acknowledged.has_reached(end));
+                    if has_arrived && loses(Turn { request: &request, response }) {
+                        return Ok(Some(offset));
+                    }
+                    Message::response(
+                        !request.starts_with(b"HEAD ") && !matches!(status, 204 | 304),
+                    )
+                }
+            };
+            offset += message.read(response)?;
+            self.response = Some(message).filter(|message| !message.has_ended());
+        }
+        Ok(None)
+    }
+}
+
+/// Returns the data of a segment from this position on, and moves the position past it. So a
+/// retransmission counts once. Zeros stand for packets that the switch did not take in time.
+fn new_data(position: &mut Sequence, segment: &Tcp<'_>) -> Option<Vec<u8>> {
+    if segment.data.is_empty() {
+        return Some(Vec::new());
+    }
+    let (gap, known) = (segment.sequence.beyond(*position), position.beyond(segment.sequence));
+    position.advance(segment.end());
+    let data = segment.data.get(known..).unwrap_or_default();
+    (gap <= GAP_BYTES_MAX).then(|| [&vec![0; gap], data].concat())
+}
+
+fn keep(request: &mut Vec<u8>, data: &[u8]) {
+    request.extend(&data[..data.len().min(REQUEST_BYTES_MAX - request.len())]);
+}
+
+/// Skips the records that set up or end a session of TLS, because they are no request.
+fn without_tls_overhead(mut data: &[u8]) -> &[u8] {
+    const CHANGE_CIPHER: u8 = 20;
+    const APPLICATION: u8 = 23;
+    /// TLS 1.3 disguises an alert as application data of this length.
+    const ALERT_BYTES: usize = 19;
+    let mut previous = None;
+    while let [kind @ CHANGE_CIPHER..=APPLICATION, 3, 1..=4, high, low, rest @ ..] = data {
+        let length = usize::from(u16::from_be_bytes([*high, *low]));
+        // It does the same with the last message of the handshake.
+        if *kind == APPLICATION && previous != Some(CHANGE_CIPHER) && length != ALERT_BYTES {
+            break;
+        }
+        (data, previous) = (rest.get(length..).unwrap_or_default(), Some(*kind));
+    }
+    data
+}

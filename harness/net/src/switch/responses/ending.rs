@@ -1,0 +1,229 @@
+//! Ends a connection whose response is lost.
+//!
+//! From that response on, the switch plays the client for the server, and acknowledges and discards
+//! whatever it sends. The client can still finish what it is sending. It then gets the replacement,
+//! and a little later the server sees an orderly close. A reset could make the server discard
+//! requests that it has not read yet.
+
+use std::net::SocketAddrV4;
+use std::time::Duration;
+
+use faultline_spec::workload::Instead;
+
+use super::{Forged, Link, Replacement};
+use crate::switch::frame::{ACK, FIN, PSH, RST, Sequence, Tcp};
+
+/// A client that has sent nothing for so long has finished its request.
+const QUIET: Duration = Duration::from_millis(20);
+/// A client that never stops sending gets the replacement so long after the delay.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// How long the server's end stays open after the client's. Its first data may only have been a
+/// ticket of TLS or a ping of HTTP/2, and some servers cancel a request when its client leaves.
+const LINGER: Duration = Duration::from_millis(500);
+/// When a forged segment is first sent again, in case another fault has dropped it.
+const RETRANSMISSION: Duration = Duration::from_millis(200);
+/// How often it is sent at most. The pauses double, so that takes about a minute.
+const TRANSMISSIONS_MAX: u32 = 9;
+/// The same for a reset, which is never acknowledged.
+const RESETS: u32 = 4;
+/// What fits into one packet.
+const SEGMENT_BYTES_MAX: usize = 1_400;
+
+#[derive(Debug)]
+pub(super) struct Ending {
+    client: End,
+    server: End,
+    instead: Instead,
+    /// Where the lost response begins.
+    cut: Sequence,
+    /// The end of the delay.
+    due: Duration,
+    last_request: Duration,
+    has_open_window: bool,
+    has_server_closed: bool,
+    /// None until the replacement is due. Nothing passes from the client after that.
+    farewells: Option<[Farewell; 2]>,
+}
+
+/// One end of the connection.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct End {
+    pub(super) address: SocketAddrV4,
+    /// The link on which it sends.
+    pub(super) link: Link,
+    /// The end of the data that it has sent, and how much of the other's it has acknowledged.
+    pub(super) sent: Sequence,
+    pub(super) acknowledged: Sequence,
+    pub(super) has_reset: bool,
+}
+
+/// The last segment for the client or the server, which is repeated until it is acknowledged.
+#[derive(Clone, Copy, Debug)]
+struct Farewell {
+    due: Duration,
+    transmissions: u32,
+}
+
+impl Ending {
+    pub(super) fn new(
+        [client, server]: [End; 2],
+        cut: Sequence,
+        Replacement { instead, delay }: Replacement,
+        now: Duration,
+    ) -> Self {
+        Self {
+            client,
+            server,
+            instead,
+            cut,
+            due: now + delay,
+            last_request: now,
+            has_open_window: true,
+            has_server_closed: false,
+            farewells: None,
+        }
+    }
+
+    /// Returns whether the segment passes.
+    pub(super) fn read_client(&mut self, tcp: &Tcp<'_>, now: Duration, out: &mut Forged) -> bool {
+        self.client.read(tcp);
+        let has_new_data = !tcp.data.is_empty() && !self.client.sent.has_reached(tcp.end());
+        if self.farewells.is_none() {
+            if has_new_data {
+                (self.client.sent, self.last_request) = (tcp.end(), now);
+            }
+            // The client has given up, and its reset tells the server.
+            self.server.has_reset |= tcp.has(RST);
+            return true;
+        }
+        if has_new_data || (tcp.has(FIN) && self.instead == Instead::Reset) {
+            out.push(self.for_client(tcp.acknowledged, RST, &[]));
+        } else if tcp.has(FIN) {
+            let (link, ack) = self.for_client(self.replacement_end(), ACK, &[]);
+            out.push((link, Tcp { acknowledged: tcp.end().plus(1), ..ack }));
+        }
+        false
+    }
+
+    /// The segment never passes. The client gets only its acknowledgement, and earlier responses.
+    pub(super) fn read_server(&mut self, tcp: &Tcp<'_>, out: &mut Forged) {
+        self.server.read(tcp);
+        if tcp.has(RST) {
+            return;
+        }
+        self.has_open_window = tcp.window > 0;
+        let earlier = &tcp.data[..tcp.data.len().min(self.cut.beyond(tcp.sequence))];
+        let parts = earlier.chunks(SEGMENT_BYTES_MAX).enumerate();
+        let parts = parts.map(|(place, part)| (tcp.sequence.plus(place * SEGMENT_BYTES_MAX), part));
+        let bare = self.farewells.is_none().then_some((self.cut, &[][..]));
+        for (sequence, part) in parts.chain(bare) {
+            let (link, forged) = self.for_client(sequence, ACK | PSH, part);
+            out.push((link, Tcp { window: tcp.window, ..forged }));
+        }
+        // Until the client has the earlier responses, the server must go on retransmitting them.
+        if self.client.acknowledged.has_reached(self.cut) && (!tcp.data.is_empty() || tcp.has(FIN))
+        {
+            self.has_server_closed |= tcp.has(FIN);
+            self.server.sent.advance(tcp.end().plus(tcp.has(FIN).into()));
+            out.push(self.for_server(self.server.acknowledged, ACK));
+        }
+    }
+
+    /// Sends what is due. Returns when to be called again, or None if the connection is over.
+    pub(super) fn tick(&mut self, now: Duration, out: &mut Forged) -> Option<Duration> {
+        if self.farewells.is_none() && !self.client.has_reset && !self.is_due(now) {
+            return Some(self.due.max(now + QUIET / 4));
+        }
+        let first = [now, now + LINGER].map(|due| Farewell { due, transmissions: 0 });
+        let [mut client, mut server] = self.farewells.unwrap_or(first);
+        let limit = if self.instead == Instead::Reset { RESETS } else { TRANSMISSIONS_MAX };
+        let is_open = [
+            !self.client.has_ended(self.replacement_end()) && client.transmissions < limit,
+            !self.is_server_done() && server.transmissions < TRANSMISSIONS_MAX,
+        ];
+        if is_open[0] && client.take_turn(now) {
+            let flags = if self.instead == Instead::Reset { RST | ACK } else { FIN | PSH | ACK };
+            out.push(self.for_client(self.cut, flags, &self.replacement()));
+        }
+        if is_open[1] && server.take_turn(now) {
+            out.push(self.for_server(self.client.sent, FIN | ACK));
+        }
+        self.farewells = Some([client, server]);
+        [client, server].iter().zip(is_open).filter(|it| it.1).map(|it| it.0.due).min()
+    }
+
+    /// A response to one request of a pipeline can come while the next is still being sent, so the
+    /// client must also have stopped, and not only because the server's buffer is full.
+    fn is_due(&self, now: Duration) -> bool {
+        let has_all =
+            self.server.acknowledged.has_reached(self.client.sent) && self.has_open_window;
+        let is_sent = self.server.has_reset || (has_all && now >= self.last_request + QUIET);
+        now >= self.due && (is_sent || now >= self.due + PATIENCE)
+    }
+
+    fn is_server_done(&self) -> bool {
+        self.server.has_reset
+            || (self.has_server_closed && self.server.has_ended(self.client.sent.plus(1)))
+    }
+
+    fn replacement(&self) -> Vec<u8> {
+        let Instead::Status(status) = self.instead else { return Vec::new() };
+        let headers = "Content-Length: 0\r\nConnection: close";
+        format!("HTTP/1.1 {status} Injected by Faultline\r\n{headers}\r\n\r\n").into()
+    }
+
+    /// Returns the position after the replacement and its FIN.
+    fn replacement_end(&self) -> Sequence {
+        self.cut.plus(self.replacement().len() + 1)
+    }
+
+    fn for_client(&self, sequence: Sequence, flags: u8, data: &[u8]) -> (Link, Tcp<'static>) {
+        // A client ignores a segment that acknowledges the FIN which only the switch has sent.
+        let mut acknowledged = self.server.acknowledged;
+        if self.farewells.is_some() && acknowledged.has_reached(self.client.sent) {
+            acknowledged = self.client.sent;
+        }
+        self.server.forge(self.client, [sequence, acknowledged], flags, data)
+    }
+
+    fn for_server(&self, sequence: Sequence, flags: u8) -> (Link, Tcp<'static>) {
+        self.client.forge(self.server, [sequence, self.server.sent], flags, &[])
+    }
+}
+
+impl End {
+    fn read(&mut self, tcp: &Tcp<'_>) {
+        self.has_reset |= tcp.has(RST);
+        if tcp.has(ACK) {
+            self.acknowledged.advance(tcp.acknowledged);
+        }
+    }
+
+    /// Whether it has received the other's FIN, which ends at this position, or needs none.
+    fn has_ended(&self, end: Sequence) -> bool {
+        self.has_reset || self.acknowledged.has_reached(end)
+    }
+
+    fn forge(
+        self,
+        to: Self,
+        [sequence, acknowledged]: [Sequence; 2],
+        flags: u8,
+        data: &[u8],
+    ) -> (Link, Tcp<'static>) {
+        let (from, to, data) = (self.address, to.address, data.to_vec().into());
+        (self.link, Tcp { from, to, sequence, acknowledged, flags, window: u16::MAX, data })
+    }
+}
+
+impl Farewell {
+    /// Returns whether it is to be sent now.
+    fn take_turn(&mut self, now: Duration) -> bool {
+        let is_due = now >= self.due;
+        if is_due {
+            self.due = now + RETRANSMISSION * (1 << self.transmissions);
+            self.transmissions += 1;
+        }
+        is_due
+    }
+}

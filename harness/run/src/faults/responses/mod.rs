@@ -1,0 +1,166 @@
+//! Lost responses. Evidence: a line for each request that was hit, and the kinds of request that
+//! the fault has seen.
+
+mod census;
+
+use std::fmt;
+use std::sync::{Arc, Mutex};
+
+use anyhow::Context;
+use async_trait::async_trait;
+use checker::nemesis::{FaultLine, Note};
+use faultline_base::console::counted;
+use faultline_base::random::{Random, stream};
+use faultline_base::recorder::{Line, Recorder};
+use faultline_base::sanitize;
+use faultline_net::{LinkName, Replacement, Selector, Turn};
+use faultline_spec::plan::links_of_responses;
+use faultline_spec::workload::{Instead, Responses};
+use regex::bytes::Regex;
+
+pub(crate) use self::census::Census;
+use super::effect::{Effect, link_name};
+use super::injection::{Inject, Injected, Injection, InjectionContext};
+use super::system::TestedSystem;
+
+const NO_PANIC: &str = "no thread panics while it counts requests";
+/// The most requests, or kinds of them, that the effect names.
+const NAMED_MAX: usize = 3;
+const NAME_CHARS_MAX: usize = 200;
+
+/// An active fault of responses.
+struct ResponseFault {
+    id: String,
+    fault: Responses,
+    pattern: Option<Regex>,
+    recorder: Arc<Recorder>,
+    census: Census,
+    counts: Mutex<Counts>,
+}
+
+struct Counts {
+    random: Random,
+    matches: u64,
+    /// Matches that cannot get the status, because their response is not HTTP.
+    not_http: u64,
+    hits: u64,
+    /// The first different names of the requests that were hit, and how many had those.
+    names: Vec<String>,
+    named: u64,
+}
+
+#[async_trait]
+impl Inject for Responses {
+    async fn inject(&self, context: InjectionContext<'_>) -> anyhow::Result<Injection> {
+        let InjectionContext { system, planned, roles } = context;
+        let switch = system.network.switch().context("only the switch sees TCP connections")?;
+        let links = links_of_responses(self, &roles.view(&system.layout, planned.seed))?;
+        let random = stream(planned.seed, "responses");
+        let counts = Counts { random, matches: 0, not_http: 0, hits: 0, names: vec![], named: 0 };
+        let fault = Arc::new(ResponseFault {
+            id: planned.id.clone(),
+            fault: self.clone(),
+            pattern: self.pattern()?,
+            recorder: system.recorder.clone(),
+            census: Census::default(),
+            counts: Mutex::new(counts),
+        });
+        let begun = switch.intercept_responses(&fault.id, &links, fault.clone());
+        begun.context("cannot list the ports on which the servers listen")?;
+        let action = format!("{} on {}", self.describe(), counted(links.len() as u64, "link"));
+        let names: Vec<_> = links.iter().map(link_name).collect();
+        Ok(Injection::new(action, FaultLine::default().links(names), fault))
+    }
+}
+
+impl Selector for ResponseFault {
+    fn select(&self, link: &LinkName, turn: Turn<'_>) -> Option<Replacement> {
+        let Responses { instead, delay, share, nth, .. } = self.fault;
+        let name = self.census.count(link, turn);
+        if self.pattern.as_ref().is_some_and(|pattern| !pattern.is_match(turn.request)) {
+            return None;
+        }
+        let mut counts = self.counts.lock().expect(NO_PANIC);
+        if matches!(instead, Instead::Status(_)) && !turn.response.starts_with(b"HTTP/1.") {
+            counts.not_http += 1;
+            return None;
+        }
+        counts.matches += 1;
+        if nth.is_some_and(|nth| nth != counts.matches) || !counts.random.chance(share) {
+            return None;
+        }
+        let name = sanitize::shortened(&name, NAME_CHARS_MAX);
+        self.record_hit(link, &name);
+        counts.add_hit(name);
+        Some(Replacement { instead, delay })
+    }
+}
+
+#[async_trait]
+impl Injected for Arc<ResponseFault> {
+    async fn heal(self: Box<Self>, system: &mut TestedSystem) -> Effect {
+        system.network.switch().into_iter().for_each(|switch| switch.end_intercepting(&self.id));
+        let counts = self.counts.lock().expect(NO_PANIC);
+        let evidence = FaultLine::default().requests(self.census.kinds());
+        let evidence = evidence.detail("matches", counts.matches).detail("lost", counts.hits);
+        Effect { effective: counts.hits > 0, healed: true, effect: self.effect(&counts), evidence }
+    }
+}
+
+impl ResponseFault {
+    fn record_hit(&self, (server, client): &LinkName, request: &str) {
+        let Self { id, fault: Responses { instead, .. }, .. } = self;
+        let what =
+            format!("{id}: {client} got {instead} instead of {server}'s response to {request}");
+        let line = FaultLine::default().what(&what).name(request).detail("to", client);
+        let line = Line::note(Note::ResponseLost, line.detail("of", id));
+        self.recorder.record(Line { node: Some(server.clone()), ..line });
+    }
+
+    fn effect(&self, counts: &Counts) -> String {
+        let Counts { matches, not_http, hits, ref names, named, .. } = *counts;
+        if hits > 0 {
+            let more = (hits > named).then(|| format!("{} more", hits - named));
+            let names = Vec::from_iter(names.iter().cloned().chain(more)).join(", ");
+            format!("{hits} of {} lost: {names}", counted(matches, "response"))
+        } else if matches > 0 {
+            format!("none of {} was hit", counted(matches, "matching request"))
+        } else if not_http > 0 {
+            let requests = counted(not_http, "request");
+            format!(
+                "{requests} matched, but a status needs HTTP/1 without TLS: use `instead: close`"
+            )
+        } else {
+            self.without_match()
+        }
+    }
+
+    /// Says what there was instead, so that the user can correct the pattern.
+    fn without_match(&self) -> String {
+        let kinds = self.census.kinds();
+        let seen = kinds.iter().take(NAMED_MAX).map(|(kind, count)| {
+            format!("{} ({count})", sanitize::shortened(&kind.name, NAME_CHARS_MAX))
+        });
+        let is_unreadable = kinds.iter().any(|(kind, _)| kind.pattern.is_none());
+        let advice = if is_unreadable { "; under TLS, no `request` can match" } else { "" };
+        match Vec::from_iter(seen).join(", ") {
+            seen if seen.is_empty() => "no request got a response".into(),
+            seen => format!("no request matched; there were {seen}{advice}"),
+        }
+    }
+}
+
+impl Counts {
+    fn add_hit(&mut self, name: String) {
+        let is_known = self.names.contains(&name);
+        self.hits += 1;
+        self.named += u64::from(is_known || self.names.len() < NAMED_MAX);
+        self.names.extend((!is_known && self.names.len() < NAMED_MAX).then_some(name));
+    }
+}
+
+impl fmt::Debug for ResponseFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.id)
+    }
+}

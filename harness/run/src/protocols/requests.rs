@@ -1,0 +1,203 @@
+//! Names a request, and the kinds that it belongs to.
+//!
+//! A name has only the verb, and the path of HTTP. Arguments, headers, queries and bodies are left
+//! out, because they may hold passwords.
+
+use faultline_base::console::counted;
+use faultline_net::Turn;
+use faultline_spec::workload::{RequestKind, RequestPurpose};
+use regex::escape;
+
+use super::{PREPARED, after_value, first_word, sql_verb};
+
+/// The headers that make a write conditional.
+const CONDITIONS: [&str; 2] = ["if-none-match", "if-match"];
+/// The most commands of a pipeline that are read.
+const COMMANDS_MAX: usize = 100;
+
+/// A request in words.
+pub(crate) struct Request {
+    /// `PUT /orders/7`, `MULTI INCR EXEC` or `85 bytes`.
+    pub(crate) name: String,
+    /// A pipeline has several.
+    pub(crate) kinds: Vec<RequestKind>,
+}
+
+pub(crate) fn describe(turn: Turn<'_>) -> Request {
+    let Turn { request, .. } = turn;
+    let commands = || {
+        let mut kinds = redis(turn).or_else(|| mysql(request)).or_else(|| postgres(request))?;
+        kinds.dedup();
+        let name = Vec::from_iter(kinds.iter().map(|kind| kind.name.as_str())).join(" ");
+        (!name.is_empty()).then_some(Request { name, kinds })
+    };
+    http(request).or_else(commands).unwrap_or_else(|| Request {
+        name: format!("a request of {}", counted(request.len() as u64, "byte")),
+        kinds: vec![kind("unreadable requests", None)],
+    })
+}
+
+/// The purpose only decides what a search tries first, so an unknown verb counts as a write.
+fn kind(name: &str, pattern: Option<String>) -> RequestKind {
+    let purpose = match name.split(' ').next() {
+        Some("COMMIT" | "EXEC") => RequestPurpose::Commit,
+        Some("GET" | "HEAD" | "SELECT" | "BEGIN") => RequestPurpose::Read,
+        _ => RequestPurpose::Write,
+    };
+    RequestKind { name: name.into(), pattern, purpose, is_http: false, of_clients: false }
+}
+
+fn http(request: &[u8]) -> Option<Request> {
+    let lines = request.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
+    let mut head = lines.take_while(|line| !line.is_empty()).map(String::from_utf8_lossy);
+    let line = head.next()?;
+    let (method, target) = line.split_once(" HTTP/1.")?.0.split_once(' ')?;
+    let is_verb = method.bytes().all(|byte| byte.is_ascii_uppercase());
+    let target = is_verb.then(|| target.split('?').next())??;
+    // A request to a proxy has a whole URL, perhaps with a password.
+    let path = match target.starts_with('/') {
+        true => target,
+        false => target.match_indices('/').nth(2).map_or("", |(start, _)| &target[start..]),
+    };
+    let general = Vec::from_iter(path.split('/').map(generalised)).join("/");
+    let paths = escape(&general).replace(r"\*", "[^/ ?]*");
+    let host = if path == target { "" } else { "[^ ]*" };
+    let mut kind =
+        kind(&format!("{method} {general}"), Some(format!("^{method} {host}{paths}[ ?]")));
+    let mut name = format!("{method} {path}");
+    let headers = Vec::from_iter(head.filter_map(|it| Some(it.split_once(':')?.0.to_lowercase())));
+    let condition = CONDITIONS.into_iter().find(|it| headers.iter().any(|header| header == it));
+    if let Some(condition) = condition.filter(|_| kind.purpose != RequestPurpose::Read) {
+        [&mut name, &mut kind.name].into_iter().for_each(|it| *it += &format!(" ({condition})"));
+        kind.pattern = kind.pattern.map(|it| format!(r"{it}(?is:.*\n{condition}:)"));
+        kind.purpose = RequestPurpose::Commit;
+    }
+    Some(Request { name, kinds: vec![RequestKind { is_http: true, ..kind }] })
+}
+
+/// A part of a path with a digit is a key or a number: `0007.json` is like `*.json`.
+fn generalised(part: &str) -> String {
+    match part.rsplit_once('.') {
+        _ if !part.contains(char::is_numeric) => part.into(),
+        Some((_, ending)) if !ending.contains(char::is_numeric) => format!("*.{ending}"),
+        _ => "*".into(),
+    }
+}
+
+fn redis(Turn { mut request, response }: Turn<'_>) -> Option<Vec<RequestKind>> {
+    let command = |bytes: &[u8], before: &str| {
+        let name = first_word(bytes);
+        kind(&name, Some(format!(r"(?im){before}{name}\b")))
+    };
+    if !matches!(request, [b'*', b'1'..=b'9', ..]) {
+        let is_inline = request.ends_with(b"\r\n") && after_value(response).is_some();
+        return is_inline.then(|| vec![command(request, "^")]);
+    }
+    let mut kinds = Vec::new();
+    while request.starts_with(b"*") && kinds.len() < COMMANDS_MAX {
+        kinds.push(command(request, r"^\*\d+\r\n\$\d+\r\n"));
+        request = after_value(request).unwrap_or_default();
+    }
+    Some(kinds)
+}
+
+/// A packet has its length in three bytes, its number, and its content.
+fn mysql(mut request: &[u8]) -> Option<Vec<RequestKind>> {
+    let mut kinds = Vec::new();
+    while let [low, middle, high, 0, rest @ ..] = request {
+        let length = u32::from_le_bytes([*low, *middle, *high, 0]) as usize;
+        let (packet, rest) = rest.split_at_checked(length)?;
+        match packet {
+            [0x03, query @ ..] => kinds.extend(statements(query)),
+            [0x17, ..] => kinds.push(kind(PREPARED, Some(r"(?s)^...\x00\x17".into()))),
+            _ => {}
+        }
+        request = rest;
+    }
+    request.is_empty().then_some(kinds)
+}
+
+/// A message has a letter, its length in four bytes, and its content.
+fn postgres(mut request: &[u8]) -> Option<Vec<RequestKind>> {
+    let mut kinds = Vec::new();
+    while let [letter @ b'A'..=b'Z', 0, rest @ ..] = request {
+        let [high, middle, low] = *rest.first_chunk()?;
+        let end = 1 + u32::from_be_bytes([0, high, middle, low]) as usize;
+        let mut texts = request.get(5..end.min(request.len()))?.split(|byte| *byte == 0);
+        match letter {
+            b'Q' => kinds.extend(statements(texts.next()?)),
+            b'P' => kinds.extend(statements(texts.nth(1)?)),
+            b'B' if kinds.is_empty() => kinds.push(kind(PREPARED, Some(r"^B\x00".into()))),
+            _ => {}
+        }
+        request = request.get(end..).unwrap_or_default();
+    }
+    request.is_empty().then_some(kinds)
+}
+
+/// Returns the verb of an SQL text, and `COMMIT` if it ends a whole transaction with that.
+fn statements(text: &[u8]) -> Vec<RequestKind> {
+    let mut words = text.rsplit(|byte| !byte.is_ascii_alphabetic());
+    let last = words.find(|word| !word.is_empty()).unwrap_or_default();
+    let commit = last.eq_ignore_ascii_case(b"commit").then(|| "COMMIT".into());
+    let verbs = [sql_verb(text)].into_iter().chain(commit).filter(|verb| !verb.is_empty());
+    // The length before a verb may look like a letter, so the pattern has no boundary there.
+    verbs.map(|verb| kind(&verb, Some(format!(r"(?i){verb}\b")))).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use faultline_spec::workload::Responses;
+    use serde_json::json;
+
+    use super::*;
+
+    const REQUESTS: [(&[u8], &str, &str); 12] = [
+        (
+            b"PUT /b/k0/07.json?sig=secret HTTP/1.1\r\nIf-None-Match: *\r\nKey: secret\r\n\r\nsecret",
+            "PUT /b/k0/07.json (if-none-match)",
+            "PUT /b/*/*.json (if-none-match): Commit",
+        ),
+        (b"GET /b/a.json HTTP/1.1\r\nIf-Match: 1\r\n\r\n", "GET /b/a.json", "GET /b/a.json: Read"),
+        (b"POST http://u:secret@n1/a+b HTTP/1.1\r\n\r\n", "POST /a+b", "POST /a+b: Write"),
+        (b"*2\r\n$4\r\nauth\r\n$6\r\nsecret\r\n", "AUTH", "AUTH: Write"),
+        (
+            b"*1\r\n$5\r\nMULTI\r\n*2\r\n$4\r\nINCR\r\n$1\r\na\r\n*1\r\n$4\r\nEXEC\r\n",
+            "MULTI INCR EXEC",
+            "MULTI: Write, INCR: Write, EXEC: Commit",
+        ),
+        (b"incrby a 1\r\n", "INCRBY", "INCRBY: Write"),
+        (b"Q\0\0\0\x1bDELETE 'secret';commit\0", "DELETE COMMIT", "DELETE: Write, COMMIT: Commit"),
+        (b"P\0\0\0\x0cs\0DROP\0\0B\0\0\0\x04S\0\0\0\x04", "DROP", "DROP: Write"),
+        (b"B\0\0\0\x07\0s\0S\0\0\0\x04", "EXECUTE", "EXECUTE: Write"),
+        (b"p\0\0\0\x0bsecret\0", "a request of 12 bytes", "unreadable requests: Write"),
+        (b"\x07\0\0\0\x03UPDATE", "UPDATE", "UPDATE: Write"),
+        (b"\x05\0\0\0\x17\x02\0\0\0", "EXECUTE", "EXECUTE: Write"),
+    ];
+
+    fn described(request: &[u8]) -> Request {
+        describe(Turn { request, response: b":1\r\n" })
+    }
+
+    #[test]
+    fn request_is_named_without_its_arguments() {
+        for (request, name, kinds) in REQUESTS {
+            let request = described(request);
+            let found = request.kinds.iter().map(|it| format!("{}: {:?}", it.name, it.purpose));
+            assert_eq!((&*request.name, &*Vec::from_iter(found).join(", ")), (name, kinds));
+        }
+    }
+
+    #[test]
+    fn pattern_of_a_kind_selects_its_request_and_no_other() {
+        for (own, ..) in REQUESTS {
+            for pattern in described(own).kinds.into_iter().filter_map(|kind| kind.pattern) {
+                let fault: Responses =
+                    serde_json::from_value(json!({ "request": pattern })).unwrap();
+                let regex = fault.pattern().unwrap().unwrap();
+                let selected = REQUESTS.iter().map(|it| it.0).filter(|it| regex.is_match(it));
+                assert_eq!(Vec::from_iter(selected), [own], "{pattern}");
+            }
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! `extends`: a system file that takes the sections it lacks from a built-in system.
+
+use faultline_spec::shipped::ReadyMade;
+use serde_yaml::{Mapping, Value};
+
+/// Returns the text with those sections after its own. So errors keep their lines, and a stored
+/// run keeps the sections even if the built-in system changes.
+pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
+    let unknown = || format!("`{base}` is no built-in system (`faultline list systems`)");
+    let system = ReadyMade::find(base).ok_or_else(unknown)?;
+    let sections = |text| serde_yaml::from_str::<Mapping>(text).map_err(|error| error.to_string());
+    let (mut all, mut inherited) = (sections(text)?, sections(system.text)?);
+    inherited.retain(|key, _| !all.contains_key(key));
+    if inherited.is_empty() {
+        return Ok(text.into());
+    }
+    if let Some((key, _)) = inherited.iter().find(|(_, value)| yaml(value).contains("{{ here")) {
+        let key = key.as_str().unwrap_or_default();
+        return Err(format!(
+            "`{key}` of {base} needs files beside its own system file: write your own `{key}`"
+        ));
+    }
+    let appended = format!("{text}\n{}", yaml(&inherited.clone().into()));
+    all.extend(inherited);
+    // Nothing can follow a file that is written as JSON.
+    let is_valid = serde_yaml::from_str::<Mapping>(&appended).is_ok_and(|parsed| parsed == all);
+    Ok(if is_valid { appended } else { yaml(&all.into()) })
+}
+
+fn yaml(value: &Value) -> String {
+    serde_yaml::to_string(value).expect("what was read as YAML can be written")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use crate::system_file::file::SystemFile;
+
+    fn parse(text: &str) -> Result<SystemFile, String> {
+        SystemFile::parse(Path::new("s.yaml"), text, "/".into()).map_err(|it| it.to_string())
+    }
+
+    #[test]
+    fn own_sections_replace_those_of_the_built_in_system() {
+        let block = "extends: minio\nclients: { set-full: { stdio: { program: a } } } # no newline";
+        let json = r#"{"extends": "minio", "clients": {"set-full": {"stdio": {"program": "a"}}}}"#;
+        for text in [block, json, &format!("\u{feff}{}", block.replace('\n', "\r\n"))] {
+            let file = parse(text).unwrap();
+            assert_eq!((file.name.as_str(), file.client_names()), ("minio", vec!["set-full"]));
+            assert!(file.has_no_leaders());
+            assert_eq!(parse(&file.text).unwrap().text, file.text);
+        }
+    }
+
+    #[test]
+    fn base_that_cannot_be_extended_is_refused_at_its_line() {
+        for (base, why) in [("minoi", "no built-in system"), ("zookeeper", "needs files beside")] {
+            let error = parse(&format!("name: a\nextends: {base}\n")).unwrap_err();
+            assert!(error.contains("s.yaml:2") && error.contains(why), "{error}");
+        }
+    }
+}

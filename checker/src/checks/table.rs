@@ -98,11 +98,13 @@ pub(super) static CHECKS: &[Row] = &[
         .cause(6),
     operations_row(When::Run(&[operations::NAME])),
     row(When::Run(&[final_reads::NAME]), &OfRun(runs::final_reads),
-        Class::Completeness, "read the logs of the nodes in the run directory")
+        Class::Completeness,
+        "read the logs of the nodes; to fail if a key stays unreadable, set `expect.recovers_within`")
         .cause(7),
     // Above all, it notices a system that does not serve at the end.
     row(When::Run(&[evidence::NAME]), &OfRun(runs::evidence),
-        Class::Outage, "compare the errors in the report with the system file and the nodes' logs")
+        Class::Outage, "compare the errors in the report with the system file and the nodes' logs; \
+            to fail if the system does not recover, set `expect.recovers_within`")
         .cause(4),
     row(When::Always(mutation::NAME), &Notices, Class::Evidence, RUN_LONGER),
     operations_row(When::Alone(operations::NAME)),

@@ -1,5 +1,6 @@
 //! Recovery: after the heal the system serves again within the time that the workload allows.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -16,10 +17,12 @@ use crate::verdict::Verdict;
 
 /// Name of the check.
 pub const NAME: &str = "recovery";
+const READ: &str = "read";
 
 /// Checks that every kind of operation that was served during the faults is served within the limit
 /// after them: a system that answers reads while writes hang has not recovered. The time counts
-/// from the first request of that kind after the heal; a slow host stretches the limit.
+/// from the first request of that kind after the heal; a slow host stretches the limit. Each key
+/// must be readable by then too, because the other keys would hide a destroyed one.
 ///
 /// A run that stopped its clients before the limit, as soon as anything was served, says nothing of
 /// the kinds that were not. Runs wait for every kind today, but their recordings outlive them.
@@ -51,7 +54,10 @@ fn check_since(history: &History, heal: u64, within: Duration, host: &Host) -> R
     let worst = judged.into_iter().max_by_key(|report| report.verdict);
     match worst {
         Some(report) if report.verdict != Verdict::Valid => report,
-        _ => recovered(&waits, &not_awaited),
+        _ => match Wait::of_unreadable_key(history, heal, within) {
+            Some(wait) => wait.judge(history, within, host),
+            None => recovered(&waits, &not_awaited),
+        },
     }
 }
 
@@ -95,6 +101,8 @@ fn recovered(waits: &[Wait<'_>], not_awaited: &[Wait<'_>]) -> Report {
 struct Wait<'a> {
     /// The kind; absent if none was served before the heal, and any will do.
     kind: Option<&'a str>,
+    /// The key, if only its reads have not been served.
+    key: Option<Cow<'a, str>>,
     heal: u64,
     /// The first request: at the heal if an operation was open then, else when the next one began.
     /// Absent if nobody asked.
@@ -122,6 +130,23 @@ impl<'a> Wait<'a> {
         }
     }
 
+    /// The wait for a key whose reads have all failed since the heal, even after the limit. Reads
+    /// that never succeed on any key are more likely a mistake of the client.
+    fn of_unreadable_key(history: &'a History, heal: u64, within: Duration) -> Option<Self> {
+        let reads = || history.views().filter(|operation| operation.kind() == READ);
+        let keys_since = |time: u64, served: bool| {
+            let reads =
+                reads().filter(move |it| it.invoked_time() >= time && is_served(it) == served);
+            reads.filter_map(|it| it.key())
+        };
+        let readable = BTreeSet::from_iter(keys_since(heal, true));
+        let mut failed = keys_since(heal.saturating_add(within.as_nanos() as u64), false);
+        let key = failed.find(|key| !readable.contains(key))?;
+        let (kind, key, end) = (Some(READ), Some(key), end(history));
+        let wait = Self { kind, key, heal, asked: Some(heal), served: None, end };
+        reads().any(|it| is_served(&it)).then_some(wait)
+    }
+
     fn of(history: &'a History, heal: u64, kind: Option<&'a str>) -> Self {
         let of_kind = || {
             let is_meant = |operation: &View<'_>| kind.is_none_or(|kind| operation.kind() == kind);
@@ -143,7 +168,7 @@ impl<'a> Wait<'a> {
         // Nobody may have asked for this kind by chance, but somebody must ask for something.
         let asked = asked.or_else(|| kind.is_none().then_some(heal));
         let served = after().filter(is_served).filter_map(|operation| operation.completed_time());
-        Self { kind, heal, asked, served: served.min(), end: end(history) }
+        Self { kind, key: None, heal, asked, served: served.min(), end: end(history) }
     }
 
     fn judge(&self, history: &History, within: Duration, host: &Host) -> Report {
@@ -170,7 +195,8 @@ impl<'a> Wait<'a> {
     }
 
     fn fingerprint(&self) -> Fingerprint {
-        let what = self.kind.map(|kind| format!("a {kind}")).unwrap_or_default();
+        let of_key = if self.key.is_some() { " of one key" } else { "" };
+        let what = self.kind.map(|kind| format!("a {kind}{of_key}")).unwrap_or_default();
         match self.served {
             None => fingerprint!(
                 "after the heal the system never served {what} again; the limit is {N}"
@@ -185,13 +211,17 @@ impl<'a> Wait<'a> {
         let length = self.length().as_secs_f64();
         let what = match self.kind {
             Some(kind) if kind.starts_with(['a', 'e', 'i', 'o', 'u']) => format!(" an {kind}"),
-            Some(kind) => format!(" a {kind}"),
+            Some(kind) => format!(" a {kind}{}", self.of_key()),
             None => String::new(),
         };
         match self.served {
             None => format!("never served{what} again"),
             Some(_) => format!("served{what} again only after {length:.3} s"),
         }
+    }
+
+    fn of_key(&self) -> String {
+        self.key.as_ref().map(|key| format!(" of {key}")).unwrap_or_default()
     }
 
     /// Returns an unknown verdict if the wait was too long, but not by a fault of the system.
@@ -229,7 +259,7 @@ impl<'a> Wait<'a> {
             summary: summary.clone(),
             time: Some(self.heal),
             key: None,
-            explanation: vec![healed, format!("{what} succeeded in time.")],
+            explanation: vec![healed, format!("{what}{} succeeded in time.", self.of_key())],
             operations: vec![],
             cycle: vec![],
         };

@@ -115,7 +115,7 @@ impl ClientPool {
             return Vec::new();
         }
         for step in reads {
-            repeat(&mut runner, step, deadline).await;
+            repeat(&mut runner, step, deadline, stop).await;
         }
         if workload.writes_zero_at_end() && self.has_succeeded("write") && Instant::now() < deadline
         {
@@ -126,9 +126,14 @@ impl ClientPool {
 }
 
 /// Performs a final step as often as it says, or until it returns nothing.
-async fn repeat(runner: &mut ClientProcess, step: FinalStep, deadline: Instant) {
+async fn repeat(
+    runner: &mut ClientProcess,
+    step: FinalStep,
+    deadline: Instant,
+    stop: &CancellationToken,
+) {
     let FinalStep { operation, times: mut left } = step;
-    while left > 0 && Instant::now() < deadline {
+    while left > 0 && Instant::now() < deadline && !stop.is_cancelled() {
         let outcome = runner.perform(operation.clone()).await;
         match outcome.ending {
             Ending::Answered if outcome.value.is_null() => break,

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use checker::properties::baseline::Baseline;
+use faultline_spec::plan::Action;
 use faultline_spec::workload::Workload;
 use faultline_systems::system_file::file::SystemFile;
 
@@ -48,6 +49,7 @@ pub(super) fn deadline(workload: &Workload) -> Duration {
         + 2 * (recovery + Baseline::WINDOW)
         + retrying
         + 2 * final_reads_limit(workload)
+        + unreadable_key_wait(workload)
         + if workload.workload.has_queues() { 2 * workload.drains_within() } else { Duration::ZERO }
         + suite::time_limit(workload)
         + SLACK
@@ -90,6 +92,14 @@ pub(super) fn final_reads_limit(workload: &Workload) -> Duration {
         true => catch_up_limit(workload),
         false => FINAL_READS_LIMIT,
     }
+}
+
+/// Returns for how long after the heal a key may stay unreadable before the final reads' own time
+/// begins. Only reads after that limit show that the key has not recovered.
+pub(super) fn unreadable_key_wait(workload: &Workload) -> Duration {
+    let reads = workload.workload.kind.has_action(|action| matches!(action, Action::Read { .. }));
+    let is_limited = reads && workload.expect.recovers_within.is_some();
+    if is_limited { recovery_wait(workload) } else { Duration::ZERO }
 }
 
 #[cfg(test)]

@@ -362,13 +362,14 @@ async fn run_phases(
     let census = observed.map(Census::start).transpose().context("cannot observe requests")?;
     let driving = bed.drive(workload, seed, plan, stop).await;
     bed.injector.heal_all().await;
-    let _watch = bed.stop_without_majority(workload, stop);
+    let (_watch, heal) = (bed.stop_without_majority(workload, stop), bed.recorder.now());
     bed.heal(workload, driving, stop).await?;
     if let Some((census, switch)) = census.zip(bed.injector.network().switch()) {
         census.finish(switch, &bed.recorder);
     }
     if !stop.is_cancelled() && !bed.has_stalled(workload) {
-        bed.read_finally(workload, first_digest.as_ref(), stop).await;
+        let since_heal = bed.recorder.now().saturating_sub(heal);
+        bed.read_finally(workload, first_digest.as_ref(), since_heal, stop).await;
     }
     Ok(())
 }

@@ -23,7 +23,7 @@ use super::catch_up::CatchUp;
 use super::description::{demands, required_successes};
 use super::limits::{
     FINAL_READS_LIMIT, PREPARE_LIMIT, RECOVERY_LIMIT, final_reads_limit, recovery_limit,
-    recovery_wait, settle_limit,
+    recovery_wait, settle_limit, unreadable_key_wait,
 };
 use super::logs::record_log_positions;
 use super::test_bed::{TestBed, phase};
@@ -246,6 +246,7 @@ impl TestBed {
         &mut self,
         workload: &Workload,
         first_digest: Option<&StateDigest>,
+        since_heal: Duration,
         stop: &CancellationToken,
     ) {
         match &self.suite {
@@ -255,7 +256,7 @@ impl TestBed {
             }
             None if self.injector.is_dead() => phase(&self.recorder, "final-reads"),
             None if workload.workload.is_eventual() => self.read_every_node(workload, stop).await,
-            None => self.read_every_object(workload, stop).await,
+            None => self.read_every_object(workload, since_heal, stop).await,
         }
         if workload.system.facts.is_some() && self.suite.is_none() {
             self.await_readiness(workload, stop).await;
@@ -277,10 +278,16 @@ impl TestBed {
         }
     }
 
-    async fn read_every_object(&mut self, workload: &Workload, stop: &CancellationToken) {
+    async fn read_every_object(
+        &mut self,
+        workload: &Workload,
+        since_heal: Duration,
+        stop: &CancellationToken,
+    ) {
         phase(&self.recorder, "final-reads");
         let leader = self.observer.leader().map(|leader| leader.node);
-        let finished = self.clients.finish(workload, leader.as_deref(), FINAL_READS_LIMIT, stop);
+        let limit = FINAL_READS_LIMIT + unreadable_key_wait(workload).saturating_sub(since_heal);
+        let finished = self.clients.finish(workload, leader.as_deref(), limit, stop);
         let left = self.injector.noting_deaths(finished).await;
         if !left.is_empty() && !stop.is_cancelled() {
             self.recorder.record_problem(&not_drained(workload, &left));

@@ -418,7 +418,10 @@ impl<'a> Set<'a> {
                 Fate::Stable | Fate::Lost | Fate::NeverRead | Fate::Unacknowledged => {}
             }
         }
-        for (read, element) in &self.duplicates {
+        // They were found from the last read to the first, and the first is closest to the cause.
+        let mut duplicates = self.duplicates.clone();
+        duplicates.sort_by_key(|(read, _)| *read);
+        for (read, element) in &duplicates {
             totals.findings.add("duplicated", || self.duplicated(*read, *element as usize));
         }
         totals.duplicated += self.duplicates.len();

@@ -246,3 +246,35 @@ fn slow_host_makes_a_late_recovery_undecided() {
     }
     assert_eq!(judged("0 ok read 1", 80, 3_000).verdict, Verdict::Valid);
 }
+
+#[test]
+fn key_that_cannot_be_read_after_the_limit_is_a_violation() {
+    // Each read has its second, its key and its outcome.
+    let report = |reads: &[(u64, &str, &str)]| {
+        let mut events = vec![serde_json::json!({
+            "time": 0, "process": "nemesis", "type": "info", "f": "phase", "value": { "phase": "heal" },
+        })];
+        for (second, key, outcome) in reads {
+            events.extend(["invoke", outcome].map(|kind| {
+                let time = second * 1_000_000_000;
+                serde_json::json!({
+                    "time": time, "process": 0, "type": kind, "f": "read", "key": key, "value": null,
+                })
+            }));
+        }
+        let mut end = events[0].clone();
+        (end["time"], end["value"]["phase"]) = (9_000_000_000_u64.into(), "end".into());
+        let events = events.into_iter().chain([end]).zip(0..).map(|(mut event, index)| {
+            event["index"] = index.into();
+            serde_json::from_value::<Event>(event).unwrap()
+        });
+        check(&History::pair(events.collect()).unwrap(), Duration::from_secs(5))
+    };
+    let destroyed = report(&[(1, "a", "ok"), (2, "b", "fail"), (6, "b", "fail")]);
+    assert_eq!(destroyed.verdict, Verdict::Invalid);
+    assert!(destroyed.detail.contains("never served a read of b again"), "{}", destroyed.detail);
+    // The key may have recovered in time, while no client asked.
+    assert_eq!(report(&[(1, "a", "ok"), (2, "b", "fail")]).verdict, Verdict::Valid);
+    let late = [(1, "a", "ok"), (2, "b", "fail"), (6, "b", "fail"), (7, "b", "ok")];
+    assert_eq!(report(&late).verdict, Verdict::Valid);
+}

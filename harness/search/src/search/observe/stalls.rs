@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use checker::history::{Access, Event, Stage};
 use checker::nemesis::{FaultLine, Note};
 use checker::properties::baseline::Throughput;
-use checker::properties::{nodes_alive, progress, recovery};
+use checker::properties::{final_reads, nodes_alive, progress, recovery};
 use checker::report::{Report, Warning, WarningKind};
 use checker::verdict::Verdict;
 use faultline_base::console::counted;
@@ -104,7 +104,10 @@ impl Observed<'_> {
     pub(super) fn final_outage(&self) -> Option<Stalled> {
         let check = self.check(recovery::NAME).filter(|_| !self.is_below_baseline());
         // A slow host explains a recovery that came late, and none that never came.
-        let check = check.filter(|it| it.verdict == Verdict::Invalid || self.gave_up());
+        let has_unread_key =
+            self.check(final_reads::NAME).is_some_and(|it| it.verdict != Verdict::Valid);
+        let never_came = self.gave_up() || has_unread_key;
+        let check = check.filter(|it| it.verdict == Verdict::Invalid || never_came);
         let certainty = self.certainty(check, self.gave_up() || self.ended_in_outage())?;
         let summary = match check.filter(|_| certainty > Certainty::Suspected) {
             Some(check) => check.summary(),

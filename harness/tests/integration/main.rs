@@ -35,6 +35,7 @@ mod protocols;
 mod recovery;
 mod regressions;
 mod renames;
+mod responses;
 mod roles;
 #[path = "../scheduler/mod.rs"]
 mod scheduler;

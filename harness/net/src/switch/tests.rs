@@ -11,6 +11,7 @@ mod packets;
 mod power;
 mod protocols;
 mod relay;
+mod responses;
 mod tap;
 
 use std::collections::BTreeSet;

@@ -142,10 +142,15 @@ impl Subject {
         let samples_status = self.file.as_ref().is_some_and(|file| file.has_status());
         // Final reads go key by key, so one client must get through all in about a second.
         let keys = if is_crowd { 0 } else { timing.rate as u64 / few as u64 };
+        let mut work = self.register_keys(client, keys);
+        // A library may serve only a few operations per second, and reads show what it has done.
+        if needs.has("responses") && client.name == "set-full" && self.chooses_mix(client) {
+            work["mix"] = json!({ "add": 3, "read": 1 });
+        }
         json!({
             "system": { "status_pause": samples_status.then_some(STATUS_PAUSE) },
             "clients": clients,
-            "workload": self.register_keys(client, keys),
+            "workload": work,
             "expect": {
                 "faults": 0,
                 "recovers_within": duration_words(self.recovery(timing)),
@@ -159,6 +164,10 @@ impl Subject {
         let is_free = client.name == "register" && own_keys(self, "register")["keys"].is_null();
         let most = client.work["keys"].as_u64().filter(|_| is_free);
         most.map_or_else(|| json!({}), |most| json!({ "keys": wanted.max(KEYS_MIN).min(most) }))
+    }
+
+    fn chooses_mix(&self, client: &Client) -> bool {
+        own_keys(self, &client.name)["mix"].is_null() && self.overrides["workload"]["mix"].is_null()
     }
 
     pub(super) fn client_count(&self, setup: &Setup) -> usize {

@@ -18,9 +18,13 @@ impl Fabric {
         self.with_interceptor(|interceptor, _| interceptor.end(fault));
     }
 
+    pub(in crate::switch) fn is_intercepting(&self) -> bool {
+        self.intercepts.load(Ordering::Relaxed)
+    }
+
     /// Whether a fault of responses takes these packets off their link.
     pub(super) fn is_intercepted(&self, link: Link, packets: &Packets<'_>) -> bool {
-        if !self.intercepts.load(Ordering::Relaxed) || self.ignores_faults.load(Ordering::Relaxed) {
+        if !self.is_intercepting() || self.ignores_faults.load(Ordering::Relaxed) {
             return false;
         }
         let Some((logical, tcp)) = self.logical_link(link, packets).zip(packets.tcp()) else {
@@ -33,7 +37,7 @@ impl Fabric {
     /// Sends the replacements that are due. Returns when the next ones are.
     pub(super) fn release_replacements(&self) -> Option<Duration> {
         let tick = || self.with_interceptor(|interceptor, out| interceptor.tick(self.now(), out));
-        self.intercepts.load(Ordering::Relaxed).then(tick)?
+        self.is_intercepting().then(tick)?
     }
 
     /// Forged segments travel the links like real ones, so that other faults affect them.

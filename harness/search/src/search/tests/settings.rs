@@ -67,7 +67,7 @@ fn comment_does_not_turn_a_server_into_a_cluster() {
 #[test]
 fn power_is_lost_even_if_disk_faults_are_skipped() {
     let kinds = |subject: &Subject| {
-        let all = scenarios(subject, &timing(), None);
+        let all = scenarios(subject, &timing(), None, &Default::default());
         let has = |wanted| all.iter().any(|it| it.needs.kinds().any(|kind| kind == wanted));
         ["power_loss", "disk"].map(has)
     };

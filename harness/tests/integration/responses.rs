@@ -36,12 +36,14 @@ fn workload(system: &str, fault: &str) -> String {
 #[test]
 fn retry_after_a_lost_response_commits_twice_and_the_logs_name_each_request() {
     let Some(place) = table() else { return };
-    let fault = |instead| format!("request: '(?is)^PUT .*if-none-match', share: 50%, instead: {instead}");
+    let fault =
+        |instead| format!("request: '(?is)^PUT .*if-none-match', share: 50%, instead: {instead}");
     place.run(&workload("with: { client: careful }", &fault("500")), 0, &[]);
     place.run(&workload("", &fault("reset")), 0, &[]);
     place.run(&workload("", &fault("close")), 1, &["appears twice"]);
     let logs = check(&place, &["logs", "runs/latest"], 0, &["(if-none-match)"]);
-    let hits = unwrapped(&logs).matches("clients got close instead of n1's response to PUT /k").count();
+    let hits =
+        unwrapped(&logs).matches("clients got close instead of n1's response to PUT /k").count();
     assert_eq!(place.end_of("f1")["lost"], hits);
     assert!(!place.history().contains("hunter2"));
 }
@@ -68,7 +70,8 @@ fn search_finds_the_request_whose_lost_response_breaks_a_single_node() {
     let Some(place) = table() else { return };
     let _permit = Permit::acquire(CLUSTER);
     let mut search = place.start(&["search", "system.yaml", "--jobs=1", "--time=20m"]);
-    let log = || std::fs::read_to_string(place.path().join("search/search.jsonl")).unwrap_or_default();
+    let log =
+        || std::fs::read_to_string(place.path().join("search/search.jsonl")).unwrap_or_default();
     while !log().contains("appears twice") {
         assert!(search.try_wait().unwrap().is_none(), "{}", log());
         std::thread::sleep(std::time::Duration::from_millis(100));
@@ -112,5 +115,10 @@ leader: none
         faultline exec n2 -- $cli incr between && exit 1
         test "$($cli get between)" = 2"#,
     );
-    check(&place, &["with", "system.yaml", "--nodes=2", "--", "./test.sh"], 0, &["3 faults with effect"]);
+    check(
+        &place,
+        &["with", "system.yaml", "--nodes=2", "--", "./test.sh"],
+        0,
+        &["3 faults with effect"],
+    );
 }

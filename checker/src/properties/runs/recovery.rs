@@ -8,7 +8,7 @@ use super::timeline::conditions::conditions_at;
 use super::timeline::faults::by_fault;
 use super::timeline::operator;
 use super::timeline::pauses::writes_held;
-use crate::history::{Access, History, Stage, View};
+use crate::history::{Access, Cause, History, Stage, View};
 use crate::nemesis::FaultLine;
 use crate::properties::answers::is_served;
 use crate::properties::host::Host;
@@ -130,21 +130,32 @@ impl<'a> Wait<'a> {
         }
     }
 
-    /// The wait for a key whose reads have all failed since the heal, even after the limit. Reads
-    /// that never succeed on any key are more likely a mistake of the client.
+    /// The wait for a key whose reads have all failed since the heal, before the limit and again
+    /// and again after it. The final reads stay with such a key, so it is that of the last read.
     fn of_unreadable_key(history: &'a History, heal: u64, within: Duration) -> Option<Self> {
         let reads = || history.views().filter(|operation| operation.kind() == READ);
-        let keys_since = |time: u64, served: bool| {
-            let reads =
-                reads().filter(move |it| it.invoked_time() >= time && is_served(it) == served);
-            reads.filter_map(|it| it.key())
+        let key = reads().next_back()?.key()?;
+        let has_key = |operation: &View<'_>| operation.key().as_ref() == Some(&key);
+        let tries = Vec::from_iter(reads().filter(|it| it.invoked_time() >= heal && has_key(it)));
+        let limit = heal.saturating_add(within.as_nanos() as u64);
+        let late = tries.iter().filter(|it| it.invoked_time() >= limit).count();
+        let is_failure = |it: &View<'_>| !is_served(it) && it.cause() != Some(Cause::NotUnderstood);
+        let is_unreadable = (2..tries.len()).contains(&late) && tries.iter().all(is_failure);
+        // Otherwise the client may just be unable to read, or to read a key that does not exist.
+        let has_worked = || {
+            reads().any(|it| is_served(&it))
+                && history.views().any(|it| has_key(&it) && is_served(&it))
         };
-        let readable = BTreeSet::from_iter(keys_since(heal, true));
-        let mut failed = keys_since(heal.saturating_add(within.as_nanos() as u64), false);
-        let key = failed.find(|key| !readable.contains(key))?;
-        let (kind, key, end) = (Some(READ), Some(key), end(history));
-        let wait = Self { kind, key, heal, asked: Some(heal), served: None, end };
-        reads().any(|it| is_served(&it)).then_some(wait)
+        let (kind, end) = (Some(READ), end(history));
+        let is_destroyed = is_unreadable && has_worked();
+        is_destroyed.then_some(Self {
+            kind,
+            key: Some(key),
+            heal,
+            asked: Some(heal),
+            served: None,
+            end,
+        })
     }
 
     fn of(history: &'a History, heal: u64, kind: Option<&'a str>) -> Self {

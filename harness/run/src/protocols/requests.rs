@@ -4,7 +4,6 @@
 //! out, because they may hold passwords.
 
 use faultline_base::console::counted;
-use faultline_net::Turn;
 use faultline_spec::workload::{RequestKind, RequestPurpose};
 use regex::escape;
 
@@ -23,10 +22,9 @@ pub(crate) struct Request {
     pub(crate) kinds: Vec<RequestKind>,
 }
 
-pub(crate) fn describe(turn: Turn<'_>) -> Request {
-    let Turn { request, .. } = turn;
+pub(crate) fn describe(request: &[u8]) -> Request {
     let commands = || {
-        let mut kinds = redis(turn).or_else(|| mysql(request)).or_else(|| postgres(request))?;
+        let mut kinds = redis(request).or_else(|| mysql(request)).or_else(|| postgres(request))?;
         kinds.dedup();
         let name = Vec::from_iter(kinds.iter().map(|kind| kind.name.as_str())).join(" ");
         (!name.is_empty()).then_some(Request { name, kinds })
@@ -84,21 +82,15 @@ fn generalised(part: &str) -> String {
     }
 }
 
-fn redis(Turn { mut request, response }: Turn<'_>) -> Option<Vec<RequestKind>> {
-    let command = |bytes: &[u8], before: &str| {
-        let name = first_word(bytes);
-        kind(&name, Some(format!(r"(?im){before}{name}\b")))
-    };
-    if !matches!(request, [b'*', b'1'..=b'9', ..]) {
-        let is_inline = request.ends_with(b"\r\n") && after_value(response).is_some();
-        return is_inline.then(|| vec![command(request, "^")]);
-    }
+/// An inline command is not read, because any line of text looks like one, even a password.
+fn redis(mut request: &[u8]) -> Option<Vec<RequestKind>> {
     let mut kinds = Vec::new();
-    while request.starts_with(b"*") && kinds.len() < COMMANDS_MAX {
-        kinds.push(command(request, r"^\*\d+\r\n\$\d+\r\n"));
+    while matches!(request, [b'*', b'1'..=b'9', ..]) && kinds.len() < COMMANDS_MAX {
+        let name = first_word(request);
+        kinds.push(kind(&name, Some(format!(r"(?im)^\*\d+\r\n\$\d+\r\n{name}\b"))));
         request = after_value(request).unwrap_or_default();
     }
-    Some(kinds)
+    (!kinds.is_empty()).then_some(kinds)
 }
 
 /// A packet has its length in three bytes, its number, and its content.
@@ -166,7 +158,7 @@ mod tests {
             "MULTI INCR EXEC",
             "MULTI: Write, INCR: Write, EXEC: Commit",
         ),
-        (b"incrby a 1\r\n", "INCRBY", "INCRBY: Write"),
+        (b"secret\r\n", "a request of 8 bytes", "unreadable requests: Write"),
         (b"Q\0\0\0\x1bDELETE 'secret';commit\0", "DELETE COMMIT", "DELETE: Write, COMMIT: Commit"),
         (b"P\0\0\0\x0cs\0DROP\0\0B\0\0\0\x04S\0\0\0\x04", "DROP", "DROP: Write"),
         (b"B\0\0\0\x07\0s\0S\0\0\0\x04", "EXECUTE", "EXECUTE: Write"),
@@ -175,14 +167,10 @@ mod tests {
         (b"\x05\0\0\0\x17\x02\0\0\0", "EXECUTE", "EXECUTE: Write"),
     ];
 
-    fn described(request: &[u8]) -> Request {
-        describe(Turn { request, response: b":1\r\n" })
-    }
-
     #[test]
     fn request_is_named_without_its_arguments() {
         for (request, name, kinds) in REQUESTS {
-            let request = described(request);
+            let request = describe(request);
             let found = request.kinds.iter().map(|it| format!("{}: {:?}", it.name, it.purpose));
             assert_eq!((&*request.name, &*Vec::from_iter(found).join(", ")), (name, kinds));
         }
@@ -191,7 +179,7 @@ mod tests {
     #[test]
     fn pattern_of_a_kind_selects_its_request_and_no_other() {
         for (own, ..) in REQUESTS {
-            for pattern in described(own).kinds.into_iter().filter_map(|kind| kind.pattern) {
+            for pattern in describe(own).kinds.into_iter().filter_map(|kind| kind.pattern) {
                 let fault: Responses =
                     serde_json::from_value(json!({ "request": pattern })).unwrap();
                 let regex = fault.pattern().unwrap().unwrap();

@@ -10,11 +10,9 @@ mod operations;
 mod responses;
 mod returns;
 
-use std::collections::BTreeSet;
-
-use faultline_spec::workload::RequestKind;
 use serde_json::Value;
 
+pub(super) use self::responses::Requests;
 use super::crash_points::{self, CrashPoint};
 use super::scenario::{Family, Scenario, Writer};
 use super::setup::VERSION;
@@ -28,7 +26,7 @@ pub(super) fn scenarios(
     subject: &Subject,
     timing: &Timing,
     points: Option<&[CrashPoint]>,
-    requests: &BTreeSet<RequestKind>,
+    requests: &Requests,
 ) -> Vec<Scenario> {
     let writers = Writer::all(subject, timing);
     let usual = &writers[0];

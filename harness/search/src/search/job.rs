@@ -90,11 +90,17 @@ impl Jobs<'_> {
             workload["clients"]["rate"] =
                 format!("{}/s", self.subject.client(&setup).rate_max() / 2).into();
         }
-        let mut observed = workload.clone();
-        observed["system"]["observe_requests"] = true.into();
-        let can_observe =
-            self.subject.allows("responses") && self.subject.validate(&observed).is_ok();
-        self.on(setup, Purpose::Baseline, if can_observe { observed } else { workload })
+        let workload = self.observing_requests(workload, &setup);
+        self.on(setup, Purpose::Baseline, workload)
+    }
+
+    /// Lets a run show the kinds of request of its client, unless they are known or invisible.
+    fn observing_requests(&self, workload: Value, setup: &Setup) -> Value {
+        let (subject, mut observing) = (self.subject, workload.clone());
+        let is_known = self.state.requests.iter().any(|it| it.0 == subject.client(setup).name);
+        observing["system"]["observe_requests"] = true.into();
+        let is_wanted = !is_known && subject.file.is_some() && subject.allows("responses");
+        if is_wanted && subject.validate(&observing).is_ok() { observing } else { workload }
     }
 
     pub(super) fn is_running(&self, scenario: &Scenario) -> bool {
@@ -134,6 +140,9 @@ impl Jobs<'_> {
         let longest = scenarios.iter().map(Scenario::length_max).max().unwrap_or_default();
         let duration = full.min(left.saturating_sub(timing.t(1.0)));
         workload["duration"] = in_seconds(duration.max(longest + Duration::from_secs(2)));
+        if matches!(purpose, Purpose::Explore(_)) && !client.holds_locks() {
+            workload = self.observing_requests(workload, &setup);
+        }
         Job { scenarios, full_duration: Some(full), ..self.on(setup, purpose, workload) }
     }
 

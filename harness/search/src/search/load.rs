@@ -56,7 +56,7 @@ impl Subject {
         let few = self.client_count(setup);
         let crowd = if is_crowd { ((rate / CROWD.1) as usize).min(CROWD.0) } else { 0 };
         let count = crowd.max(few * more.round() as usize);
-        let retries = needs.has("responses").then_some(RETRIES).filter(|_| self.has_own_clients());
+        let retries = needs.has("responses").then_some(RETRIES).filter(|_| self.is_program(client));
         let timeout = duration_words(timing.timeout(few) + retries.unwrap_or_default());
         let is_routed =
             routing == "leader" && self.file.is_some() && self.required_routing().is_none();

@@ -132,7 +132,7 @@ impl Observed<'_> {
         self.fill_scenarios(record);
         record.assertions = commands::reached(&self.judgement.checks);
         record.copies = self.copies();
-        record.requests = requests::seen(&self.history);
+        record.requests = requests::seen(&self.history, &self.job.setup);
         let refusals =
             self.judgement.failures.iter().filter(|it| it.reason.starts_with(NOT_SUPPORTED));
         record.unsupported = refusals.flat_map(|it| it.operations.keys().cloned()).collect();

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use faultline_spec::workload::RequestKind;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use super::catalog::Requests;
 use super::crash_points::CrashPoint;
 use super::needs::Needs;
 use super::scenario::Family;
@@ -175,7 +175,7 @@ pub(super) struct Record {
     pub(super) points: Vec<CrashPoint>,
     /// The kinds of request that it was the first to see.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) requests: BTreeSet<RequestKind>,
+    pub(super) requests: Requests,
     /// The operations that the client adapter does not support.
     pub(super) unsupported: Vec<String>,
     /// The kinds of faults that were injected in a learning run, and had no effect.

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use checker::properties::{evidence, nodes_alive};
 use checker::report::check_of;
-use faultline_spec::workload::RequestKind;
 
+use super::catalog::Requests;
 use super::crash_points::CrashPoint;
 use super::findings::Findings;
 use super::needs::Needs;
@@ -49,7 +49,7 @@ pub struct State {
     /// None until nodes have run with their file operations intercepted.
     pub(super) points: Option<Vec<CrashPoint>>,
     /// The kinds of request that nodes have responded to.
-    pub(super) requests: BTreeSet<RequestKind>,
+    pub(super) requests: Requests,
     /// The fewest durable copies of a write while the search learned.
     pub(super) copies: Option<u64>,
     /// Why the system cannot be searched at all.

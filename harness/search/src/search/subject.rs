@@ -187,9 +187,9 @@ impl Subject {
         self.overrides["clients"]["routing"].as_str()
     }
 
-    /// Whether the clients are programs of the user, which may retry.
-    pub(super) fn has_own_clients(&self) -> bool {
-        self.file.as_ref().is_some_and(SystemFile::has_client_programs)
+    /// Whether a client is a program of the user, which may retry.
+    pub(super) fn is_program(&self, client: &Client) -> bool {
+        self.file.as_ref().is_some_and(|file| file.is_client_program(&client.name))
     }
 
     pub(super) fn has_operator(&self) -> bool {

@@ -251,9 +251,13 @@ fn slow_host_makes_a_late_recovery_undecided() {
 fn key_that_cannot_be_read_after_the_limit_is_a_violation() {
     // Each read has its second, its key and its outcome.
     let report = |reads: &[(u64, &str, &str)]| {
-        let mut events = vec![serde_json::json!({
-            "time": 0, "process": "nemesis", "type": "info", "f": "phase", "value": { "phase": "heal" },
-        })];
+        let phase = |second: u64, name| {
+            let (time, value) = (second * 1_000_000_000, serde_json::json!({ "phase": name }));
+            serde_json::json!({
+                "time": time, "process": "nemesis", "type": "info", "f": "phase", "value": value,
+            })
+        };
+        let mut events = vec![phase(1, "heal"), phase(10, "end")];
         for (second, key, outcome) in reads {
             events.extend(["invoke", outcome].map(|kind| {
                 let time = second * 1_000_000_000;
@@ -262,19 +266,22 @@ fn key_that_cannot_be_read_after_the_limit_is_a_violation() {
                 })
             }));
         }
-        let mut end = events[0].clone();
-        (end["time"], end["value"]["phase"]) = (9_000_000_000_u64.into(), "end".into());
-        let events = events.into_iter().chain([end]).zip(0..).map(|(mut event, index)| {
+        events.sort_by_key(|event| event["time"].as_u64());
+        let events = events.into_iter().zip(0..).map(|(mut event, index)| {
             event["index"] = index.into();
             serde_json::from_value::<Event>(event).unwrap()
         });
         check(&History::pair(events.collect()).unwrap(), Duration::from_secs(5))
     };
-    let destroyed = report(&[(1, "a", "ok"), (2, "b", "fail"), (6, "b", "fail")]);
-    assert_eq!(destroyed.verdict, Verdict::Invalid);
-    assert!(destroyed.detail.contains("never served a read of b again"), "{}", destroyed.detail);
-    // The key may have recovered in time, while no client asked.
-    assert_eq!(report(&[(1, "a", "ok"), (2, "b", "fail")]).verdict, Verdict::Valid);
-    let late = [(1, "a", "ok"), (2, "b", "fail"), (6, "b", "fail"), (7, "b", "ok")];
-    assert_eq!(report(&late).verdict, Verdict::Valid);
+    let destroyed =
+        [(0, "b", "ok"), (2, "a", "ok"), (3, "b", "fail"), (7, "b", "fail"), (8, "b", "fail")];
+    let detail = report(&destroyed).detail;
+    assert!(detail.contains("never served a read of b again"), "{detail}");
+    // It may never have existed, or have been asked only too late, or only once.
+    for place in [0, 2, 3] {
+        let mut reads = destroyed.to_vec();
+        reads.remove(place);
+        assert_eq!(report(&reads).verdict, Verdict::Valid, "{reads:?}");
+    }
+    assert_eq!(report(&[&destroyed[..], &[(9, "b", "ok")]].concat()).verdict, Verdict::Valid);
 }

@@ -22,8 +22,8 @@ const PATIENCE: Duration = Duration::from_secs(2);
 const LINGER: Duration = Duration::from_millis(500);
 /// When a forged segment is first sent again, in case another fault has dropped it.
 const RETRANSMISSION: Duration = Duration::from_millis(200);
-/// How often it is sent at most. The pauses double, so that takes about a minute.
-const TRANSMISSIONS_MAX: u32 = 9;
+/// How often it is sent at most. The pauses double, so that takes seven minutes.
+const TRANSMISSIONS_MAX: u32 = 12;
 /// The same for a reset, which is never acknowledged.
 const RESETS: u32 = 4;
 /// What fits into one packet.
@@ -84,17 +84,24 @@ impl Ending {
         }
     }
 
-    /// Returns whether the segment passes.
-    pub(super) fn read_client(&mut self, tcp: &Tcp<'_>, now: Duration, out: &mut Forged) -> bool {
+    /// The server gets a copy that acknowledges what it has sent. Linux would drop one that lags
+    /// far behind.
+    pub(super) fn read_client(&mut self, tcp: &Tcp<'_>, now: Duration, out: &mut Forged) {
         self.client.read(tcp);
+        if self.cut.has_reached(self.client.acknowledged) {
+            self.server.sent.advance(self.client.acknowledged);
+        }
         let has_new_data = !tcp.data.is_empty() && !self.client.sent.has_reached(tcp.end());
         if self.farewells.is_none() {
             if has_new_data {
                 (self.client.sent, self.last_request) = (tcp.end(), now);
             }
-            // The client has given up, and its reset tells the server.
-            self.server.has_reset |= tcp.has(RST);
-            return true;
+            let bare = tcp.data.is_empty().then_some((tcp.sequence, &[][..]));
+            for (sequence, part) in packets(tcp.sequence, &tcp.data).chain(bare) {
+                let (link, copy) = self.for_server(sequence, ACK | PSH, part);
+                out.push((link, Tcp { window: tcp.window, ..copy }));
+            }
+            return;
         }
         if has_new_data || (tcp.has(FIN) && self.instead == Instead::Reset) {
             out.push(self.for_client(tcp.acknowledged, RST, &[]));
@@ -102,10 +109,9 @@ impl Ending {
             let (link, ack) = self.for_client(self.replacement_end(), ACK, &[]);
             out.push((link, Tcp { acknowledged: tcp.end().plus(1), ..ack }));
         }
-        false
     }
 
-    /// The segment never passes. The client gets only its acknowledgement, and earlier responses.
+    /// The client gets only the acknowledgement, and earlier responses.
     pub(super) fn read_server(&mut self, tcp: &Tcp<'_>, out: &mut Forged) {
         self.server.read(tcp);
         if tcp.has(RST) {
@@ -113,10 +119,8 @@ impl Ending {
         }
         self.has_open_window = tcp.window > 0;
         let earlier = &tcp.data[..tcp.data.len().min(self.cut.beyond(tcp.sequence))];
-        let parts = earlier.chunks(SEGMENT_BYTES_MAX).enumerate();
-        let parts = parts.map(|(place, part)| (tcp.sequence.plus(place * SEGMENT_BYTES_MAX), part));
         let bare = self.farewells.is_none().then_some((self.cut, &[][..]));
-        for (sequence, part) in parts.chain(bare) {
+        for (sequence, part) in packets(tcp.sequence, earlier).chain(bare) {
             let (link, forged) = self.for_client(sequence, ACK | PSH, part);
             out.push((link, Tcp { window: tcp.window, ..forged }));
         }
@@ -125,7 +129,7 @@ impl Ending {
         {
             self.has_server_closed |= tcp.has(FIN);
             self.server.sent.advance(tcp.end().plus(tcp.has(FIN).into()));
-            out.push(self.for_server(self.server.acknowledged, ACK));
+            out.push(self.for_server(self.server.acknowledged, ACK, &[]));
         }
     }
 
@@ -146,7 +150,8 @@ impl Ending {
             out.push(self.for_client(self.cut, flags, &self.replacement()));
         }
         if is_open[1] && server.take_turn(now) {
-            out.push(self.for_server(self.client.sent, FIN | ACK));
+            // If it lacks data that will never come now, it would not see a FIN after that.
+            out.push(self.for_server(self.delivered(), FIN | ACK, &[]));
         }
         self.farewells = Some([client, server]);
         [client, server].iter().zip(is_open).filter(|it| it.1).map(|it| it.0.due).min()
@@ -163,7 +168,7 @@ impl Ending {
 
     fn is_server_done(&self) -> bool {
         self.server.has_reset
-            || (self.has_server_closed && self.server.has_ended(self.client.sent.plus(1)))
+            || (self.has_server_closed && self.server.acknowledged != self.client.sent)
     }
 
     fn replacement(&self) -> Vec<u8> {
@@ -177,18 +182,25 @@ impl Ending {
         self.cut.plus(self.replacement().len() + 1)
     }
 
-    fn for_client(&self, sequence: Sequence, flags: u8, data: &[u8]) -> (Link, Tcp<'static>) {
-        // A client ignores a segment that acknowledges the FIN which only the switch has sent.
-        let mut acknowledged = self.server.acknowledged;
-        if self.farewells.is_some() && acknowledged.has_reached(self.client.sent) {
-            acknowledged = self.client.sent;
-        }
-        self.server.forge(self.client, [sequence, acknowledged], flags, data)
+    /// Returns how much of the client's data the server has, without the FIN of the switch.
+    fn delivered(&self) -> Sequence {
+        let has_all = self.server.acknowledged.has_reached(self.client.sent);
+        if has_all { self.client.sent } else { self.server.acknowledged }
     }
 
-    fn for_server(&self, sequence: Sequence, flags: u8) -> (Link, Tcp<'static>) {
-        self.client.forge(self.server, [sequence, self.server.sent], flags, &[])
+    fn for_client(&self, sequence: Sequence, flags: u8, data: &[u8]) -> (Link, Tcp<'static>) {
+        self.server.forge(self.client, [sequence, self.delivered()], flags, data)
     }
+
+    fn for_server(&self, sequence: Sequence, flags: u8, data: &[u8]) -> (Link, Tcp<'static>) {
+        self.client.forge(self.server, [sequence, self.server.sent], flags, data)
+    }
+}
+
+/// Cuts data into parts that fit into packets, each with its position.
+fn packets(start: Sequence, data: &[u8]) -> impl Iterator<Item = (Sequence, &[u8])> {
+    let parts = data.chunks(SEGMENT_BYTES_MAX).enumerate();
+    parts.map(move |(place, part)| (start.plus(place * SEGMENT_BYTES_MAX), part))
 }
 
 impl End {

@@ -123,7 +123,10 @@ impl Interceptor {
             self.watched.remove(&forth);
             self.endings.remove(&forth);
         } else if let Some(ending) = self.endings.get_mut(&forth) {
-            return ending.read_client(tcp, now, out);
+            ending.read_client(tcp, now, out);
+            // A client that has given up must not keep its server waiting until the delay ends.
+            self.due = if tcp.has(RST) { Some(now) } else { self.due };
+            return false;
         } else if self.endings.contains_key(&back) || self.watched.contains_key(&back) {
             return self.read_server(at, tcp, now, out);
         } else {

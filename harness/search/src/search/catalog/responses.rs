@@ -6,7 +6,9 @@ use std::time::Duration;
 use faultline_spec::workload::{Instead, RequestKind, RequestPurpose, duration_words};
 use serde_json::{Value, json};
 
+use crate::search::clients::Client;
 use crate::search::scenario::{Family, Scenario, Writer, timed};
+use crate::search::setup::CLIENT;
 
 const WAYS: [Instead; 3] = [Instead::Status(500), Instead::Close, Instead::Reset];
 /// Responses are lost for so many operations, but at most for so long. Most bugs need a race after
@@ -17,40 +19,59 @@ const SHARE: &str = "40%";
 /// Of a protocol that cannot be read, each of so many requests is hit in turn, each for so long.
 const POSITIONS: (u64, Duration) = (8, Duration::from_secs(1));
 
+/// The kinds of request that runs have seen, each with the client of its run.
+pub(in crate::search) type Requests = BTreeSet<(String, RequestKind)>;
+
 /// Loses the response to each kind of request in each way, at once and after a delay.
-pub(super) fn lost_responses(writer: &Writer<'_>, kinds: &BTreeSet<RequestKind>) -> Vec<Scenario> {
+pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Scenario> {
     let mut all = Vec::new();
-    for kind in kinds {
-        // Built-in clients never retry, so a status would only test a rule of the system file.
-        let has_program = !kind.of_clients || writer.subject.has_own_clients();
-        let applies =
-            |way: &Instead| !matches!(way, Instead::Status(_)) || kind.is_http && has_program;
-        for way in WAYS.into_iter().filter(applies) {
-            all.extend([true, false].map(|is_late| scenario(writer, kind, way, is_late)));
+    for client in writer.subject.clients.iter().filter(|client| !client.holds_locks()) {
+        let is_program = writer.subject.is_program(client);
+        for (_, kind) in requests.iter().filter(|(name, _)| *name == client.name) {
+            let is_commit = kind.purpose == RequestPurpose::Commit;
+            // Built-in clients never retry, so only the server has anything to get wrong.
+            let family = match is_commit && (is_program || !kind.of_clients) {
+                true => Family::Commit,
+                false => Family::Response,
+            };
+            // A node may know what a 500 of its peer means, but not one of an object store.
+            let gets_status = kind.is_http && if kind.of_clients { is_program } else { is_commit };
+            let ways =
+                WAYS.into_iter().filter(|it| gets_status || !matches!(it, Instead::Status(_)));
+            for (way, is_late) in ways.flat_map(|way| [(way, true), (way, false)]) {
+                all.push(scenario(writer, family, (client, kind), way, is_late));
+            }
         }
     }
     all
 }
 
-fn scenario(writer: &Writer<'_>, kind: &RequestKind, way: Instead, is_late: bool) -> Scenario {
+fn scenario(
+    writer: &Writer<'_>,
+    family: Family,
+    (client, kind): (&Client, &RequestKind),
+    way: Instead,
+    is_late: bool,
+) -> Scenario {
     let (to, sender) = if kind.of_clients { ("clients", "clients") } else { ("all", "nodes") };
     let mut fault = json!({ "to": to, "instead": way });
     if is_late {
         fault["delay"] = duration_words(writer.timing.rival_write()).into();
     }
     let late = if is_late { "a late " } else { "" };
-    let name = format!("{late}{way} instead of the response to {} of {sender}", kind.name);
-    let (family, weight) = match kind.purpose {
-        RequestPurpose::Commit => (Family::Commit, 1.0),
-        RequestPurpose::Write => (Family::Response, 1.0),
-        RequestPurpose::Read => (Family::Response, 0.1),
-    };
-    // Clients retry after a status or a close more often than after a reset, and a delay lets
-    // another writer in.
-    let weight =
-        weight * if is_late { 2.0 } else { 1.0 } * if way == Instead::Reset { 0.5 } else { 1.0 };
+    let name = format!(
+        "{}: {late}{way} instead of the response to {} of {sender}",
+        client.name, kind.name
+    );
+    // A delay lets another writer in. Clients retry less often after a reset, and a read seldom
+    // changes anything.
+    let factor = |applies, factor| if applies { factor } else { 1.0 };
+    let weight = factor(is_late, 2.0)
+        * factor(way == Instead::Reset, 0.5)
+        * factor(kind.purpose == RequestPurpose::Read, 0.1);
     let scenario = writer.scenario(family, name, vec![steps(kind, &fault)]);
-    Scenario { weight, ..scenario }.choosing(&[&kind.name, &way.to_string()])
+    let setup = scenario.setup.clone().with(CLIENT, client.name.as_str());
+    Scenario { weight, setup, ..scenario }.choosing(&[&kind.name, &way.to_string()])
 }
 
 fn steps(kind: &RequestKind, fault: &Value) -> Vec<Value> {

@@ -7,7 +7,7 @@ use faultline_spec::workload::{RequestKind, RequestPurpose};
 use serde_json::{Value, json};
 
 use super::{record, subject, timing};
-use crate::search::catalog::scenarios;
+use crate::search::catalog::{Requests, scenarios};
 use crate::search::choice::Chooser;
 use crate::search::crash_points::CrashPoint;
 use crate::search::job::{Job, Jobs};
@@ -20,11 +20,11 @@ use crate::search::subject::Subject;
 use crate::search::timing::Timing;
 
 fn catalog(subject: &Subject) -> Vec<Scenario> {
-    let requests = if subject.file.is_some() { requests() } else { BTreeSet::new() };
+    let requests = if subject.file.is_some() { requests() } else { Requests::new() };
     scenarios(subject, &timing(), Some(&points()), &requests)
 }
 
-fn requests() -> BTreeSet<RequestKind> {
+fn requests() -> Requests {
     let kind = |name: &str, purpose, of_clients| RequestKind {
         name: name.into(),
         pattern: (name != "unreadable").then(|| name.into()),
@@ -33,7 +33,12 @@ fn requests() -> BTreeSet<RequestKind> {
         of_clients,
     };
     let of_nodes = [kind("PUT", RequestPurpose::Commit, false)];
-    ["POST", "unreadable"].map(|it| kind(it, RequestPurpose::Write, true)).into_iter().chain(of_nodes).collect()
+    ["POST", "unreadable"]
+        .map(|it| kind(it, RequestPurpose::Write, true))
+        .into_iter()
+        .chain(of_nodes)
+        .map(|kind| ("register".into(), kind))
+        .collect()
 }
 
 #[test]
@@ -43,11 +48,17 @@ fn each_kind_of_request_loses_its_response_in_each_way_that_can_show_a_bug() {
         all.iter().filter(|it| it.family == family && it.name.contains(words)).count()
     };
     assert_eq!((count(Family::Commit, "PUT of nodes"), count(Family::Commit, "500")), (6, 2));
-    // The clients of etcd are built in.
-    assert_eq!((count(Family::Response, "POST of clients"), count(Family::Response, "500")), (4, 0));
+    // The client for registers is built in.
+    assert_eq!(
+        (count(Family::Response, "POST of clients"), count(Family::Response, "500")),
+        (4, 0)
+    );
     let unreadable = all.iter().find(|it| it.name.contains("unreadable")).unwrap();
     assert_eq!(unreadable.steps[7]["all_of"][0]["responses"]["nth"], 8);
-    assert_eq!(explore(&subject("etcd"), 1, |_| false)[0].purpose, Purpose::Explore(Family::Commit));
+    assert_eq!(
+        explore(&subject("etcd"), 1, |_| false)[0].purpose,
+        Purpose::Explore(Family::Commit)
+    );
 }
 
 pub(super) fn points() -> Vec<CrashPoint> {
@@ -232,7 +243,10 @@ fn learning_changes_the_order_of_scenarios_and_removes_only_crash_points() {
     };
     for (timing, points) in [(timing(), None), (timing(), Some(&no_syncs[..])), (no_failover, None)]
     {
-        assert_eq!(names(scenarios(&subject, &timing, points, &requests())), names(catalog(&subject)));
+        assert_eq!(
+            names(scenarios(&subject, &timing, points, &requests())),
+            names(catalog(&subject))
+        );
     }
 }
 

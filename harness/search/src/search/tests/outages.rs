@@ -87,7 +87,8 @@ fn degradation_is_a_finding_if_it_recurs() {
 #[test]
 fn every_cluster_waits_out_the_full_limit() {
     let (subject, state) = (subject("etcd"), State { timing: timing(), ..State::default() });
-    let returns = scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(1).collect();
+    let returns =
+        scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(1).collect();
     let purpose = Purpose::Explore(Family::Return);
     let job = jobs(&subject, &state).of_scenarios(purpose, subject.default_setup(), returns);
     let expected = json!({

@@ -131,7 +131,8 @@ fn new_leader_without_a_write_is_a_failover_time_and_no_warning() {
 fn last_cluster_ends_its_faults_before_the_search_ends_and_is_still_valid() {
     let (subject, state) = (subject("etcd"), State { timing: timing(), ..State::default() });
     let duration = |left| {
-        let returns = scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(9).collect();
+        let returns =
+            scenarios(&subject, &timing(), None, &Default::default()).into_iter().take(9).collect();
         let jobs = Jobs { left, ..jobs(&subject, &state) };
         let workload = jobs.of_scenarios(EXPLORE, subject.default_setup(), returns).workload;
         subject.validate(&workload).unwrap().duration.as_secs()

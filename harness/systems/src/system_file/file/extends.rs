@@ -10,7 +10,10 @@ pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
     let system = ReadyMade::find(base).ok_or_else(unknown)?;
     let sections = |text| serde_yaml::from_str::<Mapping>(text).map_err(|error| error.to_string());
     let (mut all, mut inherited) = (sections(text)?, sections(system.text)?);
-    inherited.retain(|key, _| !all.contains_key(key));
+    if let Some(own) = all.get("clients") {
+        forget_replaced_clients(&mut inherited, own);
+    }
+    inherited.retain(|key, _| key != "name" && !all.contains_key(key));
     if inherited.is_empty() {
         return Ok(text.into());
     }
@@ -25,6 +28,18 @@ pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
     // Nothing can follow a file that is written as JSON.
     let is_valid = serde_yaml::from_str::<Mapping>(&appended).is_ok_and(|parsed| parsed == all);
     Ok(if is_valid { appended } else { yaml(&all.into()) })
+}
+
+/// Removes the clients that are replaced from `search`, which would otherwise be invalid.
+fn forget_replaced_clients(inherited: &mut Mapping, own: &Value) {
+    let clients = inherited.get("clients").cloned().unwrap_or_default();
+    let Some(Value::Mapping(search)) = inherited.get_mut("search") else { return };
+    if let Some(Value::Sequence(skip)) = search.get_mut("skip") {
+        skip.retain(|name| clients.get(name).is_none());
+    }
+    if let Some(Value::Mapping(workloads)) = search.get_mut("workloads") {
+        workloads.retain(|kind, _| own.get(kind).is_some());
+    }
 }
 
 fn yaml(value: &Value) -> String {
@@ -47,9 +62,19 @@ mod tests {
         let json = r#"{"extends": "minio", "clients": {"set-full": {"stdio": {"program": "a"}}}}"#;
         for text in [block, json, &format!("\u{feff}{}", block.replace('\n', "\r\n"))] {
             let file = parse(text).unwrap();
-            assert_eq!((file.name.as_str(), file.client_names()), ("minio", vec!["set-full"]));
+            assert_eq!((file.name.as_str(), file.client_names()), ("", vec!["set-full"]));
             assert!(file.has_no_leaders());
             assert_eq!(parse(&file.text).unwrap().text, file.text);
+        }
+    }
+
+    #[test]
+    fn stores_of_libraries_can_be_extended_with_one_client() {
+        for base in ["minio", "postgres", "redis", "mysql", "etcd"] {
+            parse(&format!(
+                "extends: {base}\nclients: {{ counter: {{ stdio: {{ program: a }} }} }}"
+            ))
+            .unwrap();
         }
     }
 

@@ -66,8 +66,8 @@ impl SystemFile {
             .collect()
     }
 
-    /// Whether some client is a program of the user, and not one that is built in.
-    pub fn has_client_programs(&self) -> bool {
+    /// Whether the client for a kind of workload is a program of the user, and not built in.
+    pub fn is_client_program(&self, name: &str) -> bool {
         let is_program = |client: &ClientSpec| match client {
             ClientSpec::Adapter(_) => true,
             ClientSpec::Requests(all) => {
@@ -75,7 +75,8 @@ impl SystemFile {
             }
             ClientSpec::Redis(_) | ClientSpec::Postgres(_) | ClientSpec::Mysql(_) => false,
         };
-        self.has_commands() || self.clients.values().any(is_program)
+        name == "commands"
+            || self.clients.iter().any(|(kind, it)| kind.name() == name && is_program(it))
     }
 
     /// Returns the errors in `search`, each with the path of its key.

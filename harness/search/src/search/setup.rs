@@ -171,9 +171,12 @@ impl Subject {
     }
 
     pub(super) fn client_count(&self, setup: &Setup) -> usize {
+        (2 * self.serving_nodes(setup)).max(6)
+    }
+
+    pub(super) fn serving_nodes(&self, setup: &Setup) -> usize {
         let size = self.sizes.iter().find(|(nodes, _)| setup.0.get(NODES) == Some(&json!(nodes)));
-        let serving = size.map_or(0, |(_, layout)| layout.serving().len());
-        (2 * serving).max(6)
+        size.map_or(0, |(_, layout)| layout.serving().len())
     }
 
     fn workload(&self, setup: &Setup, client: &Client, own: &Value) -> Value {

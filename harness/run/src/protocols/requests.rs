@@ -3,7 +3,6 @@
 //! A name has only the verb, and the path of HTTP. Arguments, headers, queries and bodies are left
 //! out, because they may hold passwords.
 
-use faultline_base::console::counted;
 use faultline_spec::workload::{RequestKind, RequestPurpose};
 use regex::escape;
 
@@ -16,7 +15,7 @@ const COMMANDS_MAX: usize = 100;
 
 /// A request in words.
 pub(crate) struct Request {
-    /// `PUT /orders/7`, `MULTI INCR EXEC` or `85 bytes`.
+    /// `PUT /orders/7`, `MULTI INCR EXEC` or `an unreadable request`.
     pub(crate) name: String,
     /// A pipeline has several.
     pub(crate) kinds: Vec<RequestKind>,
@@ -30,7 +29,7 @@ pub(crate) fn describe(request: &[u8]) -> Request {
         (!name.is_empty()).then_some(Request { name, kinds })
     };
     http(request).or_else(commands).unwrap_or_else(|| Request {
-        name: format!("a request of {}", counted(request.len() as u64, "byte")),
+        name: "an unreadable request".into(),
         kinds: vec![kind("unreadable requests", None)],
     })
 }
@@ -51,17 +50,17 @@ fn http(request: &[u8]) -> Option<Request> {
     let line = head.next()?;
     let (method, target) = line.split_once(" HTTP/1.")?.0.split_once(' ')?;
     let is_verb = method.bytes().all(|byte| byte.is_ascii_uppercase());
-    let target = is_verb.then(|| target.split('?').next())??;
+    let target = is_verb.then(|| target.split(['?', ';']).next())??;
     // A request to a proxy has a whole URL, perhaps with a password.
     let path = match target.starts_with('/') {
         true => target,
         false => target.match_indices('/').nth(2).map_or("", |(start, _)| &target[start..]),
     };
     let general = Vec::from_iter(path.split('/').map(generalised)).join("/");
-    let paths = escape(&general).replace(r"\*", "[^/ ?]*");
+    let paths = escape(&general).replace(r"\*", "[^/ ?;]*");
     let host = if path == target { "" } else { "[^ ]*" };
     let mut kind =
-        kind(&format!("{method} {general}"), Some(format!("^{method} {host}{paths}[ ?]")));
+        kind(&format!("{method} {general}"), Some(format!("^{method} {host}{paths}[ ?;]")));
     let mut name = format!("{method} {path}");
     let headers = Vec::from_iter(head.filter_map(|it| Some(it.split_once(':')?.0.to_lowercase())));
     let condition = CONDITIONS.into_iter().find(|it| headers.iter().any(|header| header == it));
@@ -111,18 +110,26 @@ fn mysql(mut request: &[u8]) -> Option<Vec<RequestKind>> {
 
 /// A message has a letter, its length in four bytes, and its content.
 fn postgres(mut request: &[u8]) -> Option<Vec<RequestKind>> {
-    let mut kinds = Vec::new();
+    let (mut kinds, mut parsed) = (Vec::new(), Vec::new());
     while let [letter @ b'A'..=b'Z', 0, rest @ ..] = request {
         let [high, middle, low] = *rest.first_chunk()?;
         let end = 1 + u32::from_be_bytes([0, high, middle, low]) as usize;
         let mut texts = request.get(5..end.min(request.len()))?.split(|byte| *byte == 0);
         match letter {
             b'Q' => kinds.extend(statements(texts.next()?)),
-            b'P' => kinds.extend(statements(texts.nth(1)?)),
+            b'P' => parsed = statements(texts.nth(1)?),
+            b'B' if !parsed.is_empty() => kinds.append(&mut parsed),
             b'B' if kinds.is_empty() => kinds.push(kind(PREPARED, Some(r"^B\x00".into()))),
             _ => {}
         }
         request = request.get(end..).unwrap_or_default();
+    }
+    // Without its values, a statement is only prepared.
+    if !parsed.is_empty() {
+        kinds.push(RequestKind {
+            purpose: RequestPurpose::Read,
+            ..kind("PREPARE", Some(r"(?s)^P\x00".into()))
+        });
     }
     request.is_empty().then_some(kinds)
 }
@@ -150,7 +157,7 @@ mod tests {
             "PUT /b/k0/07.json (if-none-match)",
             "PUT /b/*/*.json (if-none-match): Commit",
         ),
-        (b"GET /b/a.json HTTP/1.1\r\nIf-Match: 1\r\n\r\n", "GET /b/a.json", "GET /b/a.json: Read"),
+        (b"GET /b/a.json;secret HTTP/1.1\r\nIf-Match: 1\r\n\r\n", "GET /b/a.json", "GET /b/a.json: Read"),
         (b"POST http://u:secret@n1/a+b HTTP/1.1\r\n\r\n", "POST /a+b", "POST /a+b: Write"),
         (b"*2\r\n$4\r\nauth\r\n$6\r\nsecret\r\n", "AUTH", "AUTH: Write"),
         (
@@ -158,11 +165,11 @@ mod tests {
             "MULTI INCR EXEC",
             "MULTI: Write, INCR: Write, EXEC: Commit",
         ),
-        (b"secret\r\n", "a request of 8 bytes", "unreadable requests: Write"),
+        (b"secret\r\n", "an unreadable request", "unreadable requests: Write"),
         (b"Q\0\0\0\x1bDELETE 'secret';commit\0", "DELETE COMMIT", "DELETE: Write, COMMIT: Commit"),
         (b"P\0\0\0\x0cs\0DROP\0\0B\0\0\0\x04S\0\0\0\x04", "DROP", "DROP: Write"),
         (b"B\0\0\0\x07\0s\0S\0\0\0\x04", "EXECUTE", "EXECUTE: Write"),
-        (b"p\0\0\0\x0bsecret\0", "a request of 12 bytes", "unreadable requests: Write"),
+        (b"p\0\0\0\x0bsecret\0", "an unreadable request", "unreadable requests: Write"),
         (b"\x07\0\0\0\x03UPDATE", "UPDATE", "UPDATE: Write"),
         (b"\x05\0\0\0\x17\x02\0\0\0", "EXECUTE", "EXECUTE: Write"),
     ];
@@ -174,6 +181,11 @@ mod tests {
             let found = request.kinds.iter().map(|it| format!("{}: {:?}", it.name, it.purpose));
             assert_eq!((&*request.name, &*Vec::from_iter(found).join(", ")), (name, kinds));
         }
+    }
+
+    #[test]
+    fn statement_that_is_only_prepared_is_not_named_as_if_it_ran() {
+        assert_eq!(describe(b"P\0\0\0\x0cs\0DROP\0\0S\0\0\0\x04").name, "PREPARE");
     }
 
     #[test]

@@ -46,17 +46,17 @@ impl Subject {
             drawn => drawn,
         };
         let routing = self.routing(setup, &mut random);
-        // Behind one node, a slow program is most often a library under test. More of its processes
-        // would only compete for the processors, until none starts in time.
-        let is_alone = self.serving_nodes(setup) == 1;
-        let more_max = if is_alone && self.is_program(client) { 1.0 } else { MORE_CLIENTS_MAX };
+        // More processes of a slow library would only compete, until none starts in time.
+        let tests_library = self.tests_library(setup, client);
+        let more_max = if tests_library { 1.0 } else { MORE_CLIENTS_MAX };
         let more = (writes / timing.sustainable_writes()).clamp(1.0, more_max);
         let served = writes.min(more * timing.sustainable_writes()) / client.write_share();
         let accepted = timing.accepting.filter(|_| routing != "leader").unwrap_or(1.0);
         let served = served.min(client.rate_max().into());
         let rate = (served / accepted).min(served.max(WITH_REFUSALS_MAX)).ceil();
         // Each client blocks on its first write at a deposed leader, so only a crowd keeps reading.
-        let is_crowd = !is_alone && routing == "pinned" && (accepted < 1.0 || random.chance(0.5));
+        let is_crowd =
+            !tests_library && routing == "pinned" && (accepted < 1.0 || random.chance(0.5));
         let few = self.client_count(setup);
         let crowd = if is_crowd { ((rate / CROWD.1) as usize).min(CROWD.0) } else { 0 };
         let count = crowd.max(few * more.round() as usize);

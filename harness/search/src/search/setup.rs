@@ -174,7 +174,12 @@ impl Subject {
         (2 * self.serving_nodes(setup)).max(6)
     }
 
-    pub(super) fn serving_nodes(&self, setup: &Setup) -> usize {
+    /// Whether the client is a program that has one node, which is then most often only its store.
+    pub(super) fn tests_library(&self, setup: &Setup, client: &Client) -> bool {
+        self.is_program(client) && self.serving_nodes(setup) == 1
+    }
+
+    fn serving_nodes(&self, setup: &Setup) -> usize {
         let size = self.sizes.iter().find(|(nodes, _)| setup.0.get(NODES) == Some(&json!(nodes)));
         size.map_or(0, |(_, layout)| layout.serving().len())
     }

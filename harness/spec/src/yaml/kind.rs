@@ -33,7 +33,8 @@ impl FileKind {
         let keys: Vec<&str> = map.keys().collect();
         let kinds = Self::value_variants().iter().copied();
         let certain = kinds.clone().find(|kind| keys.contains(&kind.keys()[0]));
-        certain.or_else(|| keys.contains(&"roles").then_some(Self::System)).or_else(|| {
+        let has_other_nodes = keys.contains(&"roles") || keys.contains(&"extends");
+        certain.or_else(|| has_other_nodes.then_some(Self::System)).or_else(|| {
             let likeness = |kind: Self| {
                 let is_meant = |known: &&&str| keys.iter().any(|key| is_misspelt(key, known));
                 let has_first = kind.keys().first().is_some_and(|first| is_meant(&first));
@@ -65,6 +66,7 @@ mod tests {
             ("system: {}\nclients: {}\nduration: 5s", Some(FileKind::Workload)),
             ("faults: [", Some(FileKind::Workload)),
             ("node: {}\nclients: {}", Some(FileKind::System)),
+            ("extends: minio\nclients: {}", Some(FileKind::System)),
             ("roles: {}", Some(FileKind::System)),
             ("Node: {}\nready: {}\nclients: {}", Some(FileKind::System)),
             ("workloads: [a.yaml]", Some(FileKind::Campaign)),

@@ -26,6 +26,10 @@ impl Sequence {
         Self(self.0.wrapping_add(bytes as u32))
     }
 
+    pub(crate) fn previous(self) -> Self {
+        Self(self.0.wrapping_sub(1))
+    }
+
     /// Returns by how many bytes it is ahead of the other, or 0.
     pub(crate) fn beyond(self, other: Self) -> usize {
         self.0.wrapping_sub(other.0).cast_signed().max(0) as usize

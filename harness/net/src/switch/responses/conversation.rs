@@ -20,6 +20,9 @@ pub(super) struct Conversation {
     pub(super) requests_end: Sequence,
     responses_end: Sequence,
     reader: Reader,
+    /// Whether the server's last data followed the end of a handshake of TLS. Many servers send
+    /// tickets then, which look like a response.
+    pub(super) may_be_ticket: bool,
 }
 
 #[derive(Debug)]
@@ -44,7 +47,12 @@ impl Conversation {
     /// Begins at a segment of the client.
     pub(super) fn new(first: &Tcp<'_>) -> Self {
         let reader = Reader::Opaque(Vec::new(), first.sequence);
-        Self { requests_end: first.sequence, responses_end: first.acknowledged, reader }
+        Self {
+            requests_end: first.sequence,
+            responses_end: first.acknowledged,
+            reader,
+            may_be_ticket: false,
+        }
     }
 
     pub(super) fn read_client(&mut self, segment: &Tcp<'_>) {
@@ -79,6 +87,7 @@ impl Conversation {
                 from.advance(segment.acknowledged);
                 let request = Vec::from_iter(bytes.drain(..received.min(bytes.len())));
                 let turn = Turn { request: without_tls_overhead(&request), response: &data };
+                self.may_be_ticket = turn.request.len() < request.len();
                 Ok((!turn.request.is_empty() && loses(turn)).then_some(0))
             }
         };

@@ -10,15 +10,14 @@ use std::time::Duration;
 
 use faultline_spec::workload::Instead;
 
-use super::{Forged, Link, Replacement};
+use super::upload::{Step, Upload};
+use super::{Forged, Link};
 use crate::switch::frame::{ACK, FIN, PSH, RST, Sequence, Tcp};
 
-/// A client that has sent nothing for so long has finished its request.
-const QUIET: Duration = Duration::from_millis(20);
-/// A client that never stops sending gets the replacement so long after the delay.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// How often the switch looks whether the client has finished.
+const POLL: Duration = Duration::from_millis(5);
 /// How long the server's end stays open after the client's. Its first data may only have been a
-/// ticket of TLS or a ping of HTTP/2, and some servers cancel a request when its client leaves.
+/// ping of HTTP/2, and some servers cancel a request when its client leaves.
 const LINGER: Duration = Duration::from_millis(500);
 /// When a forged segment is first sent again, in case another fault has dropped it.
 const RETRANSMISSION: Duration = Duration::from_millis(200);
@@ -36,10 +35,9 @@ pub(super) struct Ending {
     instead: Instead,
     /// Where the lost response begins.
     cut: Sequence,
-    /// The end of the delay.
-    due: Duration,
-    last_request: Duration,
-    has_open_window: bool,
+    upload: Upload,
+    /// The server's last window.
+    window: u16,
     has_server_closed: bool,
     /// None until the replacement is due. Nothing passes from the client after that.
     farewells: Option<[Farewell; 2]>,
@@ -68,17 +66,16 @@ impl Ending {
     pub(super) fn new(
         [client, server]: [End; 2],
         cut: Sequence,
-        Replacement { instead, delay }: Replacement,
-        now: Duration,
+        instead: Instead,
+        upload: Upload,
     ) -> Self {
         Self {
             client,
             server,
             instead,
             cut,
-            due: now + delay,
-            last_request: now,
-            has_open_window: true,
+            upload,
+            window: 0,
             has_server_closed: false,
             farewells: None,
         }
@@ -94,7 +91,11 @@ impl Ending {
         let has_new_data = !tcp.data.is_empty() && !self.client.sent.has_reached(tcp.end());
         if self.farewells.is_none() {
             if has_new_data {
-                (self.client.sent, self.last_request) = (tcp.end(), now);
+                self.client.sent = tcp.end();
+                self.upload.note_request(now);
+            } else if tcp.data.is_empty() && self.client.sent.plus(1).has_reached(tcp.sequence) {
+                // A position beyond its data and a FIN would show that some data was dropped.
+                self.upload.note_idle_client();
             }
             let bare = tcp.data.is_empty().then_some((tcp.sequence, &[][..]));
             for (sequence, part) in packets(tcp.sequence, &tcp.data).chain(bare) {
@@ -112,12 +113,15 @@ impl Ending {
     }
 
     /// The client gets only the acknowledgement, and earlier responses.
-    pub(super) fn read_server(&mut self, tcp: &Tcp<'_>, out: &mut Forged) {
+    pub(super) fn read_server(&mut self, tcp: &Tcp<'_>, now: Duration, out: &mut Forged) {
         self.server.read(tcp);
         if tcp.has(RST) {
             return;
         }
-        self.has_open_window = tcp.window > 0;
+        self.window = tcp.window;
+        if !tcp.data.is_empty() {
+            self.upload.note_response(now, tcp.acknowledged.has_reached(self.client.sent));
+        }
         let earlier = &tcp.data[..tcp.data.len().min(self.cut.beyond(tcp.sequence))];
         let bare = self.farewells.is_none().then_some((self.cut, &[][..]));
         for (sequence, part) in packets(tcp.sequence, earlier).chain(bare) {
@@ -135,8 +139,8 @@ impl Ending {
 
     /// Sends what is due. Returns when to be called again, or None if the connection is over.
     pub(super) fn tick(&mut self, now: Duration, out: &mut Forged) -> Option<Duration> {
-        if self.farewells.is_none() && !self.client.has_reset && !self.is_due(now) {
-            return Some(self.due.max(now + QUIET / 4));
+        if self.farewells.is_none() && !self.client.has_reset && !self.is_due(now, out) {
+            return Some(self.upload.due.max(now + POLL));
         }
         let first = [now, now + LINGER].map(|due| Farewell { due, transmissions: 0 });
         let [mut client, mut server] = self.farewells.unwrap_or(first);
@@ -157,13 +161,18 @@ impl Ending {
         [client, server].iter().zip(is_open).filter(|it| it.1).map(|it| it.0.due).min()
     }
 
-    /// A response to one request of a pipeline can come while the next is still being sent, so the
-    /// client must also have stopped, and not only because the server's buffer is full.
-    fn is_due(&self, now: Duration) -> bool {
-        let has_all =
-            self.server.acknowledged.has_reached(self.client.sent) && self.has_open_window;
-        let is_sent = self.server.has_reset || (has_all && now >= self.last_request + QUIET);
-        now >= self.due && (is_sent || now >= self.due + PATIENCE)
+    fn is_due(&mut self, now: Duration, out: &mut Forged) -> bool {
+        if self.server.has_reset {
+            return now >= self.upload.due;
+        }
+        let has_all = self.server.acknowledged.has_reached(self.client.sent) && self.window > 0;
+        let step = self.upload.next_step(now, has_all);
+        if step == Step::Probe {
+            // A byte that the client already has: it discards that, and acknowledges it at once.
+            let (link, probe) = self.for_client(self.client.acknowledged.previous(), ACK, &[0]);
+            out.push((link, Tcp { window: self.window, ..probe }));
+        }
+        step == Step::End
     }
 
     fn is_server_done(&self) -> bool {

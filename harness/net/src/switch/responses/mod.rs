@@ -9,6 +9,7 @@
 mod conversation;
 mod ending;
 mod http;
+mod upload;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -20,6 +21,7 @@ use faultline_spec::workload::Instead;
 
 use self::conversation::Conversation;
 use self::ending::{End, Ending};
+use self::upload::Upload;
 use super::frame::{ACK, FIN, RST, SYN, Sequence, Tcp};
 use crate::LinkName;
 
@@ -173,7 +175,7 @@ impl Interceptor {
             self.endings.insert(ends, ending);
             self.due = Some(now);
         }
-        let ending = self.endings.get_mut(&ends).map(|ending| ending.read_server(tcp, out));
+        let ending = self.endings.get_mut(&ends).map(|ending| ending.read_server(tcp, now, out));
         if ending.is_some() || tcp.has(FIN) || tcp.has(RST) {
             self.watched.remove(&ends);
         }
@@ -199,6 +201,8 @@ impl Interceptor {
         };
         let client = end(tcp.to, *link, conversation.requests_end, *acknowledged);
         let server = end(tcp.from, at.physical, *acknowledged, tcp.acknowledged);
-        Some(Ending::new([client, server], cut, replacement?, now))
+        let Replacement { instead, delay } = replacement?;
+        let upload = Upload::new(now, delay, conversation.may_be_ticket);
+        Some(Ending::new([client, server], cut, instead, upload))
     }
 }

@@ -194,6 +194,24 @@ fn other_protocol_finishes_its_pipeline_while_responses_are_discarded() {
 }
 
 #[test]
+fn pipeline_arrives_whole_although_its_acknowledgements_are_slow() {
+    isolated("responses::pipeline_arrives_whole_although_its_acknowledgements_are_slow", || {
+        let pair = Pair::open(Instead::Close);
+        let (base, jitter) = (Duration::from_millis(50), Duration::ZERO);
+        let delay = Some(Delay { base, jitter, distribution: Distribution::Uniform });
+        let slow = Rule::Impair(Impairment { delay, ..Impairment::default() });
+        pair.lab.switch.begin("f1", &[(link("n2", "n1"), slow)]);
+        let pipeline = "commit".repeat(30_000);
+        std::thread::scope(|scope| {
+            scope.spawn(|| (&pair.client).write_all(pipeline.as_bytes()).unwrap());
+            let echoed = io::copy(&mut &pair.server, &mut &pair.server).unwrap();
+            assert_eq!(echoed, pipeline.len() as u64);
+        });
+        assert_eq!(io::read_to_string(&pair.client).unwrap(), "");
+    });
+}
+
+#[test]
 fn handshake_of_tls_is_no_request() {
     isolated("responses::handshake_of_tls_is_no_request", || {
         let pair = Pair::open(Instead::Close);

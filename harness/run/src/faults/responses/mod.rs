@@ -141,10 +141,10 @@ impl ResponseFault {
         let seen = kinds.iter().take(NAMED_MAX).map(|(kind, count)| {
             format!("{} ({count})", sanitize::shortened(&kind.name, NAME_CHARS_MAX))
         });
-        let is_unreadable = kinds.iter().any(|(kind, _)| kind.pattern.is_none());
+        let is_unreadable = kinds.iter().all(|(kind, _)| kind.pattern.is_none());
         let advice = if is_unreadable { "; under TLS, no `request` can match" } else { "" };
         match Vec::from_iter(seen).join(", ") {
-            seen if seen.is_empty() => "no request got a response".into(),
+            seen if seen.is_empty() => "no whole request got a response".into(),
             seen => format!("no request matched; there were {seen}{advice}"),
         }
     }

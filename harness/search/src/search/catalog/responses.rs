@@ -27,8 +27,14 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
     let mut all = Vec::new();
     for client in writer.subject.clients.iter().filter(|client| !client.holds_locks()) {
         let is_program = writer.subject.is_program(client);
-        for (_, kind) in requests.iter().filter(|(name, _)| *name == client.name) {
-            let is_commit = kind.purpose == RequestPurpose::Commit;
+        let kinds = requests.iter().filter(|(name, _)| *name == client.name).map(|it| &it.1);
+        // If a library has no commit, as with INCR, each of its writes is one.
+        let commits_each_write =
+            writer.subject.tests_library(&writer.subject.default_setup(), client)
+                && kinds.clone().all(|kind| kind.purpose != RequestPurpose::Commit);
+        for kind in kinds {
+            let is_commit = kind.purpose == RequestPurpose::Commit
+                || (commits_each_write && kind.purpose == RequestPurpose::Write);
             // Built-in clients never retry, so only the server has anything to get wrong.
             let family = match is_commit && (is_program || !kind.of_clients) {
                 true => Family::Commit,

@@ -110,7 +110,10 @@ impl FaultSpec for Responses {
 
     fn validate(&self, errors: &mut Errors<'_>) {
         if let Err(error) = self.pattern() {
-            errors.add("request", format!("invalid regular expression: {error}"));
+            // The lines before the last only repeat the pattern.
+            let error = error.to_string();
+            let cause = error.rsplit("error: ").next().unwrap_or_default();
+            errors.add("request", format!("invalid regular expression: {cause}"));
         }
         errors.require(self.nth != Some(0), &["nth"], "requests are counted from 1");
         errors.require(self.share > 0.0, &["share"], "a share of 0% hits no request");

@@ -6,7 +6,8 @@ use serde_yaml::{Mapping, Value};
 /// Returns the text with those sections after its own. So errors keep their lines, and a stored
 /// run keeps the sections even if the built-in system changes.
 pub(super) fn completed(text: &str, base: &str) -> Result<String, String> {
-    let unknown = || format!("`{base}` is no built-in system (`faultline list systems`)");
+    let unknown =
+        || format!("`{base}` is no built-in system with a system file (`faultline list systems`)");
     let system = ReadyMade::find(base).ok_or_else(unknown)?;
     let sections = |text| serde_yaml::from_str::<Mapping>(text).map_err(|error| error.to_string());
     let (mut all, mut inherited) = (sections(text)?, sections(system.text)?);

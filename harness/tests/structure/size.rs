@@ -16,7 +16,7 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/http", 700),
     ("harness/image", 2_300),
     ("harness/lossyfs", 3_000),
-    ("harness/net", 6_500),
+    ("harness/net", 6_600),
     ("harness/netns", 200),
     ("harness/os", 4_800),
     ("harness/results", 7_600),

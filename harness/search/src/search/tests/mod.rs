@@ -62,6 +62,7 @@ fn record(purpose: Purpose, workload: &Value, fingerprints: &[&str]) -> Record {
         workload: workload.clone(),
         schedule: None,
         points: Vec::new(),
+        requests: Default::default(),
         unsupported: Vec::new(),
         pointless: Default::default(),
         copies: None,

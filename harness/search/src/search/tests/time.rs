@@ -7,6 +7,7 @@ use super::{record, subject, timing, workload};
 use crate::search::catalog::scenarios;
 use crate::search::confirming::before_exploring;
 use crate::search::job::Jobs;
+use crate::search::needs::Needs;
 use crate::search::record::{Line, Purpose, Record};
 use crate::search::scenario::Family;
 use crate::search::stalls::Stall;
@@ -69,9 +70,11 @@ fn repeats_on_a_slow_host_are_accounted() {
 fn clients_send_more_where_followers_refuse() {
     let subject = subject("etcd");
     let timing = Timing { writes: Some(200.0), accepting: Some(0.25), ..timing() };
+    let step = json!({ "on": { "file": { "on": "fsync", "files": "*" } }, "kill": "n1" });
+    let crash_point = Needs::of_steps([&step]);
     let rate = |routing: &str| {
         let setup = subject.default_setup().with("clients.routing", routing);
-        subject.load_of(&setup, &timing, 0, true)["rate"].take()
+        subject.load_of(&setup, &timing, 0, &crash_point)["rate"].take()
     };
     assert_eq!(["leader", "pinned"].map(rate), ["80/s", "200/s"]);
 }

@@ -193,6 +193,10 @@ impl<'a> Writer<'a> {
             && subject.validate(&workload()).is_ok()
     }
 
+    pub(super) fn has_peers(&self) -> bool {
+        self.layout.nodes.len() > 1
+    }
+
     pub(super) fn voters(&self) -> usize {
         self.layout.voters().len()
     }

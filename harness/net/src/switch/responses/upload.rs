@@ -30,6 +30,8 @@ pub(super) struct Upload {
 enum Probe {
     Unsent,
     Sent,
+    /// Data has come since it was sent, so its acknowledgement shows nothing.
+    Outdated,
     Acknowledged,
 }
 
@@ -53,13 +55,18 @@ impl Upload {
     }
 
     pub(super) fn note_request(&mut self, now: Duration) {
-        (self.last_request, self.has_response, self.probe) = (now, false, Probe::Unsent);
+        (self.last_request, self.has_response) = (now, false);
+        self.probe = match self.probe {
+            Probe::Sent | Probe::Outdated => Probe::Outdated,
+            Probe::Unsent | Probe::Acknowledged => Probe::Unsent,
+        };
     }
 
     pub(super) fn note_idle_client(&mut self) {
-        if self.probe == Probe::Sent {
-            self.probe = Probe::Acknowledged;
-        }
+        self.probe = match self.probe {
+            Probe::Sent | Probe::Acknowledged => Probe::Acknowledged,
+            Probe::Unsent | Probe::Outdated => Probe::Unsent,
+        };
     }
 
     /// `has_all` says whether the server has all that the client has sent so far.
@@ -82,7 +89,7 @@ impl Upload {
                 self.probe = Probe::Sent;
                 Step::Probe
             }
-            Probe::Unsent | Probe::Sent => Step::Wait,
+            Probe::Unsent | Probe::Sent | Probe::Outdated => Step::Wait,
         }
     }
 }

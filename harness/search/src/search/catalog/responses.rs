@@ -32,7 +32,8 @@ pub(super) fn lost_responses(writer: &Writer<'_>, requests: &Requests) -> Vec<Sc
         let commits_each_write =
             writer.subject.tests_library(&writer.subject.default_setup(), client)
                 && kinds.clone().all(|kind| kind.purpose != RequestPurpose::Commit);
-        for kind in kinds {
+        // Requests between nodes may have been seen in a cluster of another size.
+        for kind in kinds.filter(|kind| kind.of_clients || writer.has_peers()) {
             let is_commit = kind.purpose == RequestPurpose::Commit
                 || (commits_each_write && kind.purpose == RequestPurpose::Write);
             // Built-in clients never retry, so only the server has anything to get wrong.

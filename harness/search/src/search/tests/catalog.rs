@@ -170,7 +170,7 @@ fn scenarios_are_not_repeated_before_their_family_is_played() {
 #[test]
 fn only_the_choice_that_fails_is_given_up() {
     let has = |job: &Job, wanted: &str| job.setup.choices().any(|choice| choice == wanted);
-    let jobs = explore(&subject("etcd"), 60, |job| has(job, "system.version=3.5.1"));
+    let jobs = explore(&subject("etcd"), 90, |job| has(job, "system.version=3.5.1"));
     assert_eq!(jobs.iter().filter(|job| has(job, "system.version=3.5.1")).count(), 2);
     assert!(jobs.iter().any(|job| has(job, "client=lease")));
 }
@@ -218,9 +218,8 @@ fn every_family_gets_a_cluster_before_any_gets_two() {
 
 #[test]
 fn victim_is_restarted_unless_its_cluster_ends() {
-    for scenario in
-        catalog(&subject("etcd")).iter().filter(|it| !it.is_last && !it.family.runs_alone())
-    {
+    let has_victim = |it: &&Scenario| !it.needs.has("responses") && !it.family.runs_alone();
+    for scenario in catalog(&subject("etcd")).iter().filter(has_victim).filter(|it| !it.is_last) {
         let stops = |step: &Value| {
             let nodes =
                 ["kill", "terminate", "power_loss"].map(|kind| &step["inject"][0][kind]["node"]);

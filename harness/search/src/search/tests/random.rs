@@ -69,14 +69,14 @@ fn combinations_have_every_fault_that_is_supported_and_rarely_a_pointless_one() 
     assert_eq!(
         kinds(&subject, &learned(&[])),
         "clock connections damage disk hook kill limit messages packets partition pause \
-         power_loss replace restart starve terminate"
+         power_loss replace responses restart starve terminate"
     );
     subject
         .omitted
         .extend(["kill", "pause", "disk", "defragment"].map(|it| (it.into(), it.into())));
     assert_eq!(
         kinds(&subject, &learned(&["clock"])),
-        "clock connections damage messages packets partition power_loss replace terminate"
+        "clock connections damage messages packets partition power_loss replace responses terminate"
     );
     let skews = |state| drawn(&subject, &state).iter().filter(|it| it.needs.has("clock")).count();
     assert!(3 * skews(learned(&["clock"])) < skews(learned(&[])));

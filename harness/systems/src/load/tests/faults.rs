@@ -40,7 +40,8 @@ fn invalid_targets_and_process_faults_are_rejected() {
     for (fault, message) in [
         (
             "kill: { node: clients }",
-            "17:23: `clients` is not a node: use it only in `from` or `to` of `packets`",
+            "17:23: `clients` is not a node: use it only in `from` or `to` of `packets`, \
+             `connections` or `responses`",
         ),
         ("kill: { node: [n1, n9] }", "17:23: there is no node n9: the nodes are n1 to n5"),
         ("kill: { node: [n1, n1] }", "17:23: n1 is named twice"),

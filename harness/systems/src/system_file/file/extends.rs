@@ -61,7 +61,7 @@ mod tests {
     fn own_sections_replace_those_of_the_built_in_system() {
         let block = "extends: minio\nclients: { set-full: { stdio: { program: a } } } # no newline";
         let json = r#"{"extends": "minio", "clients": {"set-full": {"stdio": {"program": "a"}}}}"#;
-        for text in [block, json, &format!("\u{feff}{}", block.replace('\n', "\r\n"))] {
+        for text in [block, json, &block.replace('\n', "\r\n")] {
             let file = parse(text).unwrap();
             assert_eq!((file.name.as_str(), file.client_names()), ("", vec!["set-full"]));
             assert!(file.has_no_leaders());

@@ -103,8 +103,7 @@ pub(super) static CHECKS: &[Row] = &[
         .cause(7),
     // Above all, it notices a system that does not serve at the end.
     row(When::Run(&[evidence::NAME]), &OfRun(runs::evidence),
-        Class::Outage, "compare the errors in the report with the system file and the nodes' logs; \
-            to fail if the system does not recover, set `expect.recovers_within`")
+        Class::Outage, "compare the errors in the report with the system file and the nodes' logs")
         .cause(4),
     row(When::Always(mutation::NAME), &Notices, Class::Evidence, RUN_LONGER),
     operations_row(When::Alone(operations::NAME)),

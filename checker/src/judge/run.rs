@@ -13,6 +13,7 @@ use crate::coverage;
 use crate::history::{Access, History, Tuples};
 use crate::input::InputLimits;
 use crate::models::Model;
+use crate::properties::CheckOptions;
 use crate::properties::host::Host;
 use crate::properties::runs::incidents::incidents;
 use crate::properties::runs::timeline::demands::{Demands, ProgressOf};
@@ -51,7 +52,8 @@ impl JudgePlan {
 pub(super) fn check(dir: &Path, settings: &Settings) -> Result<Analysis, Error> {
     let file = RunFile::read(dir)?;
     let plan = &file.plan;
-    let settings = &Settings { options: plan.options.clone().into(), ..settings.clone() };
+    let options = CheckOptions::of_run(&plan.options, &file.demands.clone().unwrap_or_default());
+    let settings = &Settings { options, ..settings.clone() };
     let path = dir.join("history.jsonl");
     let history = History::read_within(&path, Tuples::Detect, &settings.input_limits)?;
     let model: Model =

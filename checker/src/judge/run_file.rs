@@ -22,6 +22,17 @@ impl JudgePlan {
     }
 }
 
+impl Demands {
+    /// Reads those of a run directory.
+    ///
+    /// # Errors
+    ///
+    /// If its `run.json` is missing or invalid.
+    pub fn read(dir: &Path) -> Result<Self, Error> {
+        Ok(RunFile::read(dir)?.demands.unwrap_or_default())
+    }
+}
+
 /// What the checker needs of `run.json`.
 pub(super) struct RunFile {
     pub(super) plan: JudgePlan,

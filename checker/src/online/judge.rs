@@ -10,6 +10,8 @@ use crate::history::{Event, EventType, Malformed, Process};
 use crate::judge::{JudgeOptions, JudgePlan};
 use crate::linearizability;
 use crate::models::Model;
+use crate::properties::CheckOptions;
+use crate::properties::demands::Demands;
 use crate::report::Report;
 use crate::settings::Settings;
 use crate::trace;
@@ -77,9 +79,25 @@ impl Judge {
         traces: &Path,
         question: &JudgeOptions,
     ) -> Result<Self, String> {
+        Self::with_demands(plan, &Demands::default(), traces, question)
+    }
+
+    /// Like [`Self::of_run`], with the options that a plan cannot hold.
+    ///
+    /// # Errors
+    ///
+    /// If this version does not know the model of the plan.
+    #[doc(hidden)]
+    pub fn with_demands(
+        plan: &JudgePlan,
+        demands: &Demands,
+        traces: &Path,
+        question: &JudgeOptions,
+    ) -> Result<Self, String> {
         let (models, consistency) = plan.models(question)?;
-        let options = plan.options.clone();
-        let judge = Self::new(&models, &JudgeOptions { consistency, options, ..question.clone() });
+        let base = Settings::from(JudgeOptions { consistency, ..question.clone() });
+        let options = CheckOptions::of_run(&plan.options, demands);
+        let judge = Self::with_settings(&models, &Settings { options, ..base });
         let traces = Traces::new(traces, &[&plan.checks[..], &plan.optional_checks].concat());
         Ok(Self { undetermined: None, traces: Some(traces), ..judge })
     }

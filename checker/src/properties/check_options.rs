@@ -8,6 +8,7 @@ use serde_json::{Map, Value};
 
 use super::histories::stream::options::StreamOptions;
 use super::options::{Guarantee, Options};
+use super::runs::timeline::demands::Demands;
 
 /// The options of the checks of a history. Assign to the fields of [`Options`], as in
 /// `options.total = Some(100)`, or parse the JSON of `--options` (`docs/checks.md`).
@@ -23,6 +24,12 @@ impl CheckOptions {
     /// Lists the names of the options that were given.
     pub fn names(&self) -> BTreeSet<String> {
         changed(&self.released).keys().chain(&self.named).cloned().collect()
+    }
+
+    /// Returns the options of a run, whose plan cannot hold all of them.
+    pub(crate) fn of_run(released: &Options, demands: &Demands) -> Self {
+        let named = demands.at_least_once.then(|| "delivery".to_string()).into_iter().collect();
+        Self { released: released.clone(), compacted: demands.compacted, named }
     }
 
     /// Takes each option that was not given from `fallback`.

@@ -11,6 +11,7 @@ use checker::history::{Event, EventType, Process};
 use checker::input::located;
 use checker::judge::{self, JudgePlan, RunVerdict, Settings};
 use checker::online::Judge;
+use checker::properties::demands::Demands;
 use checker::verdict::{CheckReport, OutcomeCounts, Verdict};
 use faultline_base::console::err;
 use faultline_spec::objects;
@@ -99,7 +100,12 @@ impl Follower {
             true => {
                 let plan = JudgePlan::read(path)?;
                 let options = objects::with_object(path, options)?;
-                let judge = Judge::of_run(&plan, &path.join("trace"), &options);
+                let judge = Judge::with_demands(
+                    &plan,
+                    &Demands::read(path)?,
+                    &path.join("trace"),
+                    &options,
+                );
                 (judge.map_err(anyhow::Error::msg)?, path.join("history.jsonl"))
             }
             false => (Judge::with_settings(options.model.as_slice(), options), path.to_path_buf()),

@@ -61,6 +61,15 @@ fn log_that_ends_too_early_gets_one_more_entry() {
 }
 
 #[test]
+fn workload_can_allow_a_send_to_add_two_entries() {
+    let Some(place) = server("repeats", 1, "kind: stream") else { return };
+    let run = ["run", "w.yaml", "--fail-fast", "--set=faults=none"];
+    check(&place, &run, 1, &["duplicate"]);
+    check(&place, &[&run[..], &["--set=workload.delivery=at-least-once"]].concat(), 0, &[]);
+    check(&place, &["check", "runs/latest"], 0, &[]);
+}
+
+#[test]
 fn divergence_is_found_although_a_restart_repairs_it() {
     let Some(place) = server("diverges", 2, "kind: set-full") else { return };
     let kill = |at| format!("{{at: {at}, for: 100ms, all_of: [kill: {{node: n2}}]}}");

@@ -5,6 +5,7 @@ slow: after a restart, each request takes 0.4 s.
 stale: after a restart, it shows no elements until somebody adds one.
 diverges: its digest is wrong from its first restart to its second.
 truncates: polls show three entries, and after a restart a poll from the start drops the others.
+repeats: it adds each element twice.
 """
 
 import json
@@ -24,11 +25,13 @@ def respond(verb: str, argument: str) -> object:
     elements = [int(line) for line in path.read_text().split()]
     if verb == "add":
         with path.open("a") as file:
-            file.write(argument + "\n")
+            file.write((argument + "\n") * (2 if defect == "repeats" else 1))
         return len(elements)
     if verb == "digest":
         is_wrong = defect == "diverges" and incarnation == 2
         return {"index": len(elements), "hash": str(sum(elements) + is_wrong)}
+    if verb == "poll" and defect == "repeats":
+        return list(enumerate(elements))[int(argument) :]
     if verb == "poll":
         if incarnation > 1 and argument == "0":
             path.write_text("".join(f"{element}\n" for element in elements[:3]))

@@ -58,6 +58,20 @@ fn acknowledged_entry_is_lost_if_a_consumer_got_past_it() {
 }
 
 #[test]
+fn tail_that_was_polled_before_it_vanished_counts_as_lost() {
+    let tail = send(1, 10, 3) + &send(1, 11, 4) + &send(1, 12, 5) + &send(1, 13, 6);
+    let read = tail + &poll(2, "0", "[[3,10],[4,11],[5,12],[6,13]]");
+    let truncated = send(1, 14, 4) + &poll(3, "0", "[[3,10],[4,14]]") + &poll(3, "5", "[]");
+    let report = judge(Model::Stream, &(read + &truncated));
+    assert_eq!([figure(&report, "lost"), figure(&report, "lost_acknowledged")], [0, 3]);
+    assert!(
+        report.detail.contains("5 acknowledged of 5 sent, 3 of them lost"),
+        "{}",
+        report.detail
+    );
+}
+
+#[test]
 fn entry_that_nobody_looked_for_is_undecided() {
     let both = || send(1, 10, 3) + &send(1, 11, 5);
     let end = both() + &poll(3, "0", "[[3,10]]");

@@ -199,6 +199,8 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         routed: is_routed(workload),
         recovers_to: recovers_to.map(|share| share.0),
         allowed_warnings: allow_warnings.iter().map(|name| name.0).collect(),
+        at_least_once: workload.workload.may_repeat_sends(),
+        compacted: workload.workload.compacted,
     }
 }
 

@@ -403,7 +403,8 @@ fn watch(
     }
     let object = workload.workload.custom.as_ref().map(ObjectFile::for_checker);
     let question = JudgeOptions { limits: options.limits, object, ..JudgeOptions::default() };
-    let judge = Judge::of_run(&judge_plan(workload, options), &directory.traces(), &question);
+    let (plan, demands) = (judge_plan(workload, options), description::demands(workload));
+    let judge = Judge::with_demands(&plan, &demands, &directory.traces(), &question);
     let (watch, feed) = Watch::start(judge.map_err(anyhow::Error::msg)?, stop.clone());
     recorder.feed(feed);
     Ok(Some(watch))

@@ -17,7 +17,7 @@ pub(super) struct Bank;
 impl Kind for Bank {
     fn profile(&self) -> Profile {
         Profile {
-            keys: &["accounts", "balance"],
+            keys: &["accounts", "balance", "negative_balances"],
             initial: Initial::Elsewhere("use `balance` to set the initial value of accounts"),
             setup: Some("accounts are funded"),
             ..Profile::new(Model::Bank, &["read", "transfer"], &[Check::Bank])
@@ -47,7 +47,11 @@ impl Kind for Bank {
 
     fn options(&self, work: &Work, _: bool) -> Options {
         let total = i64::from(accounts(work)) * i64::from(balance(work));
-        Options { total: Some(total), ..Options::default() }
+        Options {
+            total: Some(total),
+            negative_balances: work.negative_balances,
+            ..Options::default()
+        }
     }
 
     fn preparation(&self, work: &Work, key: &str) -> Option<Operation> {

@@ -2,6 +2,7 @@
 
 use checker::models::Model;
 use checker::properties::Options;
+use checker::properties::delivery::Guarantee;
 use serde_json::json;
 
 use super::generator::key_name;
@@ -17,7 +18,15 @@ pub(super) struct Stream;
 impl Kind for Stream {
     fn profile(&self) -> Profile {
         Profile {
-            keys: &["zero", "commits", "writes_per_key", "active_keys"],
+            keys: &[
+                "zero",
+                "commits",
+                "writes_per_key",
+                "active_keys",
+                "delivery",
+                "compacted",
+                "linearizable",
+            ],
             writes_numbers: true,
             keeps_writes: true,
             maelstrom_omits_zero: true,
@@ -53,12 +62,15 @@ impl Kind for Stream {
     }
 
     /// Most systems let consumers lag behind. The reference node does not.
-    fn options(&self, _: &Work, is_reference_node: bool) -> Options {
-        Options { linearizable: is_reference_node, ..Options::default() }
+    fn options(&self, work: &Work, is_reference_node: bool) -> Options {
+        let linearizable = work.linearizable.unwrap_or(is_reference_node);
+        Options { linearizable, delivery: work.delivery.unwrap_or_default(), ..Options::default() }
     }
 
     fn validate(&self, work: &Work, objections: &mut Objections) {
         objections.key_rotation(work);
+        let message = "a stream is `at-least-once` or `exactly-once`";
+        objections.require(work.delivery != Some(Guarantee::AtMostOnce), &["delivery"], message);
     }
 }
 

@@ -52,6 +52,12 @@ pub struct Work {
     /// `stream`: whether consumers commit their offsets, and read them back at the end of a stream.
     #[serde(default)]
     pub commits: bool,
+    /// `stream`: whether the log may drop any entry but its last.
+    #[serde(default)]
+    pub compacted: bool,
+    /// `stream`: whether a poll must return every entry that was acknowledged before it began.
+    /// Default: only for the reference node.
+    pub linearizable: Option<bool>,
     /// `list-append`, `rw-register`: the maximum number of steps in a transaction; default 4.
     pub txn_length: Option<u32>,
     /// `list-append`, `rw-register`, `stream`: the maximum number of writes per key, after which
@@ -72,8 +78,11 @@ pub struct Work {
     pub accounts: Option<u32>,
     /// `bank`: the initial balance of each account; default 100.
     pub balance: Option<u32>,
+    /// `bank`: whether a balance may be below zero.
+    #[serde(default)]
+    pub negative_balances: bool,
     /// `broker`: how often a message is delivered: `at-least-once` (default), `at-most-once`, or
-    /// `exactly-once`.
+    /// `exactly-once`. `stream`: with `at-least-once`, one send may add several entries.
     #[schemars(schema_with = "guarantees")]
     pub delivery: Option<Guarantee>,
     /// `lease`: the time to live; default 2s.
@@ -219,6 +228,11 @@ impl Work {
     /// Whether reads may be old until the end, when every node must have everything.
     pub fn is_eventual(&self) -> bool {
         self.eventual || self.kind.profile().is_eventual
+    }
+
+    /// Whether the producers of a stream may add an entry twice.
+    pub fn may_repeat_sends(&self) -> bool {
+        self.kind == ObjectKind::Stream && self.delivery == Some(Guarantee::AtLeastOnce)
     }
 
     /// Whether the objects are emptied after the heal.

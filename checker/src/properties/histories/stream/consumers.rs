@@ -28,6 +28,8 @@ impl Slot {
 pub(super) struct Coverage<'a> {
     /// By slot: a response that had to have whatever is there.
     passes: Vec<Option<&'a Batch>>,
+    /// The first and last slot that each response had to cover, in the order of the first.
+    pub(super) spans: Vec<(Slot, Slot, &'a Batch)>,
     /// The polls that got nothing, each with the first slot that it had to cover.
     pub(super) ends: Vec<(Slot, &'a Batch)>,
 }
@@ -53,12 +55,12 @@ impl<'a> Analysis<'a> {
         spans.sort_by_key(|(first, _, _)| *first);
         let mut passes = vec![None; Slot::before(self.logs.entries.ranks()).0];
         let mut filled = 0;
-        for (Slot(first), Slot(last), batch) in spans {
+        for &(Slot(first), Slot(last), batch) in &spans {
             let new = first.max(filled)..(last + 1).max(filled);
             filled = new.end;
             passes[new].fill(Some(batch));
         }
-        Coverage { passes, ends }
+        Coverage { passes, spans, ends }
     }
 
     /// Describes where a poll had to begin.

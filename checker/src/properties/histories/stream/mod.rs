@@ -16,6 +16,7 @@ mod consumers;
 mod ends;
 mod entries;
 mod exactly_once;
+mod extent;
 mod flow;
 mod logs;
 mod missing;
@@ -140,10 +141,20 @@ impl Analysis<'_> {
         }
         self.check_flow(&mut findings);
         self.check_commits(&mut findings);
-        self.summarize(findings, doubts, unseen.iter().map(|unseen| unseen.count).sum())
+        // Without such a violation, a poll that ends early may only be from a replica that lags.
+        let has_lost = findings.count("lost write") + findings.count("inconsistent offset") > 0;
+        let counts_loss = has_lost && !self.options.compacted;
+        let lost = if counts_loss { self.count_lost_entries(&coverage) } else { 0 };
+        self.summarize(findings, doubts, unseen.iter().map(|unseen| unseen.count).sum(), lost)
     }
 
-    fn summarize(&self, findings: Findings, mut doubts: Vec<String>, unseen: usize) -> Report {
+    fn summarize(
+        &self,
+        findings: Findings,
+        mut doubts: Vec<String>,
+        unseen: usize,
+        lost: usize,
+    ) -> Report {
         let Logs { sends, entries, keys, .. } = self.logs;
         let outcomes = sends.iter().map(|send| self.operation(send.place).outcome);
         let acknowledged = outcomes.filter(|outcome| *outcome == Outcome::Ok).count();
@@ -152,8 +163,11 @@ impl Analysis<'_> {
             doubts.insert(0, "no entry was polled".into());
         }
         let (attempted, logs) = (sends.len(), counted(keys.names.len(), "log"));
-        let scope =
-            format!("{acknowledged} acknowledged of {attempted} sent, {polled} polled from {logs}");
+        let loss = (lost > findings.count("lost write")).then(|| format!(", {lost} of them lost"));
+        let scope = format!(
+            "{acknowledged} acknowledged of {attempted} sent{}, {polled} polled from {logs}",
+            loss.unwrap_or_default()
+        );
         let counts = [
             ("attempted", attempted),
             ("acknowledged", acknowledged),
@@ -161,7 +175,8 @@ impl Analysis<'_> {
             ("unseen", unseen),
         ];
         let found = KINDS.map(|(kind, name)| (name, findings.count(kind)));
-        let figures = counts.into_iter().chain(found);
+        let lost = (lost > 0).then_some(("lost_acknowledged", lost));
+        let figures = counts.into_iter().chain(found).chain(lost);
         let figures = figures.map(|(name, count)| (name.to_string(), json!(count))).collect();
         findings.report(NAME, scope, &doubts, figures)
     }

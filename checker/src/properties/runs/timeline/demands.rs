@@ -30,6 +30,12 @@ pub struct Demands {
     /// The warnings that the workload accepts.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allowed_warnings: BTreeSet<WarningKind>,
+    /// `stream`: whether one send may add several entries.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub at_least_once: bool,
+    /// `stream`: whether the log may drop any entry but its last.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub compacted: bool,
 }
 
 /// What counts as progress.

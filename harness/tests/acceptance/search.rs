@@ -11,7 +11,7 @@ use crate::support::{Place, check, expect, has_namespaces, signal};
 
 /// Leaves the crashes and the crash points, so that a short search gets to them.
 fn with_few_faults(place: &Place, skipped: &str) {
-    let skip = format!("search: {{ skip: [power_loss, pause, terminate{skipped}], ");
+    let skip = format!("search: {{ skip: [power_loss, pause, terminate, responses{skipped}], ");
     place.file("system.yaml", &place.read("system.yaml").replace("search: { ", &skip));
 }
 
@@ -94,7 +94,8 @@ fn store_that_keeps_its_state_elsewhere_does_not_pass() {
         &place.read("system.yaml").replace("{{ node.data }}", "{{ node.files }}"),
     );
     let output = search_to_a_conclusion(&place, "--shard=1/1");
-    expect(&place, &output, 3, &["wrote nothing to `node.data`"]);
+    // A power loss or the run that watches files may notice it first, each in its own words.
+    expect(&place, &output, 3, &["wrote nothing to"]);
 }
 
 #[test]

@@ -66,8 +66,8 @@ impl Family {
 
     /// Whether its scenarios make sense with any failover time.
     pub(super) fn is_simple(self) -> bool {
-        use Family::{Commit, Crash, Disk, Hook, NewCluster, Response};
-        matches!(self, Commit | Response | NewCluster | Crash | Disk | Hook)
+        use Family::{Commit, Crash, Disk, Hook, NewCluster};
+        matches!(self, Commit | NewCluster | Crash | Disk | Hook)
     }
 
     /// Whether each scenario needs its own cluster, because it changes one permanently or needs a

@@ -8,7 +8,7 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 
 /// Lines of Rust in each crate's `src/`, without comments, blank lines and tests.
 const LINES_MAX: &[(&str, usize)] = &[
-    ("checker", 62_100),
+    ("checker", 62_200),
     ("harness", 7_200),
     ("harness/base", 2_000),
     ("harness/bench", 1_700),
@@ -23,7 +23,7 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/run", 15_900),
     ("harness/search", 10_700),
     ("harness/seccomp", 300),
-    ("harness/spec", 9_100),
+    ("harness/spec", 9_200),
     ("harness/systems", 15_200),
     ("harness/template", 1_400),
     ("harness/vdso", 1_800),

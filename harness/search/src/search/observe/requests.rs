@@ -22,7 +22,7 @@ pub(super) fn seen(history: &History, setup: &Setup) -> Requests {
     lists.flat_map(recurring).map(|kind| (client.into(), kind)).collect()
 }
 
-/// Leaves out what is sent only at a start, or has a random word in its path. A commit always stays.
+/// Leaves out what is sent only at a start, or has a random word in its path. Commits stay.
 fn recurring(list: Vec<(RequestKind, u64)>) -> impl Iterator<Item = RequestKind> {
     let most = list.iter().map(|(_, count)| *count).max().unwrap_or_default();
     let recurs = move |count: u64| count > 1 && count * RARITY_MAX >= most;

@@ -26,8 +26,8 @@ impl TestBed {
         RecoveryWait { limit: recovery_wait(workload), is_strict, full }
     }
 
-    /// Ends the faults soon after a node has crashed for good, until the task is dropped. No full
-    /// recovery can follow, so the current rule would only use up its limits.
+    /// Ends the faults soon after a node has crashed and stays down, until the task is dropped. No
+    /// full recovery can follow, so the current rule would only use up its limits.
     pub(super) fn end_after_crash(
         &self,
         workload: &Workload,

@@ -1,5 +1,5 @@
 //! Reads as much of HTTP/1, Redis, PostgreSQL and MySQL as it takes to name requests, and the
-//! statuses of their responses.
+//! statuses of their responses. Of Kafka, it names only the requests.
 
 mod requests;
 mod statuses;

@@ -12,6 +12,21 @@ use super::{PREPARED, after_value, first_word, sql_verb};
 const CONDITIONS: [&str; 2] = ["if-none-match", "if-match"];
 /// The most commands of a pipeline that are read.
 const COMMANDS_MAX: usize = 100;
+/// The requests of Kafka's producers, consumers and replicas, by their API keys.
+const KAFKA_APIS: [(u8, &str, RequestPurpose); 12] = [
+    (0, "Produce", RequestPurpose::Commit),
+    (1, "Fetch", RequestPurpose::Read),
+    (3, "Metadata", RequestPurpose::Read),
+    (8, "OffsetCommit", RequestPurpose::Commit),
+    (11, "JoinGroup", RequestPurpose::Write),
+    (12, "Heartbeat", RequestPurpose::Read),
+    (14, "SyncGroup", RequestPurpose::Write),
+    (24, "AddPartitionsToTxn", RequestPurpose::Write),
+    (26, "EndTxn", RequestPurpose::Commit),
+    (27, "WriteTxnMarkers", RequestPurpose::Commit),
+    (28, "TxnOffsetCommit", RequestPurpose::Write),
+    (63, "BrokerHeartbeat", RequestPurpose::Read),
+];
 
 /// A request in words.
 pub(crate) struct Request {
@@ -28,7 +43,7 @@ pub(crate) fn describe(request: &[u8]) -> Request {
         let name = Vec::from_iter(kinds.iter().map(|kind| kind.name.as_str())).join(" ");
         (!name.is_empty()).then_some(Request { name, kinds })
     };
-    http(request).or_else(commands).unwrap_or_else(|| Request {
+    http(request).or_else(commands).or_else(|| kafka(request)).unwrap_or_else(|| Request {
         name: "an unreadable request".into(),
         kinds: vec![kind("unreadable requests", None)],
     })
@@ -134,6 +149,19 @@ fn postgres(mut request: &[u8]) -> Option<Vec<RequestKind>> {
     request.is_empty().then_some(kinds)
 }
 
+/// A request begins with its length, API key, version and number, and the name of its client. Of a
+/// pipeline only the first is named, because a pattern cannot find the others.
+fn kafka(request: &[u8]) -> Option<Request> {
+    let [0, _, _, _, 0, key, 0, _, _, _, _, _, 0, length @ 1..=255, rest @ ..] = request else {
+        return None;
+    };
+    rest.get(..usize::from(*length)).filter(|client| client.iter().all(u8::is_ascii_graphic))?;
+    let (_, name, purpose) = KAFKA_APIS.into_iter().find(|(known, ..)| known == key)?;
+    let pattern = format!(r"(?s)^\x00...\x00\x{key:02x}");
+    let kind = RequestKind { purpose, ..kind(name, Some(pattern)) };
+    Some(Request { name: name.into(), kinds: vec![kind] })
+}
+
 /// Returns the verb of an SQL text, and `COMMIT` if it ends a whole transaction with that.
 fn statements(text: &[u8]) -> Vec<RequestKind> {
     let mut words = text.rsplit(|byte| !byte.is_ascii_alphabetic());
@@ -151,7 +179,7 @@ mod tests {
 
     use super::*;
 
-    const REQUESTS: [(&[u8], &str, &str); 12] = [
+    const REQUESTS: [(&[u8], &str, &str); 15] = [
         (
             b"PUT /b/k0/07.json?sig=secret HTTP/1.1\r\nIf-None-Match: *\r\nKey: secret\r\n\r\nsecret",
             "PUT /b/k0/07.json (if-none-match)",
@@ -172,6 +200,10 @@ mod tests {
         (b"p\0\0\0\x0bsecret\0", "an unreadable request", "unreadable requests: Write"),
         (b"\x07\0\0\0\x03UPDATE", "UPDATE", "UPDATE: Write"),
         (b"\x05\0\0\0\x17\x02\0\0\0", "EXECUTE", "EXECUTE: Write"),
+        (b"\0\0\0\x17\0\0\0\x0a\0\0\0\x05\0\x07rdkafkasecret", "Produce", "Produce: Commit"),
+        (b"\0\0\0\x11\0\x1a\0\x01\0\0\0\x06\0\x07rdkafka", "EndTxn", "EndTxn: Commit"),
+        // ZooKeeper also begins with a length.
+        (b"\0\0\0\x0f\0\x01\0\x02\0\0\0\x04\0\0\0\x02/a\0", "an unreadable request", "unreadable requests: Write"),
     ];
 
     #[test]

@@ -566,6 +566,40 @@ fn exactly_once_forbids_two_commits_of_one_entry_in_a_group() {
 }
 
 #[test]
+fn exactly_once_forbids_a_group_to_skip_an_entry() {
+    let verdict = |between: [&str; 2], options: &str| {
+        let events = [
+            "0 invoke send [[:send 1 7] [:send 1 8] [:send 1 9]]",
+            "0 ok send [[:send 1 [0 7]] [:send 1 [1 8]] [:send 1 [2 9]]]",
+            "1 invoke subscribe [1]",
+            "1 ok subscribe [1]",
+            "2 invoke subscribe [1]",
+            "2 ok subscribe [1]",
+            "1 invoke txn [[:poll]]",
+            "1 ok txn [[:poll {1 [[0 7]]}]]",
+            between[0],
+            between[1],
+            "1 invoke txn [[:poll]]",
+            "1 ok txn [[:poll {1 [[2 9]]}]]",
+            "3 invoke poll [[:poll]]",
+            "3 ok poll [[:poll {1 [[0 7] [1 8] [2 9]]}]]",
+        ];
+        of_file(&edn(&events), options).unwrap().verdict
+    };
+    let (once, txn) = (r#"{"delivery":"exactly-once"}"#, "2 invoke txn [[:poll]]");
+    for (between, expected) in [
+        ([txn, "2 ok txn [[:poll {}]]"], Verdict::Invalid),
+        ([txn, "2 fail txn [[:poll {1 [[1 8]]}]]"], Verdict::Invalid),
+        ([txn, "2 ok txn [[:poll {1 [[1 8]]}]]"], Verdict::Valid),
+        ([txn, "2 info txn [[:poll]]"], Verdict::Valid),
+        (["2 invoke poll [[:poll]]", "2 ok poll [[:poll {1 [[1 8]]}]]"], Verdict::Valid),
+    ] {
+        assert_eq!(verdict(between, once), expected, "{between:?}");
+        assert_eq!(verdict(between, "{}"), Verdict::Valid, "{between:?}");
+    }
+}
+
+#[test]
 fn subscriber_may_be_rebalanced_after_a_debug_operation() {
     let subscribe = ["1 invoke subscribe [0 5]", "1 ok subscribe [0 5]"];
     let debug = ["1 invoke debug-topic-partitions [0]", "1 ok debug-topic-partitions [0]"];

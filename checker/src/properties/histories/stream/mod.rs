@@ -18,6 +18,7 @@ mod entries;
 mod exactly_once;
 mod extent;
 mod flow;
+mod group_skips;
 mod logs;
 mod missing;
 mod offset;
@@ -137,7 +138,7 @@ impl Analysis<'_> {
             self.check_stale_polls(&coverage, &mut findings);
         }
         if self.options.exactly_once {
-            self.check_consumed_once(&mut findings);
+            self.check_exactly_once(&mut findings);
         }
         self.check_flow(&mut findings);
         self.check_commits(&mut findings);

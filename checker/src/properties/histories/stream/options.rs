@@ -8,7 +8,8 @@ pub(crate) struct StreamOptions {
     pub(crate) linearizable: bool,
     /// Producers retry without idempotence, so one send may add several entries.
     pub(crate) at_least_once: bool,
-    /// Only one committed transaction of a consumer group may poll an entry.
+    /// Only one committed transaction of a consumer group may poll an entry, and the group skips
+    /// none.
     pub(crate) exactly_once: bool,
     /// The log may drop entries that later ones replace.
     pub(crate) compacted: bool,

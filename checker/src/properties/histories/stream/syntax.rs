@@ -25,6 +25,7 @@ pub(crate) const SYNTAX: Syntax = Syntax {
         "revision",
         "duplicate",
         "group",
+        "pipeline",
     ],
     options: &["linearizable", "delivery", "compacted"],
     validate,

@@ -39,6 +39,12 @@ impl Access {
         }
     }
 
+    /// The same for a whole operation of a run, which is no write if it changes only its client.
+    #[doc(hidden)]
+    pub fn in_run(f: &str, has_key: bool) -> Self {
+        if changes_only_client(f, has_key) { Self::Read } else { Self::of(f) }
+    }
+
     /// Whether the name alone shows that it writes.
     pub fn is_write(self) -> bool {
         matches!(self, Self::Store | Self::Extend | Self::Update | Self::OtherWrite)
@@ -57,12 +63,25 @@ pub fn operation_kind<'a>(f: &'a str, value: &Value) -> &'a str {
 }
 
 impl<'a> View<'a> {
+    pub(crate) fn access(&self) -> Access {
+        Access::in_run(self.kind(), self.key().is_some())
+    }
+
+    pub(crate) fn changes_only_client(&self) -> bool {
+        changes_only_client(self.f(), self.key().is_some())
+    }
+
     /// See [`operation_kind`].
     pub(crate) fn kind(&self) -> &'a str {
         let values = self.history.values();
         let name = |step: &_| values.as_text(*values.list(*step)?.first()?);
         kind(self.f(), values.list(self.id()).map(|steps| steps.iter().map(name)))
     }
+}
+
+/// These are operations of a stream. A custom object may have the same names, but with a key.
+fn changes_only_client(f: &str, has_key: bool) -> bool {
+    matches!(f, "assign" | "subscribe" | "crash") && !has_key
 }
 
 fn kind<'a, 'b>(f: &'a str, steps: Option<impl Iterator<Item = Option<&'b str>>>) -> &'a str {

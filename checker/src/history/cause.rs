@@ -22,6 +22,8 @@ pub enum Cause {
     Disconnected,
     /// No response arrived in time.
     Timeout,
+    /// The workload made the client abort or crash. That says nothing about the system.
+    Planned,
 }
 
 /// The refusals of the reference node, as histories without causes have them.
@@ -80,6 +82,10 @@ impl History {
 }
 
 impl View<'_> {
+    pub(crate) fn failed_as_planned(&self) -> bool {
+        self.recorded_cause() == Some(Cause::Planned)
+    }
+
     /// Returns why the operation did not succeed.
     pub(crate) fn cause(&self) -> Option<Cause> {
         let inferred = || self.error().map_or(Cause::Timeout, Cause::of_old_error);

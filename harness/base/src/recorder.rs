@@ -15,7 +15,7 @@ use std::sync::{Mutex, MutexGuard, Weak};
 use std::time::Duration;
 
 use anyhow::Context;
-use checker::history::{Cause, Event, EventType, Process, Stage, operation_kind};
+use checker::history::{Access, Cause, Event, EventType, Process, Stage, operation_kind};
 use checker::nemesis::{self, FaultLine, Note};
 use checker::verdict::OutcomeCounts;
 use rustix::time::{ClockId, clock_gettime};
@@ -112,6 +112,8 @@ pub struct Line {
     pub cause: Option<Cause>,
     pub fault: Option<String>,
     pub stage: Option<Stage>,
+    /// The same number on the sends of one producer, which overlap and so have several processes.
+    pub pipeline: Option<u64>,
 }
 
 /// A line of the history file. [`Event`] is released and cannot grow, so later fields are here.
@@ -121,6 +123,8 @@ struct StoredLine<'a> {
     event: &'a Event,
     #[serde(skip_serializing_if = "Option::is_none")]
     cause: Option<&'static str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pipeline: Option<u64>,
 }
 
 impl Line {
@@ -142,6 +146,7 @@ impl Line {
             cause: None,
             fault: None,
             stage: None,
+            pipeline: None,
         }
     }
 }
@@ -226,7 +231,7 @@ impl Recorder {
             fault: line.fault,
             stage: line.stage,
         };
-        state.append(&event, line.cause);
+        state.append(&event, line.cause, line.pipeline);
         if let Some(feed) = state.feed.as_mut() {
             feed.push(event);
         }
@@ -334,11 +339,11 @@ impl State {
         }
     }
 
-    fn append(&mut self, event: &Event, cause: Option<Cause>) {
+    fn append(&mut self, event: &Event, cause: Option<Cause>, pipeline: Option<u64>) {
         if self.failed.is_some() || self.is_closed {
             return;
         }
-        let line = StoredLine { event, cause: cause.map(Cause::name) };
+        let line = StoredLine { event, cause: cause.map(Cause::name), pipeline };
         let mut line = serde_json::to_vec(&line).expect("an event always serialises");
         line.push(b'\n');
         if let Err(error) = self.file.write_all(&line) {
@@ -382,7 +387,8 @@ impl State {
         let is_served = event.event_type == EventType::Ok
             || event.event_type == EventType::Fail && cause == Some(Cause::State);
         if is_served {
-            self.rates.note_success(kind, event.time, self.nodes.had_fault());
+            let access = Access::in_run(kind, event.key.is_some());
+            self.rates.note_success(access, event.time, self.nodes.had_fault());
         }
         if let Some(open) = self.open.remove(&event.process) {
             if is_served && open.phase == self.phase {

@@ -16,6 +16,11 @@ pub trait Client: Send + Sync {
     /// Closes all connections, as the end of the client's program would.
     fn disconnect(&mut self) {}
 
+    /// Whether the client itself chooses the node for each request, whichever it is given.
+    fn chooses_nodes(&self) -> bool {
+        false
+    }
+
     /// Makes one attempt at an operation on a node, which takes at most `limit`.
     ///
     /// The outcome is *fail* only if the operation certainly had no effect. Attempts with the same
@@ -28,8 +33,8 @@ pub trait Client: Send + Sync {
         limit: Duration,
     ) -> Outcome;
 
-    /// Makes one attempt at the same action on several keys, in one request if the system has such
-    /// requests. Returns an outcome for each operation.
+    /// Makes one attempt at several operations of one kind, in one request or one pipeline if the
+    /// client can. Returns an outcome for each operation.
     async fn attempt_together(
         &mut self,
         node: &str,

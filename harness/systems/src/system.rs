@@ -151,6 +151,11 @@ pub trait System: Debug + Send + Sync {
         true
     }
 
+    /// Returns the keys whose leader is known, each with that node.
+    fn key_leaders(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
     /// Whether several nodes lead at once, each for a part of the data.
     fn is_sharded(&self) -> bool {
         false

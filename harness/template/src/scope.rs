@@ -13,7 +13,7 @@ use super::language::text_of;
 
 /// Every name that templates and expressions can use somewhere, so that a misspelt one is an error
 /// of the file.
-pub(super) const NAMES: [&str; 49] = [
+pub(super) const NAMES: [&str; 50] = [
     // Everywhere.
     "node",
     "nodes",
@@ -24,6 +24,8 @@ pub(super) const NAMES: [&str; 49] = [
     "here",
     "seed",
     "run", //
+    // A step of `setup`.
+    "keys", //
     // The answer to a request.
     "status",
     "body",

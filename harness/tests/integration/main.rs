@@ -47,6 +47,7 @@ mod shrink;
 mod simulation;
 mod starts;
 mod storage_faults;
+mod streams;
 #[path = "../support/mod.rs"]
 mod support;
 mod systems;

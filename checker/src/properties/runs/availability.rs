@@ -74,9 +74,14 @@ fn scope(gaps: &Gaps<'_>, recoveries: &[Recovery], options: &Options) -> String 
 
 /// Returns the share of operations that succeeded. All of none did.
 fn successes(history: &History) -> f64 {
-    let operations = before_final_reads(history);
-    let succeeded = operations.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
-    if operations.is_empty() { 1.0 } else { succeeded as f64 / operations.len() as f64 }
+    let operations = attempts(history).count();
+    let succeeded = attempts(history).filter(|it| it.outcome() == Outcome::Ok).count();
+    if operations == 0 { 1.0 } else { succeeded as f64 / operations as f64 }
+}
+
+/// Lists the operations before the final reads that were meant to succeed.
+fn attempts(history: &History) -> impl Iterator<Item = View<'_>> {
+    history.views().take(before_final_reads(history).len()).filter(|it| !it.failed_as_planned())
 }
 
 /// Compares gaps, recoveries and successes with their limits.
@@ -109,9 +114,8 @@ impl Limits {
         if share >= least {
             return;
         }
-        let operations = before_final_reads(history).len();
-        let failed =
-            || history.views().take(operations).filter(|view| view.outcome() != Outcome::Ok);
+        let operations = attempts(history).count();
+        let failed = || attempts(history).filter(|view| view.outcome() != Outcome::Ok);
         // A slow host also completes fewer operations, among which a few failures weigh more.
         let expected = operations as f64 * self.host.slowdown();
         // In floating point, 1 - 0.9 is less than 0.1.
@@ -238,6 +242,9 @@ impl<'a> Gaps<'a> {
         let mut gaps = Self { all, by_function: Vec::new(), by_node: Vec::new(), writes_held };
         let ends = history.ends();
         for (event, place) in steps(history, &ends) {
+            if history.view(place as usize).failed_as_planned() {
+                continue;
+            }
             let operation = &history.operations()[place as usize];
             let time = history.time(event as usize);
             for tracker in gaps.trackers(history.view(place as usize), options) {

@@ -139,8 +139,12 @@ fn written(operation: View<'_>) -> Option<i64> {
         "send" => value.as_array()?.iter().find_map(marked),
         "txn" => {
             let steps = value.as_array()?.iter();
-            let writes = steps.filter(|step| step[0] == "w" || step[0] == "append");
-            writes.filter_map(|step| marked(&step[2])).next()
+            let written = |step: &Value| match step[0].as_str()? {
+                "w" | "append" => marked(&step[2]),
+                "send" => marked(&step[2][1]),
+                _ => None,
+            };
+            steps.filter_map(written).next()
         }
         _ => None,
     }

@@ -63,7 +63,7 @@ pub(crate) fn check_with_writes(
 /// Quotes the error that most operations ended with, which often tells what is wrong.
 fn commonest_error(history: &History) -> String {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
-    for operation in history.views() {
+    for operation in history.views().filter(|it| !it.failed_as_planned()) {
         *counts.entry(operation.error().unwrap_or_default()).or_default() += 1;
     }
     counts.remove("");

@@ -122,6 +122,8 @@ impl<'a> Wait<'a> {
             operation.invoked_time() >= drive
                 && operation.completed_time().is_some_and(|end| end <= heal)
                 && is_served(operation)
+                // A consumer that has its keys may never ask for them again.
+                && !operation.changes_only_client()
         });
         let kinds: BTreeSet<_> = before.map(|operation| operation.kind()).collect();
         match kinds.is_empty() {

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use checker::history::Access;
 use checker::properties::baseline::{Baseline, Counted};
 
 use super::Recorder;
@@ -61,9 +62,10 @@ impl Rates {
         }
     }
 
-    pub(super) fn note_success(&mut self, kind: &str, time: u64, had_fault: bool) {
+    pub(super) fn note_success(&mut self, access: Access, time: u64, had_fault: bool) {
         let oldest = time.saturating_sub(Baseline::WINDOW.as_nanos() as u64);
-        for of in Counted::ALL.into_iter().filter(|of| self.start.is_some() && of.includes(kind)) {
+        for of in Counted::ALL.into_iter().filter(|of| self.start.is_some() && of.includes(access))
+        {
             let count = &mut self.counts[of as usize];
             count.successes += 1;
             count.before_faults += u64::from(!had_fault);

@@ -61,7 +61,8 @@ impl State {
 }
 
 fn is_acknowledged_write(end: &Event) -> bool {
-    end.event_type == EventType::Ok && Access::of(operation_kind(&end.f, &end.value)).may_write()
+    let access = Access::in_run(operation_kind(&end.f, &end.value), end.key.is_some());
+    end.event_type == EventType::Ok && access.may_write()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::sync::Mutex;
 
 use checker::history::EventType;
 use checker::properties::eventual_counter::PossibleSums;
-use faultline_spec::plan::{Action, Operation};
+use faultline_spec::plan::{Action, Operation, StreamStep};
 use faultline_systems::Outcome;
 use serde_json::Value;
 
@@ -28,11 +28,18 @@ struct Content {
     last_offset: Option<Offset>,
     /// The greatest value that was sent to it, whatever the outcome.
     greatest_sent: i64,
+    /// `last_offset` at the heal.
+    offset_at_heal: Option<Offset>,
+    /// The greatest offset that a consumer with its own positions has got.
+    last_consumed: Option<Offset>,
 }
 
 impl Acknowledged {
     /// Remembers what an operation changed, or may have changed.
     pub(super) fn note(&self, operation: &Operation, outcome: &Outcome) {
+        if let Action::Session(action) = &operation.action {
+            return self.note_steps(action.steps(), outcome);
+        }
         let Some(key) = operation.key.clone() else { return };
         let mut contents = self.0.lock().expect("no client panics");
         let content = contents.entry(key).or_default();
@@ -57,6 +64,41 @@ impl Acknowledged {
             }
             _ => {}
         }
+    }
+
+    fn note_steps(&self, steps: &[StreamStep], outcome: &Outcome) {
+        let mut contents = self.0.lock().expect("no client panics");
+        for (step, result) in steps.iter().zip(outcome.value.as_array().into_iter().flatten()) {
+            match step {
+                StreamStep::Send { key, value } => {
+                    let content = contents.entry(key.clone()).or_default();
+                    content.greatest_sent = content.greatest_sent.max(*value);
+                    // An aborted send has an offset too, which no poll will return.
+                    if outcome.event_type == EventType::Ok {
+                        content.last_offset = content.last_offset.max(Offset::parse(&result[2][0]));
+                    }
+                }
+                StreamStep::Poll => {
+                    for (key, entries) in result[1].as_object().into_iter().flatten() {
+                        let content = contents.entry(key.clone()).or_default();
+                        content.last_offset = content.last_offset.max(last_offset(entries));
+                        content.last_consumed = content.last_consumed.max(last_offset(entries));
+                    }
+                }
+            }
+        }
+    }
+
+    pub(crate) fn note_heal(&self) {
+        for content in self.0.lock().expect("no client panics").values_mut() {
+            content.offset_at_heal = content.last_offset;
+        }
+    }
+
+    /// Whether a consumer with its own positions has got an entry from after the heal.
+    pub(super) fn was_new_entry_consumed(&self) -> bool {
+        let contents = self.0.lock().expect("no client panics");
+        contents.values().any(|content| content.last_consumed > content.offset_at_heal)
     }
 
     /// Returns the greatest offset of a stream that clients were told.

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-use faultline_spec::plan::{Action, Micro, Operation, Scan};
+use faultline_spec::plan::{Action, Micro, Operation, Scan, SessionAction};
 use faultline_spec::workload::Work;
 use tokio::time::Instant;
 
@@ -36,6 +36,10 @@ impl ActiveKeys {
         match (&mut operation.key, &mut operation.action) {
             (_, Action::Transaction(steps)) => {
                 steps.iter_mut().for_each(|step| rotation.assign_step(step));
+            }
+            (_, Action::Session(action)) => {
+                let are_writes = matches!(action, SessionAction::Transaction { .. });
+                action.keys_mut().into_iter().for_each(|key| rotation.assign(key, are_writes));
             }
             (Some(key), action) => rotation.assign(key, matches!(action, Action::Send(_))),
             (None, _) => {}

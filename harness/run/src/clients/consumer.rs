@@ -2,7 +2,7 @@
 //! Those of a stream may commit how far they got.
 
 use checker::history::EventType;
-use faultline_spec::plan::{Action, Consumer, Operation};
+use faultline_spec::plan::{Action, Consumer, Operation, SessionAction};
 use faultline_systems::Outcome;
 
 use super::runner::ClientProcess;
@@ -19,9 +19,20 @@ impl ClientProcess {
                     self.perform(commit).await;
                 }
             }
+            Action::Session(SessionAction::Poll) if self.commits => self.commit_all(&outcome).await,
             _ => {}
         }
         outcome
+    }
+
+    /// Commits the last entry that a consumer got from each of its keys, and reads the offset back.
+    async fn commit_all(&mut self, polled: &Outcome) {
+        for (key, entries) in polled.value[0][1].as_object().into_iter().flatten() {
+            if let Some(last) = entries.as_array().and_then(|entries| entries.last()) {
+                self.perform(Operation::on(key, Action::Commit(last[0].clone()))).await;
+                self.perform(Operation::on(key, Action::Committed)).await;
+            }
+        }
     }
 
     /// Polls several streams in one request, and commits likewise.

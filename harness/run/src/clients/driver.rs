@@ -85,6 +85,16 @@ impl ClientPool {
             let what = "every key reached `writes_per_key` before the run ended: increase `keys`";
             self.recorder.record_problem(what);
         }
+        if self.are_consumers_stuck(workload) {
+            let what = "no consumer got an entry that was sent after the heal";
+            self.recorder.record_problem(what);
+        }
+    }
+
+    /// Whether consumers with their own positions have yet to show that they work after the heal.
+    /// Empty polls and the final polls succeed even if a group hangs in a rebalance.
+    pub(crate) fn are_consumers_stuck(&self, workload: &Workload) -> bool {
+        workload.workload.has_polling_sessions() && !self.acknowledged.was_new_entry_consumed()
     }
 
     /// Reads every key after the heal, retrying until it succeeds or the time is over, and drains

@@ -15,6 +15,7 @@ mod pool;
 mod recent_writes;
 mod router;
 mod runner;
+mod session;
 mod steering;
 mod worker;
 mod zeros;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use checker::history::{Cause, EventType, Process};
 use faultline_base::random::{Random, stream};
 use faultline_base::recorder::{Line, Recorder};
-use faultline_spec::plan::{Action, Operation};
+use faultline_spec::plan::{Action, Operation, SessionAction};
 use faultline_spec::workload::{Routing, Workload};
 use faultline_systems::{Client, Ending, Outcome};
 use tokio::time::Instant;
@@ -54,6 +54,8 @@ pub struct ClientProcess {
     recent_writes: Arc<RecentWrites>,
     /// Whether it commits how far it polled.
     pub(super) commits: bool,
+    /// Whether it has several sends in flight.
+    pipelines: bool,
     /// Missing if the final reads wait for nothing.
     acknowledged: Option<Arc<Acknowledged>>,
     /// The object to which the next operation was sent, because somebody else has changed it.
@@ -92,6 +94,7 @@ impl ClientProcess {
             read_after_write: workload.clients.read_after_write,
             recent_writes: pool.recent_writes.clone(),
             commits: work.commits,
+            pipelines: work.in_flight.is_some(),
             acknowledged: may_lag.then(|| pool.acknowledged.clone()),
             nodes,
             random: stream(seed, &format!("routing {index}")),
@@ -151,8 +154,17 @@ impl ClientProcess {
         outcome
     }
 
-    /// Performs the same action on several keys in one request. The history has an operation for
-    /// each key. They overlap, so each needs a process of its own.
+    /// Performs sends in order, without waiting for the response to one before the next.
+    pub(super) async fn send_in_pipeline(&mut self, mut sends: Vec<Operation>) {
+        let outcomes = self.perform_together(&mut sends).await;
+        // The adapter may have ended, and with it the consumer of the main process.
+        if outcomes.iter().any(|outcome| outcome.event_type == EventType::Info) {
+            self.process = self.new_process();
+        }
+    }
+
+    /// Performs several operations of one kind at once. They overlap, so each needs a process of
+    /// its own.
     pub(super) async fn perform_together(&mut self, operations: &mut [Operation]) -> Vec<Outcome> {
         operations.iter_mut().for_each(|operation| self.memory.fill_in(operation));
         let Some(first) = operations.first() else { return Vec::new() };
@@ -252,6 +264,22 @@ impl ClientProcess {
         self.process = self.new_process();
     }
 
+    /// Crashes, and records that as Jepsen does: as an operation that ends its process.
+    pub(super) fn crash_as_operation(&mut self) {
+        let crash = Operation::from(SessionAction::Crash);
+        let outcome =
+            Outcome::no_response(&crash, Cause::Planned, "the client crashed, as planned");
+        for outcome in [None, Some(&outcome)] {
+            self.recorder.record(Line { node: None, ..self.line(self.process, &crash, outcome) });
+        }
+        self.crash();
+    }
+
+    /// Returns its current number in the history.
+    pub(super) fn process(&self) -> u64 {
+        self.process
+    }
+
     /// Draws a new process number.
     fn new_process(&self) -> u64 {
         self.next_process.fetch_add(1, Ordering::Relaxed)
@@ -325,8 +353,16 @@ impl ClientProcess {
 
     /// Records the completion of an operation, or without an outcome its invocation.
     fn record(&self, process: u64, operation: &Operation, outcome: Option<&Outcome>) {
-        let asked = || (!self.lacks_leader).then(|| self.nodes[self.target].clone());
-        self.recorder.record(Line {
+        self.recorder.record(self.line(process, operation, outcome));
+    }
+
+    fn line(&self, process: u64, operation: &Operation, outcome: Option<&Outcome>) -> Line {
+        let knows_node = !self.lacks_leader && !self.client.chooses_nodes();
+        let asked = || knows_node.then(|| self.nodes[self.target].clone());
+        let is_pipelined = self.pipelines
+            && matches!(operation.action, Action::Send(_))
+            && outcome.is_some_and(|outcome| outcome.event_type == EventType::Ok);
+        Line {
             process: Process::Client(process),
             event_type: outcome.map_or(EventType::Invoke, |outcome| outcome.event_type),
             f: operation.f().to_string(),
@@ -337,7 +373,8 @@ impl ClientProcess {
             cause: outcome.and_then(|outcome| outcome.cause),
             fault: None,
             stage: None,
-        });
+            pipeline: is_pipelined.then_some(self.process),
+        }
     }
 }
 

@@ -1,5 +1,5 @@
 //! Performs the planned operations of one client at their times, each with what belongs to it: the
-//! reads around a `cas`, the other keys of a poll.
+//! reads around a `cas`, the other keys of a poll, the other sends in flight.
 
 use std::sync::Arc;
 
@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::active_keys::ActiveKeys;
 use super::pool::ClientPool;
 use super::runner::ClientProcess;
+use super::session::Session;
 use super::steering::{Steering, is_among};
 use super::zeros::Zeros;
 
@@ -40,6 +41,8 @@ impl Shared {
 pub(super) struct Worker {
     runner: ClientProcess,
     plan: OperationStream,
+    /// Created at first use, because most workloads have none.
+    session: Option<Session>,
     shared: Arc<Shared>,
     /// Whether its next write is likely to succeed. Only then it may take the one 0.
     can_write: bool,
@@ -58,6 +61,7 @@ impl Worker {
         Self {
             runner,
             plan,
+            session: None,
             shared,
             can_write: workload.workload.is_eventual(),
             has_skipped: false,
@@ -104,8 +108,19 @@ impl Worker {
     }
 
     async fn perform(&mut self, planned: Operation) {
+        let keys = &self.shared.active_keys;
+        if let Action::Session(action) = planned.action {
+            let new = || Session::new(self.plan.first_assignment());
+            let session = self.session.get_or_insert_with(new);
+            return session.perform(&mut self.runner, keys, action).await;
+        }
+        let more_sends = self.plan.sends_behind(&planned);
+        if !more_sends.is_empty() {
+            let sends = [planned].into_iter().chain(more_sends).map(|send| keys.assign(send));
+            return self.runner.send_in_pipeline(sends.collect()).await;
+        }
         let more_polls = self.plan.polls_beside(&planned);
-        let operation = self.runner.follow_writes(self.shared.active_keys.assign(planned));
+        let operation = self.runner.follow_writes(keys.assign(planned));
         match operation.action {
             Action::Cas { .. } => self.compare_and_set(operation).await,
             _ if more_polls.is_empty() => self.perform_single(operation).await,

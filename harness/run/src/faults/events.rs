@@ -142,14 +142,30 @@ impl Events {
         if faults.iter().any(|planned| planned.fault.needs_candidate()) {
             roles.candidates = self.observer.find_candidates(TARGET_LIMIT).await;
         }
+        roles.key_leaders = self.find_key_leaders(faults).await;
         roles
+    }
+
+    /// Waits a while until each key has a leader whose leader is the target of a fault.
+    async fn find_key_leaders(&self, faults: &[PlannedFault]) -> Vec<(String, String)> {
+        let deadline = Instant::now() + TARGET_LIMIT;
+        let is_missing = |target: &Target| {
+            matches!(target, Target::LeaderOf(_)) && self.node(target, 0).is_none()
+        };
+        let waits = |planned: &PlannedFault| {
+            planned.fault.targets().into_iter().any(|(_, target)| is_missing(target))
+        };
+        while faults.iter().any(waits) && Instant::now() < deadline {
+            tokio::time::sleep(START_PAUSE).await;
+        }
+        self.system.key_leaders()
     }
 
     /// Waits until a target means a node that has no name yet, and returns that node.
     pub(super) async fn find_unnamed(&self, target: &Target, seed: u64) -> String {
         let is_unnamed = |node: &String| self.names.iter().all(|(_, named)| named != node);
         loop {
-            let mut roles = Roles::default();
+            let mut roles = Roles { key_leaders: self.system.key_leaders(), ..Roles::default() };
             if target.depends_on_leader() {
                 roles = roles.led_by(self.observer.find_leader(TARGET_LIMIT).await, &self.observer);
             }
@@ -234,7 +250,8 @@ impl Events {
     fn view<T>(&self, seed: u64, resolve: impl FnOnce(&ClusterView<'_>) -> T) -> T {
         let (leader, candidates) = (self.observer.leader(), self.observer.candidates());
         let (running, names) = (self.layout.nodes.clone(), self.names.clone());
-        let roles = Roles { running, candidates, names, ..Roles::default() };
+        let key_leaders = self.system.key_leaders();
+        let roles = Roles { running, candidates, names, key_leaders, ..Roles::default() };
         resolve(&roles.led_by(leader, &self.observer).view(&self.layout, seed))
     }
 

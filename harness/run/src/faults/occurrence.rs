@@ -272,7 +272,7 @@ impl OccurrenceTask {
     /// Names the nodes of a step. The leader comes first, because `any` could take its node.
     async fn give_names(&mut self, step: &Step, seed: u64) -> Result<(), String> {
         let mut names = Vec::from_iter(&step.names);
-        names.sort_by_key(|(_, target)| **target != Target::Leader);
+        names.sort_by_key(|(_, target)| !matches!(target, Target::Leader | Target::LeaderOf(_)));
         for (name, target) in names {
             let found = self.events.find_unnamed(target, stream(seed, name).next_u64());
             let node = timeout(step.within.unwrap_or(TARGET_LIMIT), found).await;

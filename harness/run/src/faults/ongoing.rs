@@ -34,6 +34,7 @@ impl FaultInjector {
         let leader = self.system.observer.leader();
         let mut roles = Roles { running: self.system.cluster.running(), ..Roles::default() }
             .led_by(leader, &self.system.observer);
+        roles.key_leaders = self.system.system.key_leaders();
         for active in &mut self.active {
             let ActiveFault { planned, injected, action, damage, names, .. } = active;
             if !planned.fault.follows_leader() {

@@ -12,6 +12,8 @@ pub(super) struct Roles {
     pub(super) leader: Option<Leader>,
     /// The leaders of a sharded cluster, which has no `leader`.
     pub(super) shard_leaders: Vec<String>,
+    /// The keys whose leader is known, each with that node.
+    pub(super) key_leaders: Vec<(String, String)>,
     pub(super) candidates: Vec<String>,
     /// The names that the sequence has given, each with its node.
     pub(super) names: Vec<(String, String)>,
@@ -33,6 +35,7 @@ impl Roles {
             running: &self.running,
             leader: self.leader.as_ref().map(|leader| leader.node.as_str()),
             shard_leaders: &self.shard_leaders,
+            key_leaders: &self.key_leaders,
             candidates: &self.candidates,
             names: &self.names,
             seed,

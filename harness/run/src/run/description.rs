@@ -12,11 +12,11 @@ use checker::properties::skipped_checks::Skipped;
 use faultline_base::run_directory::RunInfo;
 use faultline_os::processes::{Programs, fingerprint};
 use faultline_spec::workload::{
-    self, Check, FaultRule, Progress, Routing, StableLatency, SystemSection, Workload,
+    self, Check, FaultRule, LatencyLimits, Progress, Routing, SystemSection, Workload,
 };
 use faultline_systems::maelstrom::program_path;
 use faultline_systems::system_file::file::SystemFile;
-use faultline_systems::system_file::{image_digests, program_of};
+use faultline_systems::system_file::{ClientSpec, image_digests, program_of};
 use serde_json::json;
 
 use super::Options;
@@ -115,13 +115,15 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
     let gap_max_by_operation =
         gap_max.by_operation.iter().map(|(f, limit)| (f.clone(), nanoseconds(*limit)));
     let staleness = workload.expect.staleness;
-    let stable_latency = workload.expect.stable_latency.iter().flat_map(StableLatency::limits);
+    let latency_max = &workload.expect.latency_max;
+    let mut checks = report_names(workload, &workload.checks());
+    checks.extend((!latency_max.is_empty()).then(|| properties::latency::NAME.to_string()));
     let must_recover =
         workload.expect.recovers_within.is_some() || workload.expect.recovers_to.is_some();
     JudgePlan {
         nodes: workload.system.node_names(),
         model: work.model().to_string(),
-        checks: report_names(workload, &workload.checks()),
+        checks,
         optional_checks: names(&workload.optional_checks()),
         keys: match &work.custom {
             Some(object) if object.readers().next().is_none() => Vec::new(),
@@ -145,9 +147,9 @@ pub(super) fn judge_plan(workload: &Workload, options: &Options) -> JudgePlan {
             notices: least_noticed(workload),
         },
         options: properties::Options {
-            stable_latency_max: stable_latency
-                .map(|(name, limit)| (name.into(), nanoseconds(limit)))
-                .collect(),
+            stable_latency_max: workload.expect.stable_latency.iter().flat_map(quantiles).collect(),
+            latency_max: latency_max.iter().map(|(f, it)| (f.clone(), quantiles(it))).collect(),
+            recovery_max: workload.expect.recovery_max.map(nanoseconds),
             redelivers_within: workload.expect.redelivers_within.map(nanoseconds),
             slow_host: Some(nanoseconds(slow_host_limit(workload))),
             success_share_min: workload.expect.availability.map(|share| share.0),
@@ -177,6 +179,8 @@ pub(super) fn demands(workload: &Workload) -> Demands {
         messages_per_operation: _,
         staleness: _,
         stable_latency: _,
+        latency_max: _,
+        recovery_max: _,
         split_votes: _,
         follower_reads: _,
         copies: _,
@@ -210,6 +214,7 @@ pub(super) fn is_routed(workload: &Workload) -> bool {
     matches!(workload.routing(), Routing::Leader | Routing::Near)
         && workload.workload.suite().is_none()
         && file.tells_leader()
+        && !file.clients.get(&workload.workload.kind).is_some_and(ClientSpec::chooses_nodes)
         && workload.system.layout().serving().iter().any(|node| file.may_lead(node))
 }
 
@@ -271,6 +276,10 @@ pub(super) fn knows_election_timeout(workload: &Workload, options: &Options) -> 
     let is_given = workload.system.election_timeout.is_some();
     workload.system.is_reference()
         && (is_given || options.simulated || options.programs.are_ourselves())
+}
+
+fn quantiles(limits: &LatencyLimits) -> BTreeMap<String, u64> {
+    limits.limits().map(|(name, limit)| (name.into(), nanoseconds(limit))).collect()
 }
 
 fn nanoseconds(duration: Duration) -> u64 {

@@ -168,6 +168,7 @@ impl TestBed {
     ) -> anyhow::Result<()> {
         let passed = self.injector.network().passed();
         self.suite.iter().for_each(|suite| suite.note_heal());
+        self.clients.acknowledged.note_heal();
         phase(&self.recorder, "heal");
         self.behind_since = self.finish_catch_up(driving.catch_up.take()).await;
         if !self.has_lagging_replica() {
@@ -367,12 +368,18 @@ impl TestBed {
             return true;
         }
         let served = self.recorder.served("heal");
-        !served.is_empty() && served.is_superset(&self.needed_kinds(workload))
+        !served.is_empty()
+            && served.is_superset(&self.needed_kinds(workload))
+            && !self.clients.are_consumers_stuck(workload)
     }
 
     /// Returns the kinds of operations that must be served after the heal.
     fn needed_kinds(&self, workload: &Workload) -> BTreeSet<String> {
         let mut kinds = self.recorder.served("drive");
+        // Unless the mix has it, only a new consumer sends it, and there may never be another.
+        if workload.workload.has_sessions() {
+            kinds.remove("assign");
+        }
         kinds.extend(required_successes(workload).into_keys());
         kinds
     }

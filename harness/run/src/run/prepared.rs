@@ -125,7 +125,10 @@ impl Preparation<'_> {
         for key in of_run.into_iter().chain(["judge", "demands", "blind_checks", "skipped"]) {
             info[key].take();
         }
-        let inputs = json!([file.text, file.folder, companions, with, version, versions, info]);
+        // `setup` may create the keys. Other systems share a cluster whatever their number is.
+        let keys = file.text.contains("keys").then(|| self.workload.workload.key_names().len());
+        let inputs =
+            json!([file.text, file.folder, companions, with, version, versions, info, keys]);
         Ok(sha256(inputs.to_string().as_bytes()))
     }
 }

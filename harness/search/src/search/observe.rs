@@ -258,7 +258,7 @@ impl Observed<'_> {
     /// Returns the acknowledged writes.
     fn writes(&self) -> impl Iterator<Item = View<'_>> {
         let acknowledged = self.history.views().filter(|it| it.outcome() == history::Outcome::Ok);
-        acknowledged.filter(|it| Access::of(it.f()).may_write())
+        acknowledged.filter(|it| Access::in_run(it.f(), it.key().is_some()).may_write())
     }
 
     /// Returns the kinds of faults that were all injected, and all had no effect.

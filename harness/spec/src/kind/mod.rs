@@ -7,6 +7,7 @@
 
 mod generator;
 mod operation;
+mod session;
 mod transactions;
 mod validate;
 mod work;
@@ -42,6 +43,7 @@ pub(crate) use self::generator::{Extras, Generator};
 pub use self::operation::{Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation};
 pub use self::register::WrongCas;
 pub use self::scan::Scan;
+pub use self::session::{SessionAction, StreamStep};
 use self::validate::Objections;
 pub use self::work::Work;
 use crate::check::Check;
@@ -166,6 +168,8 @@ pub struct Profile {
     model: Model,
     /// The operations that `mix` can weigh, in the order in which they are drawn.
     mix: &'static [&'static str],
+    /// Those of them that only a `mix` turns on, because not every client has them.
+    optional: &'static [&'static str],
     /// The default checks.
     pub(crate) checks: &'static [Check],
     /// The keys of `workload` that apply to this kind, beside those of every kind.
@@ -196,6 +200,7 @@ impl Profile {
         Self {
             model,
             mix,
+            optional: &[],
             checks,
             keys: &[],
             initial: Initial::Empty,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::Scan;
+use super::{Scan, SessionAction};
 
 /// An operation of a client.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,6 +49,8 @@ pub enum Action {
     Commit(Value),
     /// Asks for the committed offset of a stream.
     Committed,
+    /// An operation on streams that names its own keys, or uses those of its consumer.
+    Session(SessionAction),
     /// Publishes a message to a queue of a broker.
     Publish(i64),
     /// Receives a message from a queue of a broker.
@@ -161,6 +163,7 @@ impl Operation {
             Action::Poll { .. } => "poll",
             Action::Commit(_) => "commit",
             Action::Committed => "committed",
+            Action::Session(ref action) => action.f(),
             Action::Publish(_) => "publish",
             Action::Receive(_) => "receive",
             Action::Ack(_) => "ack",
@@ -195,6 +198,7 @@ impl Operation {
             | Action::Ack(value) => value.clone(),
             Action::Cas { old, new } => json!([old, new]),
             Action::Lease(lease) => json!(lease.owner),
+            Action::Session(action) => action.value(),
             Action::Echo(text) => json!(text),
             Action::Transaction(steps) => steps.iter().map(Micro::value).collect(),
             Action::Transfer { from, to, amount } => {
@@ -210,6 +214,12 @@ impl Operation {
             | Action::FillAccounts { .. }
             | Action::Generate => Value::Null,
         }
+    }
+}
+
+impl From<SessionAction> for Operation {
+    fn from(action: SessionAction) -> Self {
+        Self { key: None, action: Action::Session(action) }
     }
 }
 

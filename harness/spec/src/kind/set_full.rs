@@ -4,7 +4,9 @@ use checker::models::Model;
 use checker::properties::Options;
 use serde_json::{Value, json};
 
-use super::{Action, FinalStep, Generator, Initial, Kind, Operation, Profile, Work, once};
+use super::{
+    Action, FinalStep, Generator, Initial, Kind, Objections, Operation, Profile, Work, once,
+};
 use crate::check::Check;
 
 pub(super) struct SetFull;
@@ -12,7 +14,7 @@ pub(super) struct SetFull;
 impl Kind for SetFull {
     fn profile(&self) -> Profile {
         Profile {
-            keys: &["zero", "eventual"],
+            keys: &["zero", "eventual", "linearizable"],
             initial: Initial::List(read, add),
             writes_numbers: true,
             keeps_writes: true,
@@ -34,7 +36,13 @@ impl Kind for SetFull {
     }
 
     fn options(&self, work: &Work, _: bool) -> Options {
-        Options { linearizable: !work.eventual, eventual: work.eventual, ..Options::default() }
+        let linearizable = work.linearizable.unwrap_or(!work.eventual);
+        Options { linearizable, eventual: work.eventual, ..Options::default() }
+    }
+
+    fn validate(&self, work: &Work, objections: &mut Objections) {
+        let is_both = work.eventual && work.linearizable == Some(true);
+        objections.require(!is_both, &["linearizable"], "an `eventual` set is not linearizable");
     }
 }
 

@@ -1,17 +1,27 @@
 //! `kind: stream`
 
+use std::collections::BTreeSet;
+
 use checker::models::Model;
 use checker::properties::Options;
 use checker::properties::delivery::Guarantee;
 use serde_json::json;
 
 use super::generator::key_name;
-use super::{Action, FinalStep, Generator, Kind, Objections, Operation, Profile, Work, on, once};
+use super::{
+    Action, FinalStep, Generator, Kind, Objections, Operation, Profile, SessionAction, StreamStep,
+    Work, on, once,
+};
 use crate::check::Check;
 
 /// The share of polls that name further keys, and the most that they name.
 const WIDE_POLLS: f64 = 0.5;
 const MORE_KEYS_MAX: u64 = 3;
+/// The most keys of an `assign` or a `subscribe`.
+const ASSIGNED_MAX: u64 = 4;
+/// The default of `aborts`.
+const ABORTS: f64 = 0.1;
+const MIX: &[&str] = &["send", "poll", "txn", "assign", "subscribe", "crash"];
 
 pub(super) struct Stream;
 
@@ -26,22 +36,30 @@ impl Kind for Stream {
                 "delivery",
                 "compacted",
                 "linearizable",
+                "txn_length",
+                "aborts",
+                "in_flight",
             ],
+            optional: &MIX[2..],
             writes_numbers: true,
             keeps_writes: true,
             maelstrom_omits_zero: true,
             is_log: true,
-            ..Profile::new(Model::Stream, &["send", "poll"], &[Check::Stream])
+            ..Profile::new(Model::Stream, MIX, &[Check::Stream])
         }
     }
 
     fn generate(&self, generator: &mut Generator) -> Operation {
         let key = generator.key();
-        let action = match generator.f() {
-            "send" => Action::Send(generator.value()),
-            _ => poll(),
-        };
-        Operation::on(key, action)
+        match generator.f() {
+            "send" => Operation::on(key, Action::Send(generator.value())),
+            "txn" => transaction(generator).into(),
+            "assign" => SessionAction::Assign(some_keys(generator)).into(),
+            "subscribe" => SessionAction::Subscribe(some_keys(generator)).into(),
+            "crash" => SessionAction::Crash.into(),
+            _ if generator.work.has_sessions() => SessionAction::Poll.into(),
+            _ => Operation::on(key, poll()),
+        }
     }
 
     /// A new client begins at the beginning, and polls until the end.
@@ -55,6 +73,9 @@ impl Kind for Stream {
 
     fn functions(&self, work: &Work) -> Vec<(&'static str, u32)> {
         let mut weights = work.weights();
+        // A crash never succeeds, so no expectation can name it.
+        let optional = self.profile().optional;
+        weights.retain(|(f, weight)| !optional.contains(f) || (*weight > 0 && *f != "crash"));
         if work.commits {
             weights.extend(["commit", "committed"].map(|f| (f, work.weight("poll"))));
         }
@@ -71,10 +92,65 @@ impl Kind for Stream {
         objections.key_rotation(work);
         let message = "a stream is `at-least-once` or `exactly-once`";
         objections.require(work.delivery != Some(Guarantee::AtMostOnce), &["delivery"], message);
+        objections.within("txn_length", work.txn_length, 1..=64);
+        objections.within("in_flight", work.in_flight, 1..=64);
+        let has = |f| work.weight(f) > 0;
+        for (key, is_given) in
+            [("txn_length", work.txn_length.is_some()), ("aborts", work.aborts.is_some())]
+        {
+            objections.require(!is_given || has("txn"), &[key], "this needs `txn` in `mix`");
+        }
+        let message = "this needs `send` in `mix`";
+        objections.require(work.in_flight.is_none() || has("send"), &["in_flight"], message);
+        let message = "must be below 100%, because a pass needs a transaction that commits";
+        objections.require(work.aborts.is_none_or(|share| share.0 < 1.0), &["aborts"], message);
+        let is_idle = (has("assign") || has("subscribe")) && !work.has_polling_sessions();
+        objections.require(!is_idle, &["mix"], "`assign` and `subscribe` need `poll` or `txn`");
+        let message =
+            "with `txn`, `assign` or `subscribe`, a poll need not reach the end of its keys";
+        let is_too_strict = work.has_sessions() && work.linearizable == Some(true);
+        objections.require(!is_too_strict, &["linearizable"], message);
+        // The history does not show which offsets a transaction of unknown outcome has committed.
+        let commits_twice = work.commits && has("txn") && has("subscribe");
+        let message = "the transactions of subscribers commit their offsets: remove `commits`";
+        objections.require(!commits_twice, &["commits"], message);
+    }
+}
+
+impl Work {
+    /// Whether the clients of a stream have a consumer that keeps its own positions. Otherwise each
+    /// poll names its key and its offset.
+    pub fn has_sessions(&self) -> bool {
+        self.kind.profile().is_log
+            && ["txn", "assign", "subscribe"].into_iter().any(|f| self.weight(f) > 0)
+    }
+
+    /// Whether they also poll with it. The only step of a transaction is a send.
+    pub fn has_polling_sessions(&self) -> bool {
+        let transactions_poll = self.weight("txn") > 0 && self.txn_length != Some(1);
+        self.has_sessions() && (self.weight("poll") > 0 || transactions_poll)
     }
 }
 
 impl Generator {
+    pub(crate) fn first_assignment(&self) -> SessionAction {
+        let keys = (0..self.planned_keys()).map(key_name).collect();
+        match self.work.weight("subscribe") {
+            0 => SessionAction::Assign(keys),
+            _ => SessionAction::Subscribe(keys),
+        }
+    }
+
+    /// They go to the same key, because only there their order shows.
+    pub(crate) fn sends_behind(&mut self, operation: &Operation) -> Vec<Operation> {
+        let (Action::Send(_), Some(most)) = (&operation.action, self.work.in_flight) else {
+            return Vec::new();
+        };
+        let count = self.extras.random.below(most.into());
+        let send = |_| Operation { key: operation.key.clone(), action: Action::Send(self.value()) };
+        (0..count).map(send).collect()
+    }
+
     pub(crate) fn polls_beside(&mut self, operation: &Operation) -> Vec<Operation> {
         let is_poll = matches!(operation.action, Action::Poll { .. });
         if !(is_poll && self.extras.polls_several_keys && self.extras.random.chance(WIDE_POLLS)) {
@@ -84,6 +160,23 @@ impl Generator {
         let keys = (0..count).map(|_| key_name(self.extras.random.below(keys)));
         keys.map(|key| Operation::on(key, operation.action.clone())).collect()
     }
+}
+
+/// Draws a transaction with at least one send, so that its success shows that writes work.
+fn transaction(generator: &mut Generator) -> SessionAction {
+    let length = 1 + generator.random.below(generator.work.txn_length.unwrap_or(4).into());
+    let certain_send = generator.random.below(length);
+    let aborts = generator.random.chance(generator.work.aborts.map_or(ABORTS, |share| share.0));
+    let step = |place| match place == certain_send || generator.random.chance(0.5) {
+        true => StreamStep::Send { key: generator.key(), value: generator.value() },
+        false => StreamStep::Poll,
+    };
+    SessionAction::Transaction { steps: (0..length).map(step).collect(), aborts }
+}
+
+fn some_keys(generator: &mut Generator) -> Vec<String> {
+    let count = 1 + generator.random.below(ASSIGNED_MAX);
+    Vec::from_iter(BTreeSet::from_iter((0..count).map(|_| generator.key())))
 }
 
 fn poll() -> Action {

@@ -58,6 +58,7 @@ impl<T: Transactional> Kind for T {
 pub(super) fn profile(model: Model, mix: &'static [&'static str]) -> Profile {
     Profile {
         keys: &["zero", "txn_length", "consistency", "writes_per_key", "active_keys"],
+        optional: &["scan"],
         writes_numbers: true,
         keeps_writes: true,
         maelstrom_omits_zero: true,

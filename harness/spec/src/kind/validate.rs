@@ -80,7 +80,7 @@ impl Work {
             template, first, drivers, eventually, on, directory, environment, await_setup,
             drivers_may_fail, info_exits, info_output, ok_output, require, test, prepare_for,
             zero, elements, txn_length, writes_per_key, active_keys, accounts, balance, consistency,
-            delivery, ttl, drift, linearizable;
+            delivery, ttl, drift, linearizable, in_flight, aborts;
             eventual, grow_only, commits, compacted, negative_balances
         };
         keys.into_iter().filter_map(|(key, is_given)| is_given.then_some(key))

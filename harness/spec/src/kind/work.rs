@@ -38,7 +38,7 @@ pub struct Work {
     pub keys: u32,
     /// The relative weight of each operation, or of each step type in transactions. If `mix` is
     /// given, an operation that it leaves out has weight 0. Without `mix`, all weights are equal,
-    /// but `rw-register` has no `scan`.
+    /// but `rw-register` has no `scan`, and `stream` has only `send` and `poll`.
     pub mix: Option<BTreeMap<String, u32>>,
     /// `set`: the number of elements that clients contend for; default 16.
     pub elements: Option<u32>,
@@ -55,10 +55,15 @@ pub struct Work {
     /// `stream`: whether the log may drop any entry but its last.
     #[serde(default)]
     pub compacted: bool,
-    /// `stream`: whether a poll must return every entry that was acknowledged before it began.
-    /// Default: only for the reference node.
+    /// `stream`: the most sends that a client has in flight at a time; default 1.
+    pub in_flight: Option<u32>,
+    /// `stream`: the fraction of transactions that their client aborts; default 10%.
+    pub aborts: Option<units::Share>,
+    /// `stream`, `set-full`: whether a poll or read must return everything that was acknowledged
+    /// before it began. That is the default for a set that is not `eventual`, and for a stream of
+    /// the reference node.
     pub linearizable: Option<bool>,
-    /// `list-append`, `rw-register`: the maximum number of steps in a transaction; default 4.
+    /// `list-append`, `rw-register`, `stream`: the most steps in a transaction; default 4.
     pub txn_length: Option<u32>,
     /// `list-append`, `rw-register`, `stream`: the maximum number of writes per key, after which
     /// the next of `keys` takes its place. If the run runs out of keys, its verdict is unknown.
@@ -176,8 +181,7 @@ impl Work {
 
     /// Returns the weight of an operation that `mix` can weigh.
     pub(super) fn weight(&self, name: &str) -> u32 {
-        // Not every client of transactions can scan.
-        let default = u32::from(name != "scan" || self.kind != ObjectKind::RwRegister);
+        let default = u32::from(!self.kind.profile().optional.contains(&name));
         self.mix.as_ref().map_or(default, |mix| mix.get(name).copied().unwrap_or(0))
     }
 

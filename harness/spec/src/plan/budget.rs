@@ -205,6 +205,7 @@ mod tests {
             running: &nodes,
             leader: Some("n2"),
             shard_leaders: &[],
+            key_leaders: &[],
             candidates: &[],
             names: &[],
             seed: 1,

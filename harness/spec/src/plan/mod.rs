@@ -30,7 +30,8 @@ pub use schedule::{Condition, Occurrence, PlannedFault, RuleOccurrence, Schedule
 pub use swarm::{LeftOut, drawn};
 
 pub use crate::kind::{
-    Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation, Scan, WrongCas,
+    Action, Consumer, FinalStep, Lease, LeaseStep, Micro, Operation, Scan, SessionAction,
+    StreamStep, WrongCas,
 };
 
 /// A directed link: from, to.

@@ -7,7 +7,7 @@ use checker::properties::durable_copies::MARKED;
 use faultline_base::random::stream;
 
 use super::pace::Pace;
-use crate::kind::{Extras, Generator, Operation, WrongCas};
+use crate::kind::{Extras, Generator, Operation, SessionAction, WrongCas};
 use crate::workload::Workload;
 
 /// How far a client looks ahead for a kind of operation.
@@ -73,6 +73,16 @@ impl OperationStream {
     /// Draws whether a `cas` is followed by a wrong one.
     pub fn wrong_cas(&mut self) -> Option<WrongCas> {
         self.generator.wrong_cas()
+    }
+
+    /// Returns how a consumer gets its keys before the first planned `assign` or `subscribe`.
+    pub fn first_assignment(&self) -> SessionAction {
+        self.generator.first_assignment()
+    }
+
+    /// Draws the sends that follow an operation while it is still in flight.
+    pub fn sends_behind(&mut self, operation: &Operation) -> Vec<Operation> {
+        self.generator.sends_behind(operation)
     }
 
     /// Draws the polls of further keys that go into one request with an operation.

@@ -18,6 +18,8 @@ pub struct ClusterView<'a> {
     pub leader: Option<&'a str>,
     /// The leaders that were found in a sharded cluster, which has no `leader`.
     pub shard_leaders: &'a [String],
+    /// The keys whose leader is known, each with that node.
+    pub key_leaders: &'a [(String, String)],
     /// The candidates for leadership that were found.
     pub candidates: &'a [String],
     /// The names that a sequence has given, each with its node.
@@ -87,6 +89,10 @@ pub fn targets(target: &Target, view: &ClusterView<'_>) -> Result<Vec<String>, T
     };
     match target {
         Target::Leader => Ok(vec![view.one_leader()?]),
+        Target::LeaderOf(key) => {
+            let led = view.key_leaders.iter().find(|(known, _)| known == key);
+            led.map(|(_, node)| vec![node.clone()]).ok_or(TargetError::NoLeader)
+        }
         Target::Follower => any_of(&view.followers()?, &mut random),
         Target::Followers => view.followers(),
         Target::Candidate => random

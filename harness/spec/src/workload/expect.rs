@@ -110,29 +110,42 @@ pub struct Staleness {
     pub versions: Option<u64>,
 }
 
-/// How soon an element must be in every read of a set: `{ median: 400ms, max: 600ms }`.
+/// Limits on the quantiles of a latency: `{ median: 400ms, max: 600ms }`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-pub struct StableLatency {
-    /// The limit for half of the elements.
+pub struct LatencyLimits {
+    /// The limit for half of the samples.
     #[serde(default, with = "units::SomeDurationText")]
     median: Option<Duration>,
-    /// The limit for 95 % of the elements.
+    /// The limit for 90 % of the samples.
+    #[serde(default, with = "units::SomeDurationText")]
+    p90: Option<Duration>,
+    /// The limit for 95 % of the samples.
     #[serde(default, with = "units::SomeDurationText")]
     p95: Option<Duration>,
-    /// The limit for 99 % of the elements.
+    /// The limit for 99 % of the samples.
     #[serde(default, with = "units::SomeDurationText")]
     p99: Option<Duration>,
-    /// The limit for all elements.
+    /// The limit for 99.9 % of the samples.
+    #[serde(default, rename = "p99.9", with = "units::SomeDurationText")]
+    p999: Option<Duration>,
+    /// The limit for all samples.
     #[serde(default, with = "units::SomeDurationText")]
     max: Option<Duration>,
 }
 
-impl StableLatency {
+impl LatencyLimits {
     /// Returns the limits by the names that the checker has for quantiles.
     pub fn limits(&self) -> impl Iterator<Item = (&'static str, Duration)> + use<> {
-        let Self { median, p95, p99, max } = *self;
-        let limits = [("p50", median), ("p95", p95), ("p99", p99), ("max", max)];
+        let Self { median, p90, p95, p99, p999, max } = *self;
+        let limits = [
+            ("p50", median),
+            ("p90", p90),
+            ("p95", p95),
+            ("p99", p99),
+            ("p99.9", p999),
+            ("max", max),
+        ];
         limits.into_iter().filter_map(|(name, limit)| Some((name, limit?)))
     }
 }

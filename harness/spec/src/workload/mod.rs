@@ -29,7 +29,7 @@ mod trigger;
 mod weakness;
 
 pub use self::clients::{Routing, latest_generator};
-pub use self::expect::{GapMax, Progress, StableLatency, Staleness};
+pub use self::expect::{GapMax, LatencyLimits, Progress, Staleness};
 pub use self::fault::*;
 pub use self::file_pattern::FilePattern;
 pub(crate) use self::layout::votes;

@@ -13,7 +13,7 @@ use serde::de::{self, SeqAccess, Unexpected, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::clients::{Clients, Routing};
-use super::expect::{Copies, GapMax, Progress, StableLatency, Staleness, WarningName};
+use super::expect::{Copies, GapMax, LatencyLimits, Progress, Staleness, WarningName};
 use super::fault::Fault;
 use super::rule::{FaultRule, RawRule};
 use super::selection::Selection;
@@ -369,7 +369,13 @@ pub struct Expectations {
     /// The maximum time from when an element of a `set-full` is known until every read has it, as
     /// in `{ median: 400ms, max: 600ms }`.
     #[serde(default)]
-    pub stable_latency: Option<StableLatency>,
+    pub stable_latency: Option<LatencyLimits>,
+    /// The maximum latency of successful operations, as in `{ read: { p99: 5ms } }`.
+    #[serde(default)]
+    pub latency_max: BTreeMap<String, LatencyLimits>,
+    /// The maximum time from the end of each fault to the next success.
+    #[serde(default, with = "units::SomeDurationText")]
+    pub recovery_max: Option<Duration>,
     /// The minimum number of split votes: terms with several candidates and no leader.
     #[serde(default)]
     pub split_votes: Option<u64>,

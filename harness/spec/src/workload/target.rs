@@ -30,6 +30,8 @@ const ROLES: [&str; 9] = [
 pub enum Target {
     /// The current leader.
     Leader,
+    /// The current leader of a key, such as `leader of k0`.
+    LeaderOf(String),
     /// One running voter that is not the leader, chosen at random.
     Follower,
     /// All running voters except the leader.
@@ -89,7 +91,7 @@ schema!(Target, |_| json_schema!({
             ]
         },
         { "type": "string", "pattern": "^[$]?[A-Za-z0-9][A-Za-z0-9._-]*$" },
-        { "type": "string", "pattern": "^(any|minority|majority|all) of [A-Za-z0-9._-]+$" },
+        { "type": "string", "pattern": "^(leader|any|minority|majority|all) of [A-Za-z0-9._-]+$" },
         {
             "type": "array",
             "items": { "type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]*$" }
@@ -122,7 +124,7 @@ impl Target {
     pub fn is_one(&self) -> bool {
         match self {
             Self::Leader | Self::Follower | Self::Candidate | Self::Any => true,
-            Self::Node(_) | Self::Variable(_) => true,
+            Self::Node(_) | Self::Variable(_) | Self::LeaderOf(_) => true,
             Self::Followers
             | Self::Minority
             | Self::Majority
@@ -176,6 +178,9 @@ impl Target {
     }
 
     pub fn parse(text: &str) -> Result<Self, String> {
+        if let Some(key) = text.strip_prefix("leader of ").filter(|key| Self::is_name(key)) {
+            return Ok(Self::LeaderOf(key.into()));
+        }
         if let Some((part, role)) = text.split_once(" of ") {
             let part = Part::ALL.into_iter().find(|known| known.target().to_string() == part);
             let target =
@@ -183,7 +188,7 @@ impl Target {
             return target.ok_or_else(|| {
                 format!(
                     "invalid target `{text}`: write `any of ROLE`, `minority of ROLE`, `majority \
-                     of ROLE` or `all of ROLE`"
+                     of ROLE`, `all of ROLE` or `leader of KEY`"
                 )
             });
         }
@@ -253,6 +258,7 @@ impl fmt::Display for Target {
             Self::Clients => "clients",
             Self::Node(name) => name,
             Self::Nodes(names) => return f.write_str(&names.join(", ")),
+            Self::LeaderOf(key) => return write!(f, "leader of {key}"),
             Self::Variable(name) => return write!(f, "${name}"),
             Self::OfRole(part, role) => return write!(f, "{} of {role}", part.target()),
         })
@@ -321,6 +327,7 @@ mod tests {
         layout.roles[0].nodes.truncate(2);
         for (written, wanted) in [
             ("all of proxy", ""),
+            ("leader of k0", ""),
             ("minority of db", ""),
             ("minority of proxy", "a role of fewer than 3 nodes has no minority"),
             ("any of prxy", "unknown role `prxy`; did you mean `proxy`?"),
@@ -330,7 +337,7 @@ mod tests {
             assert_eq!(target.objections(&layout).concat(), wanted);
             assert_eq!(serde_json::to_value(target).unwrap(), written);
         }
-        for wrong in ["leader of db", "all of ", "all of a b"] {
+        for wrong in ["follower of db", "leader of ", "all of ", "all of a b"] {
             assert!(Target::parse(wrong).unwrap_err().starts_with("invalid target"), "{wrong}");
         }
     }

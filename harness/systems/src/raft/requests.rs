@@ -89,8 +89,8 @@ pub(super) fn request(operation: &Operation) -> StoreRequest {
         Action::Publish(_) | Action::Receive(_) | Action::Ack(_) => {
             unreachable!("our own node is no message broker")
         }
-        Action::Commit(_) | Action::Committed => {
-            unreachable!("consumers of our own node commit nothing")
+        Action::Commit(_) | Action::Committed | Action::Session(_) => {
+            unreachable!("the reference node keeps no state of consumers")
         }
         Action::Echo(_) | Action::Lease(_) | Action::Call { .. } => {
             unreachable!("our own node has neither echoes nor leases nor custom objects")

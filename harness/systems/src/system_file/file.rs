@@ -34,6 +34,7 @@ pub use self::search::SearchRules;
 use super::clients::{self, ClientSpec};
 use super::hooks::Hook;
 use super::invariants::StatusRules;
+use super::key_leaders::KeyLeaderRules;
 use super::members::MemberRules;
 use super::request::{Asked, Request};
 use super::runbook::RecoverRules;
@@ -87,6 +88,7 @@ pub struct SystemFile {
     /// How to find the leader.
     #[serde(default)]
     pub(super) leader: Leadership,
+    pub(crate) key_leader: Option<KeyLeaderRules>,
     /// Whether several nodes lead at once, each for a part of the data.
     #[serde(default)]
     pub sharded: bool,

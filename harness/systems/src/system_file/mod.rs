@@ -13,6 +13,7 @@ mod images;
 mod installation;
 mod invariants;
 mod keep;
+mod key_leaders;
 mod log_matches;
 mod members;
 mod monitor;
@@ -55,6 +56,7 @@ use self::host_network::HostNetwork;
 pub use self::images::image_digests;
 use self::installation::data_folder;
 pub use self::invariants::Sampler;
+use self::key_leaders::KeyLeaders;
 use self::monitor::SystemFileMonitor;
 use self::nodes::Nodes;
 pub use self::nodes::program_of;
@@ -94,6 +96,7 @@ pub struct SystemFromFile {
     suite: Option<Arc<InstalledSuite>>,
     context: ClientContext,
     output: Output,
+    key_leaders: KeyLeaders,
     readiness: Readiness,
     host_network: Option<HostNetwork>,
     /// Faults on an existing cluster. None if the harness starts the nodes.
@@ -139,9 +142,7 @@ impl SystemFromFile {
             .then(|| FaultCommands::new(file.clone(), nodes.scopes(), context.launcher.clone()));
         let runbook = file.recover.as_ref().map(|rules| Runbook::new(rules, &nodes));
         let is_prepared = setup.is_prepared;
-        // Names of runs are unique in their folder only.
-        let run = || format!("{} {}", setup.directory.path().display(), setup.recorder.epoch());
-        let own_keys = file.is_existing_cluster().then(|| own_keys::ending(&run()));
+        let own_keys = own_keys::ending_of(setup);
         let readiness = Readiness::new(file.clone(), nodes.clone(), output.clone());
         let (file, client) = (file.clone(), client.cloned());
         let messages = links.messages().cloned();
@@ -154,6 +155,7 @@ impl SystemFromFile {
             suite,
             context,
             output,
+            key_leaders: KeyLeaders::default(),
             commands,
             runbook,
             is_prepared,
@@ -189,6 +191,9 @@ impl System for SystemFromFile {
 
     fn printed(&self, node: &str, incarnation: u64, line: &[u8]) -> bool {
         self.output.printed(node, incarnation, line);
+        if let Some(rules) = &self.file.key_leader {
+            self.key_leaders.printed(rules, node, &String::from_utf8_lossy(line));
+        }
         false
     }
 
@@ -263,6 +268,7 @@ impl System for SystemFromFile {
         self.host_network.iter().for_each(HostNetwork::reserve_ports);
         self.readiness.stopped(node);
         self.output.stopped(node);
+        self.key_leaders.stopped(node);
     }
 
     fn client(&self, number: usize) -> Box<dyn Client> {
@@ -312,6 +318,10 @@ impl System for SystemFromFile {
 
     fn has_leaders(&self) -> bool {
         self.file.tells_leader()
+    }
+
+    fn key_leaders(&self) -> Vec<(String, String)> {
+        self.key_leaders.current()
     }
 
     fn is_sharded(&self) -> bool {

@@ -23,7 +23,7 @@ use super::program::{Launcher, find_program};
 use super::shared::Share;
 use super::site::Site;
 use super::suite::{Files, Sdk};
-use super::{hosts, images, topology};
+use super::{hosts, images, own_keys, topology};
 use crate::launch::{Launch, NodeStart, Program};
 use crate::setup::Setup;
 
@@ -45,6 +45,8 @@ pub(super) struct Nodes {
     /// The values of `with`, by node: those of its version, and of the next one.
     values: BTreeMap<String, [BTreeMap<String, Value>; 2]>,
     kept: Arc<Kept>,
+    /// The keys of the workload, as the system sees them.
+    keys: Vec<String>,
     system: SystemSection,
     spawner: Spawner,
     namespaces: BTreeMap<String, Arc<Namespace>>,
@@ -98,6 +100,7 @@ impl Nodes {
             own: own_scopes,
             values,
             kept,
+            keys: own_keys::names(setup),
             system: system.clone(),
             spawner: setup.spawner.clone(),
             namespaces: names.iter().filter_map(namespace).collect(),
@@ -130,7 +133,7 @@ impl Nodes {
 
     /// Returns the names for templates of `setup`.
     pub(super) fn step_scope(&self, node: &str, incarnation: u64) -> Scope {
-        with_incarnation(&self.scopes[node], incarnation)
+        with_incarnation(&self.scopes[node], incarnation).with("keys", &self.keys)
     }
 
     pub(super) fn kept(&self) -> &Kept {

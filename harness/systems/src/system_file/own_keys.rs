@@ -5,11 +5,25 @@ use std::time::Duration;
 use async_trait::async_trait;
 use faultline_os::processes::sha256;
 use faultline_spec::plan::{Action, Micro, Operation};
+use serde_json::Value;
 
-use crate::{Client, Outcome};
+use crate::{Client, Outcome, Setup};
 
-/// Returns what the names of objects end in. `run` is a text that no other run has.
-pub(super) fn ending(run: &str) -> String {
+/// Returns what the names of objects end in, if the cluster has those of earlier runs.
+pub(super) fn ending_of(setup: &Setup<'_>) -> Option<String> {
+    // Names of runs are unique in their folder only.
+    let run = || format!("{} {}", setup.directory.path().display(), setup.recorder.epoch());
+    setup.workload.system.is_existing_cluster().then(|| ending(&run()))
+}
+
+/// Returns the keys of the workload as the system sees them.
+pub(super) fn names(setup: &Setup<'_>) -> Vec<String> {
+    let ending = ending_of(setup).unwrap_or_default();
+    setup.workload.workload.key_names().into_iter().map(|key| key + &ending).collect()
+}
+
+/// `run` is a text that no other run has.
+fn ending(run: &str) -> String {
     format!("_{}", &sha256(run.as_bytes())[..8])
 }
 
@@ -34,9 +48,34 @@ impl OwnKeys {
         };
         let action = match &operation.action {
             Action::Transaction(steps) => Action::Transaction(steps.iter().map(step).collect()),
+            Action::Session(action) => {
+                let mut action = action.clone();
+                action.keys_mut().into_iter().for_each(|key| *key = own(key));
+                Action::Session(action)
+            }
             other => other.clone(),
         };
         Operation { key: operation.key.as_ref().map(own), action }
+    }
+
+    /// An operation without a key of its own has keys in its result.
+    fn restored(&self, operation: &Operation, mut outcome: Outcome) -> Outcome {
+        if operation.key.is_none() {
+            outcome.value = self.without_endings(outcome.value);
+        }
+        outcome
+    }
+
+    fn without_endings(&self, value: Value) -> Value {
+        let plain = |key: &str| key.strip_suffix(&self.ending).unwrap_or(key).to_string();
+        match value {
+            Value::String(text) => plain(&text).into(),
+            Value::Array(items) => items.into_iter().map(|it| self.without_endings(it)).collect(),
+            Value::Object(by_key) => {
+                by_key.into_iter().map(|(key, it)| (plain(&key), it)).collect()
+            }
+            other => other,
+        }
     }
 }
 
@@ -46,6 +85,14 @@ impl Client for OwnKeys {
         self.client.connect(node).await;
     }
 
+    fn disconnect(&mut self) {
+        self.client.disconnect();
+    }
+
+    fn chooses_nodes(&self) -> bool {
+        self.client.chooses_nodes()
+    }
+
     async fn attempt(
         &mut self,
         node: &str,
@@ -53,16 +100,19 @@ impl Client for OwnKeys {
         once: Option<u64>,
         limit: Duration,
     ) -> Outcome {
-        let mut outcome = self.client.attempt(node, &self.renamed(operation), once, limit).await;
-        // The steps of a transaction come back with their keys.
-        if let Action::Transaction(steps) = &operation.action
-            && let Some(returned) = outcome.value.as_array_mut()
-        {
-            for (returned, step) in returned.iter_mut().zip(steps) {
-                returned[1] = step.value()[1].clone();
-            }
-        }
-        outcome
+        let outcome = self.client.attempt(node, &self.renamed(operation), once, limit).await;
+        self.restored(operation, outcome)
+    }
+
+    async fn attempt_together(
+        &mut self,
+        node: &str,
+        operations: &[Operation],
+        limit: Duration,
+    ) -> Vec<Outcome> {
+        let renamed = Vec::from_iter(operations.iter().map(|operation| self.renamed(operation)));
+        let outcomes = self.client.attempt_together(node, &renamed, limit).await;
+        operations.iter().zip(outcomes).map(|(it, outcome)| self.restored(it, outcome)).collect()
     }
 }
 

@@ -56,6 +56,15 @@ impl Pattern {
         self.0.captures_len() > 1
     }
 
+    pub(super) fn has_named_group(&self, name: &str) -> bool {
+        self.0.capture_names().any(|own| own == Some(name))
+    }
+
+    /// Returns what the group of this name found.
+    pub(super) fn named_group<'a>(&self, line: &'a str, name: &str) -> Option<&'a str> {
+        Some(self.0.captures(line)?.name(name)?.as_str())
+    }
+
     /// Returns the number that the first group found. Its digits are hexadecimal if `0x` stands
     /// before the group.
     pub(super) fn number(&self, line: &str) -> Option<u64> {

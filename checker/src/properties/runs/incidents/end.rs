@@ -91,8 +91,9 @@ impl Rates {
         let final_reads = history.phase("final-reads").map_or(u64::MAX, |phase| phase.time);
         let mut begun = history.views().map(|operation| operation.invoked_time());
         let (start, end) = (begun.find(|it| *it >= drive)?, begun.rfind(|it| *it < final_reads)?);
-        let successes =
-            success_times(history, |it| it.invoked_time() >= drive && counted.includes(it.kind()));
+        let successes = success_times(history, |it| {
+            it.invoked_time() >= drive && counted.includes(it.access())
+        });
         let early = successes.partition_point(|time| *time < first_fault) as u64;
         let baseline = Baseline::new(early, Duration::from_nanos(first_fault.checked_sub(start)?))?;
         Some(Self { baseline, share: demands.share_of_baseline(), successes, end })

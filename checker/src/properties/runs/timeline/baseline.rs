@@ -34,8 +34,8 @@ impl Counted {
     pub const ALL: [Self; 2] = [Self::Operations, Self::Writes];
 
     /// Whether it counts a kind of operation.
-    pub fn includes(self, kind: &str) -> bool {
-        self == Self::Operations || Access::of(kind).may_write()
+    pub fn includes(self, access: Access) -> bool {
+        self == Self::Operations || access.may_write()
     }
 
     pub(crate) fn name(self) -> &'static str {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::history::{Access, Cause, History, View};
+use crate::history::{Cause, History, View};
 use crate::report::WarningKind;
 
 /// The share of the baseline that counts as recovery, unless the workload sets another.
@@ -68,7 +68,7 @@ impl Demands {
 
     pub(crate) fn is_write(&self, operation: &View<'_>) -> bool {
         match self.reads.is_empty() {
-            true => Access::of(operation.kind()).may_write(),
+            true => operation.access().may_write(),
             false => !self.reads.contains(operation.f()),
         }
     }

@@ -119,7 +119,8 @@ impl Observed<'_> {
     /// Whether the run was interrupted while clients had been writing in vain since long after the
     /// last fault.
     fn ended_in_outage(&self) -> bool {
-        let last_try = self.history.views().rfind(|it| Access::of(it.f()).may_write());
+        let last_try =
+            self.history.views().rfind(|it| Access::in_run(it.f(), it.key().is_some()).may_write());
         let faults = self.judgement.faults.iter().filter_map(|fault| fault.ended);
         let silence = self.write_times().chain(faults).max().zip(last_try);
         self.history.is_interrupted()

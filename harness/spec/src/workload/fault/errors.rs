@@ -64,7 +64,10 @@ impl<'a> Errors<'a> {
 
     /// Rejects the two ends of the affected links if there are no such links.
     pub(super) fn ends(&mut self, from: &Target, to: &Target) {
-        let one = matches!(from, Target::Leader | Target::Candidate | Target::Node(_));
+        let one = matches!(
+            from,
+            Target::Leader | Target::LeaderOf(_) | Target::Candidate | Target::Node(_)
+        );
         let itself = from == to && (one || *from.without_role() == Target::Majority);
         self.require(!itself, &[], "a node has no link to itself");
         let has_links = self.nodes() >= 2 || [from, to].iter().any(|end| **end == Target::Clients);

@@ -10,7 +10,7 @@ use super::Validation;
 
 impl Validation<'_> {
     pub(super) fn expectations(&mut self) {
-        self.gap_max();
+        self.time_limits();
         self.staleness();
         self.stable_latency();
         self.notices();
@@ -150,21 +150,35 @@ impl Validation<'_> {
         self.require(is_judged, &path, "this limit needs `set-full` in `checks`");
     }
 
-    fn gap_max(&mut self) {
+    fn time_limits(&mut self) {
+        let expect = &self.workload.expect;
+        let GapMax { all, by_operation } = &expect.gap_max;
+        let zero = "the time limit must be above 0";
+        for (key, limit) in [("gap_max", *all), ("recovery_max", expect.recovery_max)] {
+            self.require(limit != Some(Duration::ZERO), &path!["expect", key], zero);
+        }
+        for (operation, limit) in by_operation {
+            self.limit_of_operation("gap_max", operation, limit.is_zero().then_some(zero));
+        }
+        for (operation, limits) in &expect.latency_max {
+            let error = match limits.limits().map(|(_, limit)| limit).min() {
+                None => Some("no limit is set: write `{ p99: 5ms }`"),
+                Some(least) => least.is_zero().then_some(zero),
+            };
+            self.limit_of_operation("latency_max", operation, error);
+        }
+    }
+
+    /// Requires an operation of the mix. `error` is what is wrong with its limit.
+    fn limit_of_operation(&mut self, key: &str, operation: &str, error: Option<&str>) {
         let functions = self.workload.workload.functions();
         let known: Vec<_> = functions.iter().map(|(name, _)| *name).collect();
-        let GapMax { all, by_operation } = &self.workload.expect.gap_max;
-        let zero = "the time limit must be above 0";
-        self.require(*all != Some(Duration::ZERO), &path!["expect", "gap_max"], zero);
-        for (operation, limit) in by_operation {
-            let place = self.map.at(&path!["expect", "gap_max"]).key(operation);
-            let message = match functions.iter().find(|(name, _)| name == operation) {
-                Some((_, 0)) => format!("the mix has no {operation}, so none can succeed"),
-                Some(_) if limit.is_zero() => zero.to_string(),
-                Some(_) => continue,
-                None => format!("unknown operation `{operation}`{}", suggest(operation, &known)),
-            };
-            self.problems.push(Diagnostic { place, message });
-        }
+        let message = match functions.iter().find(|(name, _)| *name == operation) {
+            Some((_, 0)) => Some(format!("the mix has no {operation}, so none can succeed")),
+            Some(_) => error.map(String::from),
+            None => Some(format!("unknown operation `{operation}`{}", suggest(operation, &known))),
+        };
+        let place = self.map.at(&path!["expect", key]).key(operation);
+        self.problems.extend(message.map(|message| Diagnostic { place, message }));
     }
 }

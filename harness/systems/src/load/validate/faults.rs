@@ -10,6 +10,7 @@ use faultline_spec::workload::{
 use faultline_spec::yaml::Segment;
 
 use super::{Validation, extended};
+use crate::system_file::file::SystemFile;
 
 const NO_WRITES: &str = "this waits for acknowledged writes, but the clients send none";
 const ONE_OR_ALL: &str = "the target must be a single node, or `all`";
@@ -171,7 +172,7 @@ impl Validation<'_> {
                 Fault::Packets(_) | Fault::Connections(_) | Fault::Responses(_)
                     if *target == Target::Clients => {}
                 // `partition` validates both sides of each grudge, at their own positions.
-                Fault::Partition(_) if key == "grudge" => {}
+                Fault::Partition(_) if key == "grudge" => self.key_leader(&at, target),
                 _ => self.target(&at, target),
             }
         }
@@ -190,5 +191,19 @@ impl Validation<'_> {
         for message in target.objections(&self.workload.system.layout()) {
             self.require(false, path, message);
         }
+        self.key_leader(path, target);
+    }
+
+    fn key_leader(&mut self, path: &[Segment], target: &Target) {
+        let Target::LeaderOf(key) = target else { return };
+        let file = SystemFile::of(&self.workload.system).filter(|it| !it.is_existing_cluster());
+        let message = format!(
+            "`{target}` needs `key_leader` in the system file, and nodes that Faultline starts"
+        );
+        self.require(file.is_some_and(|file| file.key_leader.is_some()), path, message);
+        // The keys of test commands are their own.
+        let work = &self.workload.workload;
+        let message = format!("there is no key {key}: the last is k{}", work.keys.max(1) - 1);
+        self.require(work.suite().is_some() || work.key_names().contains(key), path, message);
     }
 }

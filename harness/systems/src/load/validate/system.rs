@@ -27,6 +27,7 @@ impl Validation<'_> {
             "specify exactly one system: `kind: raft`, a built-in system, or `file: system.yaml`";
         self.require(named, &path, message);
         self.requests_are_visible();
+        self.adapter();
         if system.maelstrom.is_some() {
             return self.maelstrom();
         }
@@ -35,6 +36,22 @@ impl Validation<'_> {
             Some(file) => self.system_file(file),
             None => self.raft(),
         }
+    }
+
+    /// Refuses what needs another kind of client.
+    fn adapter(&mut self) {
+        let work = &self.workload.workload;
+        let file = SystemFile::of(&self.workload.system);
+        let client = file.and_then(|file| file.clients.get(&work.kind));
+        let chooses_nodes = client.is_some_and(ClientSpec::chooses_nodes);
+        let message = "`txn`, `assign` and `subscribe` need a client adapter with `all_nodes: \
+             true`, as `kind: kafka` has (docs/client-adapters.md)";
+        self.require(chooses_nodes || !work.has_sessions(), &path!["workload", "mix"], message);
+        let can_pipeline = matches!(client, Some(ClientSpec::Adapter(_)));
+        let (path, message) = (path!["workload", "in_flight"], "this needs a client adapter");
+        self.require(can_pipeline || work.in_flight.is_none(), &path, message);
+        let message = "the final reads go to every node, so the adapter cannot have `all_nodes`";
+        self.require(!(chooses_nodes && work.is_eventual()), &path!["workload", "kind"], message);
     }
 
     /// Refuses the keys that belong to a system file.
@@ -217,6 +234,8 @@ impl Validation<'_> {
         let weighed = self.workload.workload.functions().into_iter();
         let drawn = weighed.filter(|(_, weight)| *weight > 0).map(|(name, _)| name);
         let drawn = drawn.filter(|name| !COMMITS.contains(name));
+        // `adapter` explains what sessions need.
+        let drawn = drawn.filter(|_| !self.workload.workload.has_sessions());
         let first = preparations(self.workload).into_iter().map(|operation| operation.f());
         let last = final_steps(self.workload).into_iter().map(|step| step.operation.f());
         if let Some(name) = drawn.chain(first).chain(last).find(|name| !clients.performs(name)) {

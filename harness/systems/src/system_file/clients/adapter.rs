@@ -41,6 +41,10 @@ pub struct AdapterSpec {
     pub(super) program: Template,
     #[serde(default)]
     arguments: Vec<Template>,
+    /// Whether the adapter's library finds the right node for each request. A client then starts
+    /// one adapter for all nodes, instead of one for each.
+    #[serde(default)]
+    pub(super) all_nodes: bool,
 }
 
 impl AdapterSpec {
@@ -52,11 +56,13 @@ impl AdapterSpec {
     }
 }
 
-/// A client process with one adapter for each node, started at first use.
+/// A client process with one adapter for each node or for all, started at first use.
 pub(super) struct AdapterClient {
     spec: Arc<AdapterSpec>,
     /// The name of the client in messages, such as c3.
     name: String,
+    /// With `all_nodes`, the node whose address its only adapter gets.
+    first_node: Option<String>,
     context: ClientContext,
     open: BTreeMap<String, Adapter>,
     /// Adapters that have not answered `init` yet. One that starts slowly outlasts an attempt.
@@ -66,7 +72,42 @@ pub(super) struct AdapterClient {
 impl AdapterClient {
     pub(super) fn new(spec: Arc<AdapterSpec>, number: usize, context: &ClientContext) -> Self {
         let (open, starting) = (BTreeMap::new(), BTreeMap::new());
-        Self { spec, name: format!("c{number}"), context: context.clone(), open, starting }
+        let (name, context) = (format!("c{number}"), context.clone());
+        Self { spec, name, first_node: None, context, open, starting }
+    }
+
+    /// Returns the node whose adapter gets the requests for a node.
+    fn target(&mut self, node: &str) -> String {
+        match self.spec.all_nodes {
+            true => self.first_node.get_or_insert_with(|| node.into()).clone(),
+            false => node.into(),
+        }
+    }
+
+    /// Sends all operations at once, and fills in their responses until the deadline. Returns why
+    /// some are missing.
+    async fn exchange(
+        &mut self,
+        node: &str,
+        operations: &[Operation],
+        answers: &mut [Option<Value>],
+        deadline: Instant,
+    ) -> Result<(), (Cause, String)> {
+        let not_sent = |error| (Cause::NotSent, format!("not sent: {error}"));
+        let node = self.target(node);
+        let started = timeout_at(deadline, self.adapter(&node)).await;
+        let started = started.map_err(|_| not_sent("the adapter is still starting".into()))?;
+        // If this adapter fails, its successor may begin with another node.
+        let first_node = self.first_node.take();
+        let mut adapter = started.map_err(not_sent)?;
+        // Without an answer the adapter is dropped, which kills it: a late answer meets nobody.
+        timeout_at(deadline, adapter.call(operations.iter().map(request).collect(), answers))
+            .await
+            .map_err(|_| (Cause::Timeout, "timed out".into()))?
+            .map_err(|error| (Cause::Disconnected, error))?;
+        self.first_node = first_node;
+        self.open.insert(node, adapter);
+        Ok(())
     }
 
     /// Classifies a response, which may name the node that served the request.
@@ -114,10 +155,15 @@ impl Client for AdapterClient {
         self.starting.clear();
     }
 
+    fn chooses_nodes(&self) -> bool {
+        self.spec.all_nodes
+    }
+
     async fn connect(&mut self, node: &str) {
+        let node = self.target(node);
         // The first operation meets the error again.
-        if let Ok(adapter) = self.adapter(node).await {
-            self.open.insert(node.to_string(), adapter);
+        if let Ok(adapter) = self.adapter(&node).await {
+            self.open.insert(node, adapter);
         }
     }
 
@@ -128,23 +174,22 @@ impl Client for AdapterClient {
         _once: Option<u64>,
         limit: Duration,
     ) -> Outcome {
-        let deadline = Instant::now() + limit;
-        let unanswered = |cause, error| Outcome::no_response(operation, cause, error);
-        let not_sent = |error| unanswered(Cause::NotSent, format!("not sent: {error}"));
-        let mut adapter = match timeout_at(deadline, self.adapter(node)).await {
-            Ok(Ok(adapter)) => adapter,
-            Ok(Err(error)) => return not_sent(error),
-            Err(_) => return not_sent("the adapter is still starting".into()),
+        self.attempt_together(node, std::slice::from_ref(operation), limit).await.remove(0)
+    }
+
+    async fn attempt_together(
+        &mut self,
+        node: &str,
+        operations: &[Operation],
+        limit: Duration,
+    ) -> Vec<Outcome> {
+        let mut answers = vec![None; operations.len()];
+        let ended = self.exchange(node, operations, &mut answers, Instant::now() + limit).await;
+        let outcome = |(operation, answer): (_, Option<Value>)| match (answer, &ended) {
+            (None, Err((cause, error))) => Outcome::no_response(operation, *cause, error),
+            (answer, _) => self.outcome(operation, &answer.unwrap_or_default()),
         };
-        // Without an answer the adapter is dropped, which kills it: a late answer meets nobody.
-        match timeout_at(deadline, adapter.call(request(operation))).await {
-            Ok(Ok(answer)) => {
-                self.open.insert(node.to_string(), adapter);
-                self.outcome(operation, &answer)
-            }
-            Ok(Err(error)) => unanswered(Cause::Disconnected, error),
-            Err(_) => unanswered(Cause::Timeout, "timed out".into()),
-        }
+        operations.iter().zip(answers).map(outcome).collect()
     }
 }
 
@@ -175,7 +220,9 @@ impl Adapter {
         let (node_id, target) = (&adapter.ends.0, NODE_ADDRESS.render(scope)?);
         let init =
             json!({ "type": "init", "node_id": node_id, "node_ids": nodes, "target": target });
-        let answer = adapter.call(init).await?;
+        let mut answers = [None];
+        adapter.call(vec![init], &mut answers).await?;
+        let [answer] = answers.map(Option::unwrap_or_default);
         match &answer["type"] {
             Value::String(kind) if kind == "init_ok" => Ok(adapter),
             _ => {
@@ -207,28 +254,47 @@ impl Adapter {
         Ok(Self { program, input, output, ends, last_id: 0, log, last_words })
     }
 
-    /// Sends a message body and returns the body of the answer. After an error the adapter must not
-    /// be used again.
-    async fn call(&mut self, mut body: Value) -> Result<Value, String> {
-        self.last_id += 1;
-        body["msg_id"] = json!(self.last_id);
-        let message = json!({ "src": self.ends.0, "dest": self.ends.1, "body": body });
-        if self.input.write_all(format!("{message}\n").as_bytes()).await.is_err() {
+    /// Sends message bodies, and fills in those of the answers, which may come in any order. After
+    /// an error the adapter must not be used again.
+    async fn call(
+        &mut self,
+        bodies: Vec<Value>,
+        answers: &mut [Option<Value>],
+    ) -> Result<(), String> {
+        let (mut open, mut lines) = (BTreeMap::new(), String::new());
+        for (mut body, answer) in bodies.into_iter().zip(answers) {
+            self.last_id += 1;
+            body["msg_id"] = json!(self.last_id);
+            let message = json!({ "src": self.ends.0, "dest": self.ends.1, "body": body });
+            lines += &format!("{message}\n");
+            open.insert(self.last_id, answer);
+        }
+        if self.input.write_all(lines.as_bytes()).await.is_err() {
             return Err(self.epitaph().await);
         }
+        while let Some(&oldest) = open.keys().next() {
+            let (line, mut message) = self.receive().await?;
+            let id = message["body"]["in_reply_to"].as_u64();
+            let answer = id.and_then(|id| open.remove(&id)).ok_or_else(|| {
+                format!(
+                    "the adapter printed {}, which is not a response: its body must have \
+                     \"in_reply_to\": {oldest}",
+                    quoted(&line)
+                )
+            })?;
+            *answer = Some(message["body"].take());
+        }
+        Ok(())
+    }
+
+    /// Returns the next line, and the message in it.
+    async fn receive(&mut self) -> Result<(String, Value), String> {
         let mut line = Vec::new();
         let mut limited = (&mut self.output).take(ANSWER_BYTES_MAX as u64);
         let read = limited.read_until(b'\n', &mut line).await.map_err(|error| error.to_string())?;
         let line = String::from_utf8_lossy(&line);
         match serde_json::from_str::<Value>(&line) {
-            Ok(mut answer) if answer["body"]["in_reply_to"] == self.last_id => {
-                Ok(answer["body"].take())
-            }
-            Ok(_) => Err(format!(
-                "the adapter printed {}, which is not a response: its body must have \"in_reply_to\": {}",
-                quoted(&line),
-                self.last_id
-            )),
+            Ok(message) => Ok((line.into_owned(), message)),
             Err(_) if read == 0 => Err(self.epitaph().await),
             Err(error) => Err(format!(
                 "the adapter printed {}, which is not a JSON message ({error}); print other things to \

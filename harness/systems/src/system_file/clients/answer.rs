@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use checker::history::Cause;
-use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation};
+use faultline_spec::plan::{Action, Lease, LeaseStep, Micro, Operation, SessionAction, StreamStep};
 use faultline_spec::template::Scope;
 use faultline_spec::workload::ObjectKind;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::Outcome;
 
@@ -66,6 +66,7 @@ pub(super) fn with_operation(scope: &Scope, operation: &Operation) -> Scope {
         | Action::Dequeue
         | Action::Receive(_)
         | Action::Generate
+        | Action::Session(_)
         | Action::Committed => scope,
     }
 }
@@ -135,6 +136,9 @@ fn completion(operation: &Operation, returned: &Value) -> Option<Value> {
         Action::Committed => (returned.is_null() || is_offset(returned)).then(|| returned.clone()),
         Action::ReadAccounts(accounts) => balances(*accounts, returned),
         Action::Transaction(steps) => transaction(steps, returned),
+        Action::Session(SessionAction::Poll) => Some(json!([polled(returned)?])),
+        Action::Session(SessionAction::Transaction { steps, .. }) => stream_steps(steps, returned),
+        Action::Session(action) => Some(action.value()),
     }
 }
 
@@ -166,6 +170,26 @@ fn entries(returned: &Value) -> Option<Value> {
         _ => false,
     };
     returned.as_array()?.iter().all(is_entry).then(|| returned.clone())
+}
+
+/// Returns the step of a poll with its entries by key. Go writes null for what is empty.
+fn polled(by_key: &Value) -> Option<Value> {
+    let mut by_key = if by_key.is_null() { Map::new() } else { by_key.as_object()?.clone() };
+    by_key.retain(|_, of_key| !of_key.is_null());
+    by_key.values().all(|of_key| entries(of_key).is_some()).then(|| json!(["poll", by_key]))
+}
+
+/// Returns the steps of a transaction on streams with their results. They must be the same steps.
+fn stream_steps(steps: &[StreamStep], returned: &Value) -> Option<Value> {
+    let returned = returned.as_array().filter(|returned| returned.len() == steps.len())?;
+    let step = |(step, returned): (&StreamStep, &Value)| match step {
+        StreamStep::Send { key, value } => {
+            let offset = Some(&returned[2][0]).filter(|offset| is_offset(offset))?;
+            Some(json!(["send", key, [offset, value]])).filter(|sent| sent == returned)
+        }
+        StreamStep::Poll => polled(returned.get(1).filter(|_| returned[0] == "poll")?),
+    };
+    steps.iter().zip(returned).map(step).collect()
 }
 
 /// Returns a delivery: its id and the message.

@@ -1,9 +1,9 @@
 //! The message bodies of operations and their answers, as Maelstrom defines them, with its error
 //! codes. Adapters and Maelstrom's programs speak them.
 
-use checker::history::EventType;
+use checker::history::{Cause, EventType};
 use faultline_base::sanitize::shortened;
-use faultline_spec::plan::{Action, Lease, Micro, Operation};
+use faultline_spec::plan::{Action, Lease, Micro, Operation, SessionAction};
 use serde_json::{Value, json};
 
 use super::answer::{forbidden, succeeded};
@@ -49,7 +49,15 @@ pub(crate) fn request(operation: &Operation) -> Value {
             json!({ "type": f, "offsets": { key.clone().unwrap_or_default(): offset } })
         }
         Action::Committed => json!({ "type": f, "keys": [key] }),
-        Action::Generate => json!({ "type": f }),
+        Action::Session(SessionAction::Assign(keys) | SessionAction::Subscribe(keys)) => {
+            json!({ "type": f, "keys": keys })
+        }
+        Action::Session(SessionAction::Transaction { aborts, .. }) => {
+            json!({ "type": f, "txn": operation.value(), "abort": aborts })
+        }
+        Action::Generate | Action::Session(SessionAction::Poll | SessionAction::Crash) => {
+            json!({ "type": f })
+        }
         Action::Echo(text) => json!({ "type": f, "echo": text }),
         Action::Call { argument, .. } => json!({ "type": f, "key": key, "value": argument }),
     }
@@ -90,10 +98,24 @@ pub(crate) fn classify(operation: &Operation, answer: &Value) -> Outcome {
             });
             return succeeded(operation, entries.unwrap_or_default());
         }
-        Action::Transaction(_) => "txn",
+        Action::Session(SessionAction::Poll) => "msgs",
+        Action::Session(SessionAction::Transaction { aborts: true, .. }) => {
+            return aborted(operation, succeeded(operation, answer["txn"].clone()));
+        }
+        Action::Transaction(_) | Action::Session(SessionAction::Transaction { .. }) => "txn",
         _ => "value",
     };
     succeeded(operation, answer[field].clone())
+}
+
+/// A transaction that its client has aborted had no effect, but its polls still show entries.
+fn aborted(operation: &Operation, executed: Outcome) -> Outcome {
+    let refused =
+        Outcome::refused(operation, "aborted by the client, as planned").because(Cause::Planned);
+    match executed.event_type {
+        EventType::Ok => Outcome { value: executed.value, ..refused },
+        _ => executed,
+    }
 }
 
 /// Classifies an error by Maelstrom's table. Codes that it does not have are indefinite.

@@ -185,6 +185,11 @@ impl ClientSpec {
         }
     }
 
+    /// Whether each client is one program, which chooses its nodes itself.
+    pub fn chooses_nodes(&self) -> bool {
+        matches!(self, Self::Adapter(spec) if spec.all_nodes)
+    }
+
     /// Returns the first operation of a custom object whose result is needed and not told.
     pub fn mistake(&self, object: &ObjectFile) -> Option<String> {
         let Self::Requests(requests) = self else { return None };

@@ -244,6 +244,7 @@ fn command(operation: &Operation) -> Command {
         Action::Generate => on("INCR"),
         Action::Commit(_) | Action::Committed => unreachable!("consumers of Redis commit nothing"),
         Action::Echo(text) => Command::new("ECHO").arg(text),
+        Action::Session(_) => unreachable!("sessions need an adapter"),
         Action::Send(value) => on("XADD").arg("*").arg("value").arg(value),
         Action::Poll { from } => {
             let from = from.as_str().map_or_else(|| from.to_string(), str::to_string);

@@ -139,7 +139,11 @@ impl<'a, D: Dialect> Transaction<'a, D> {
             Action::Publish(message) => self.publish(key, *message).await?,
             Action::Receive(_) => self.receive(key).await?,
             Action::Ack(delivery) => return self.ack(delivery.as_i64().unwrap_or_default()).await,
-            Action::Lease(_) | Action::Echo(_) | Action::Commit(_) | Action::Committed => {
+            Action::Lease(_)
+            | Action::Echo(_)
+            | Action::Commit(_)
+            | Action::Committed
+            | Action::Session(_) => {
                 unreachable!("no system file offers them")
             }
             Action::Call { .. } => unreachable!("custom objects have requests or an adapter"),

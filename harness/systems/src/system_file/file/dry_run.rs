@@ -47,7 +47,8 @@ pub(super) fn mistakes(file: &SystemFile) -> Vec<(Vec<&str>, String)> {
     if let Some(members) = &file.members {
         members.requests().for_each(|request| ask("members", request, &[], &scope));
     }
-    let of_steps = file.try_steps(&with_fields(&scope, json!({ "incarnation": 1 })));
+    let of_steps = with_fields(&scope, json!({ "incarnation": 1 })).with("keys", ["k0"]);
+    let of_steps = file.try_steps(&of_steps);
     tried.extend(of_steps.into_iter().map(|result| (vec!["setup"], result)));
     tried.extend(file.recover.iter().map(|rules| (vec!["recover"], rules.try_out(&scope))));
     tried.push((vec!["prepare"], file.try_prepare()));

@@ -36,6 +36,8 @@ impl SystemFile {
             problems.extend(self.search_errors().into_iter().map(placed));
         }
         let rest = self.objections_to_nodes().into_iter().chain(self.objection_to_leader());
+        let of_keys = self.key_leader.as_ref().and_then(|rules| rules.error());
+        let rest = rest.chain(of_keys.map(|message| (vec!["key_leader", "log"], message)));
         problems.extend(rest.chain(self.objections_to_shards()).map(placed));
         problems
     }

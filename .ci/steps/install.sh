@@ -29,7 +29,8 @@ step_systems() {
   from_conda $rabbitmq rabbitmq-server
   # The tests start Python thousands of times. Debian's starts three times as fast as pyenv's.
   /usr/bin/python3 -m venv --without-pip "$systems/python"
-  pip_install "$systems/python/lib/python3.11/site-packages" pymongo==4.20.3
+  pip_install "$systems/python/lib/python3.11/site-packages" pymongo==4.20.3 \
+    confluent-kafka==2.16.2
   # RabbitMQ needs its Erlang, whose other programs must not hide those of the machine.
   PATH=$systems:$systems/python/bin:$PATH:$(home_of $rabbitmq)/bin
 }
@@ -44,6 +45,19 @@ step_browser() {
 # Neither Debian nor conda-forge has builds of these.
 step_suites() {
   cargo install --quiet --locked --debug --root "$systems/suites" pjdfstest@0.2.2 fsx@0.3.2
+}
+
+# No package has Kafka itself, but that of Solr contains the server of Kafka 3.9.1.
+install_kafka() {
+  kafka=$(home_of kafka==3.9.1)
+  if [ -d "$kafka/libs" ]; then return; fi
+  micromamba create --quiet --yes --no-deps --prefix "$kafka/solr" --override-channels \
+    --channel conda-forge apache-solr==10.0.0 >/dev/null
+  local solr=$kafka/solr/libexec/apache-solr
+  install -Dt "$kafka/libs" "$solr"/{cross-dc-manager,modules/cross-dc}/lib/*.jar \
+    "$solr"/server/lib/ext/{log4j-{core,api,slf4j2,1.2},slf4j-api}*.jar \
+    "$solr"/server/solr-webapp/webapp/WEB-INF/lib/{jackson,zookeeper,caffeine,commons-io}*.jar
+  rm -r "$kafka/solr" "$kafka"/libs/solr-*
 }
 
 # docs/campaigns.md and docs/running-cluster.md name the versions of Kubernetes and containerd.

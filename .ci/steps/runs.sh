@@ -64,6 +64,17 @@ END
   expect_run 0 "$out" "${always[@]}" --set system.version=valkey
 }
 
+# Kafka's own log segments must have as many duplicates as the run reports.
+step_kafka() {
+  needs systems build
+  install_kafka
+  expect_run 1 "$out/kafka" "$faultline" run workloads/systems/kafka/retries.yaml --seed 1 \
+    --set "system.with.home=$kafka"
+  local run=$out/kafka/latest reported
+  reported=$(grep -oP '"duplicate": ?\K[1-9]\d*' "$run/verdict.json")
+  harness/tests/findings/kafka_segments.py "$kafka" "$run" | grep -F " 0 lost, $reported duplicated"
+}
+
 # Two minutes; docs/detection.md has the command for all planted bugs.
 step_planted() {
   needs browser build

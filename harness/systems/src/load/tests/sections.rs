@@ -26,7 +26,7 @@ fn invalid_value_is_reported_with_position() {
     check(
         "kind: raft",
         "kind: paxos",
-        "2:17: unknown value `paxos`; expected one of raft, maelstrom, consul, etcd, galera, minio, mongodb, mysql, nats, nomad, patroni, postgres, rabbitmq, redis, seaweedfs, valkey-cluster, vault, zookeeper",
+        "2:17: unknown value `paxos`; expected one of raft, maelstrom, consul, etcd, galera, kafka, minio, mongodb, mysql, nats, nomad, patroni, postgres, rabbitmq, redis, seaweedfs, valkey-cluster, vault, zookeeper",
     );
     check(
         "[linearizable]",

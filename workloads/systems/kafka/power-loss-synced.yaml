@@ -1,0 +1,12 @@
+# yaml-language-server: $schema=../../../docs/schema/workload.json
+# With a sync of each record, a power loss of all replicas loses nothing. Expected verdict: pass.
+system: { file: system.yaml, nodes: 3, with: { topic: { flush.messages: 1 } } }
+clients: { count: 3, rate: 30/s, timeout: 5s }
+workload: { kind: stream, keys: 1, mix: { send: 3, poll: 1 } }
+duration: 5m
+faults:
+  - after: recovery
+    sequence:
+      - { on: { served: { writes: 50 } }, for: 1s, all_of: [power_loss: { node: all }] }
+      - { on: { served: { writes: 70 } }, within: 2m }
+expect: { recovers_within: 30s, progress: off }

@@ -66,7 +66,9 @@ fn confirm(history: &History, rules: &[RuleExpectation]) -> Report {
     let without_effect =
         |fault: &&FaultReport| format!("{} ({}): {}", fault.id, fault.action, fault.effect);
     let mut doubts: Vec<_> = vacuous.iter().map(without_effect).collect();
-    if !missed.is_empty() && missed.len() == faults.len() {
+    // A schedule is there to have an effect, but a test may assert that its fault has none.
+    let waived = waived(history);
+    if missed.len() == faults.len() && missed.iter().any(|fault| !waived.contains(&*fault.id)) {
         doubts.push("no fault had an effect".into());
     }
     doubts.extend(unclean(history));
@@ -129,7 +131,14 @@ fn listed(mut items: Vec<String>, separator: &str) -> String {
     items.join(separator)
 }
 
-/// The faults of rules that need not fire at all, and those that a command has healed early.
+/// The requested faults for which the request or the run accepts that they have no effect.
+fn waived(history: &History) -> BTreeSet<&str> {
+    let lines = history.nemesis().iter().filter(|it| FaultLine::of(it).optional() == Some(true));
+    lines.filter_map(|event| event.fault.as_deref()).collect()
+}
+
+/// The faults of rules that need not fire at all, and those that a command has healed early or
+/// waived.
 fn may_miss<'a>(history: &'a History, rules: &[RuleExpectation]) -> BTreeSet<&'a str> {
     let optional: BTreeSet<_> =
         rules.iter().filter(|rule| rule.at_least == 0).map(|rule| rule.rule as u64).collect();
@@ -142,6 +151,7 @@ fn may_miss<'a>(history: &'a History, rules: &[RuleExpectation]) -> BTreeSet<&'a
         .iter()
         .filter(is_optional)
         .filter_map(|event| event.fault.as_deref())
+        .chain(waived(history))
         .collect()
 }
 

@@ -1,6 +1,10 @@
 //! No node terminates unexpectedly, and every node starts again after a fault ended it. Nodes that
 //! the fault injector killed do not count as long as they are down, and neither do those that end
 //! because a fault broke their disk. A node that runs and does not serve leaves the check unknown.
+//!
+//! A restart policy allows a node to exit, but not to crash.
+
+use std::collections::BTreeMap;
 
 use super::excuses::crashes::{Blame, Blamed, Contract, Excuses};
 use super::node_logs;
@@ -53,7 +57,9 @@ pub(crate) fn check_on(
         let all = Vec::from_iter(not_ready.iter().map(NotReady::describe));
         return never_ready(all.join("; "), first.wait(), host);
     }
-    Report::new(NAME, Verdict::Valid, all_alive(exits.excused, &damaged))
+    let mut detail = all_alive(exits.excused, &damaged);
+    detail.extend(supervised_exits(history, &excuses).map(|exits| format!("; {exits}")));
+    Report::new(NAME, Verdict::Valid, detail)
 }
 
 fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Blamed {
@@ -62,10 +68,24 @@ fn exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Blamed {
     let expected = Note::NodeExited.lines(history).map(Symptom::of);
     let crashed = expected.filter(Symptom::has_fatal_signal);
     let mut exits = Blamed::default();
-    for exit in died.chain(excuses.processes.gave_up(history)).chain(crashed) {
+    let gave_up = excuses.processes.gave_up(history).filter(|exit| !exit.is_supervised());
+    for exit in died.chain(gave_up).chain(crashed) {
         exits.add(violation(&exit, TERMINATED), excuses.blame(&exit));
     }
     exits
+}
+
+/// Counts the exits that a restart policy allows, by node and status, because a pass must not hide
+/// them.
+fn supervised_exits<'a>(history: &'a History, excuses: &Excuses<'a>) -> Option<String> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for exit in excuses.processes.all_exits(history).filter(Symptom::is_supervised) {
+        *counts.entry((exit.node, exit.evidence.status().unwrap_or_default())).or_default() += 1;
+    }
+    let words =
+        |((node, status), count)| format!("{} of {node} ({status})", counted(count, "exit"));
+    let all = Vec::from_iter(counts.into_iter().map(words)).join(", ");
+    (!all.is_empty()).then(|| format!("`restart` allowed {all}"))
 }
 
 /// Returns the starts that failed, and those that were only late.

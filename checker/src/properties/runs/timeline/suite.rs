@@ -18,6 +18,10 @@ pub struct Outline {
     pub is_singleton: bool,
     /// Whether it is one `test` that requests its own faults. Its exit code alone decides.
     pub is_test: bool,
+    /// Whether that test runs outside the harness, between `faultline up` and `down`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_detached: bool,
     /// Whether it has a driver, and not only `anytime_` commands.
     pub has_drivers: bool,
     /// Whether it has a final command.

@@ -65,6 +65,11 @@ impl<'a> Symptom<'a> {
         self.has_fatal_signal() || lines.any(reports_memory_error)
     }
 
+    /// Whether the restart policy of the node allows this exit.
+    pub(crate) fn is_supervised(&self) -> bool {
+        self.evidence.supervised() == Some(true)
+    }
+
     pub(crate) fn has_fatal_signal(&self) -> bool {
         self.evidence.end().is_some_and(|end| end.is_never_deliberate())
     }

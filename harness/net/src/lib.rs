@@ -19,6 +19,7 @@ mod mesh;
 mod messages;
 mod packets;
 mod protocols;
+mod published;
 mod streams;
 mod switch;
 
@@ -42,6 +43,7 @@ pub use messages::{
 };
 pub use packets::{LinkName, PacketRelays};
 pub use protocols::Reading;
+pub use published::PublishedPort;
 pub use streams::StreamRelays;
 pub use switch::{
     Break, Bridge, Exchange, Replacement, Selector, Switch, Tap, Turn, enter_network_namespace,

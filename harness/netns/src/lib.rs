@@ -1,10 +1,12 @@
-//! Network namespaces and packet sockets of Linux.
+//! Network namespaces, packet sockets and socket options of Linux.
 //!
 //! The harness forbids `unsafe`. The few system calls for which no crate has a safe function stand
 //! here, each with the reason why it is safe.
 
+pub mod loopback;
 mod namespace;
 mod packet_socket;
+mod socket_option;
 
 pub use namespace::{
     Namespace, leave_mounts, leave_network, mount_proc_at_start, set_uptime_back_at_start,

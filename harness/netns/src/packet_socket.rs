@@ -4,7 +4,7 @@ use std::io;
 use std::mem::size_of;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 
-use libc::{c_int, c_void, sockaddr, sockaddr_ll, socklen_t};
+use libc::{c_int, sockaddr, sockaddr_ll, socklen_t};
 use rustix::net::netdevice::name_to_index;
 use rustix::net::sockopt::{set_socket_recv_buffer_size, set_socket_recv_buffer_size_force};
 use rustix::net::{AddressFamily, RecvFlags, SendFlags, SocketFlags, SocketType};
@@ -65,12 +65,7 @@ impl AsFd for PacketSocket {
 }
 
 fn set_option(socket: &OwnedFd, option: c_int, value: c_int) -> io::Result<()> {
-    let (pointer, length) = ((&raw const value).cast::<c_void>(), size_of::<c_int>() as socklen_t);
-    // SAFETY: The descriptor is open for as long as `socket` is borrowed. The kernel only reads
-    // `length` bytes, which is the size of `value`, and keeps no pointer.
-    let result =
-        unsafe { libc::setsockopt(socket.as_raw_fd(), libc::SOL_PACKET, option, pointer, length) };
-    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+    crate::socket_option::set(socket.as_fd(), libc::SOL_PACKET, option, &value.to_ne_bytes())
 }
 
 /// Makes a packet socket receive the frames of all protocols on one interface.

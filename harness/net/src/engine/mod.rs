@@ -183,6 +183,14 @@ impl<T> Link<T> {
         self.faults.iter().any(|fault| fault.stops_all(now))
     }
 
+    /// Counts an item that was dropped before it reached the link, because the link was cut.
+    pub(crate) fn count_blocked(&mut self, item: Item) {
+        for cut in self.faults.iter_mut().filter(|fault| fault.is_cut()) {
+            cut.touched(item);
+            cut.tally.counters.dropped += 1;
+        }
+    }
+
     /// Counts items that were passed on without being judged. This is correct on an idle link only.
     /// Any fault in force counts them as leaked.
     pub(crate) fn pass_unjudged(&mut self, count: u64) {

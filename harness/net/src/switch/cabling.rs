@@ -31,6 +31,7 @@ static MACHINE: OnceLock<u64> = OnceLock::new();
 /// Threads that it starts later are there, too.
 pub fn enter_network_namespace() -> io::Result<()> {
     let before = Namespace::current()?.id()?;
+    super::host::leave_thread_behind()?;
     netns::leave_network()?;
     MACHINE.get_or_init(|| before);
     configure(async |netlink| set_up(netlink, LOOPBACK).await)

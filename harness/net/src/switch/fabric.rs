@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use checker::nemesis::dropped::{TUNNEL_OFFLOAD, UNKNOWN_OFFLOAD};
 use faultline_base::recorder::Recorder;
 
-use super::super::engine::{Concern, Gone, Link, Passage, Rule, Tally};
+use super::super::engine::{Concern, Gone, Item, Link, Passage, Rule, Tally};
 use super::super::protocols::ProtocolReader;
 use super::connections::{Break, Breaker, Fate};
 use super::frame::{self, Fragmented, Packets};
@@ -205,6 +205,23 @@ impl Fabric {
         }
     }
 
+    /// Whether no packet passes a link now.
+    pub(super) fn is_blocked(&self, link: (usize, usize)) -> bool {
+        let has_power = self.ports[link.0].has_power() && self.ports[link.1].has_power();
+        !has_power || self.link(link).is_cut(self.now())
+    }
+
+    pub(super) fn is_refusing(&self, link: (usize, usize)) -> bool {
+        self.wire(link).refusing.load(Ordering::Relaxed) > 0
+    }
+
+    /// Counts packets that a published port has dropped in place of this link.
+    pub(super) fn count_blocked(&self, link: (usize, usize), packets: u32) {
+        let item =
+            Item { bytes: 0, data: 0, ecn: 0, class: frame::DATA, single: false, ports: None };
+        (0..packets).for_each(|_| self.link(link).count_blocked(item));
+    }
+
     pub(super) fn passed(&self, link: (usize, usize)) -> u64 {
         self.link(link).passed()
     }
@@ -373,7 +390,7 @@ impl Fabric {
         cut: &mut Vec<u8>,
         passages: &mut Vec<Passage>,
     ) {
-        let (wire, port) = (self.wire(link), self.exit(link, packets));
+        let port = self.exit(link, packets);
         if guard.is_idle() || self.ignores_faults.load(Ordering::Relaxed) {
             if port.send(packets.bytes()) {
                 guard.pass_unjudged(packets.count() as u64);
@@ -395,7 +412,7 @@ impl Fabric {
         }
         outbox.flush(guard);
         if is_refused
-            && wire.refusing.load(Ordering::Relaxed) > 0
+            && self.is_refusing(link)
             && let Some(answer) = packets.refusal()
         {
             self.ports[link.0].send(&answer);

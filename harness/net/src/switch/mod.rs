@@ -15,11 +15,14 @@ mod checksum;
 mod connections;
 mod fabric;
 mod frame;
-mod listeners;
+mod gates;
+mod host;
+mod idle;
 mod outbox;
 mod port;
 mod relayed;
 mod responses;
+mod sockets;
 mod tap;
 #[cfg(test)]
 mod tests;
@@ -41,6 +44,8 @@ pub use self::bridge::Bridge;
 pub use self::cabling::enter_network_namespace;
 pub use self::connections::Break;
 use self::fabric::Fabric;
+pub(crate) use self::gates::{Gates, SocketKind};
+pub(crate) use self::host::listen_on_host;
 use self::port::Port;
 use self::relayed::RelayedPort;
 pub use self::responses::{Replacement, Selector, Turn};
@@ -63,6 +68,8 @@ pub struct Switch {
     ends: BTreeMap<String, End>,
     fabric: Arc<Fabric>,
     threads: Vec<JoinHandle<()>>,
+    /// The sockets of the published ports, by node.
+    gates: BTreeMap<String, Arc<Gates>>,
     /// Where the switch's ends of the cables are.
     hub: Namespace,
     /// What the nodes say to each other, if anybody reads it.
@@ -126,7 +133,9 @@ impl Switch {
             let thread = std::thread::Builder::new().name(format!("port {name}"));
             threads.push(thread.spawn(move || fabric.serve(port))?);
         }
-        Ok(Self { ends, fabric, threads, hub, messages: None, stand_ins, relay: None })
+        let gates = |node: &str| Gates::new(fabric.clone(), (ends[CLIENTS].port, ends[node].port));
+        let gates = nodes.iter().map(|node| (node.clone(), Arc::new(gates(node)))).collect();
+        Ok(Self { ends, fabric, threads, gates, hub, messages: None, stand_ins, relay: None })
     }
 
     /// Reads what the nodes send to each other. To be called once, before they start. Faults can
@@ -189,7 +198,7 @@ impl Switch {
     ) -> io::Result<()> {
         let mut servers = BTreeSet::new();
         for (_, end) in self.ends.iter().filter(|(name, _)| links.iter().any(|it| it.0 == **name)) {
-            let ports = end.namespace.within(listeners::ports)?;
+            let ports = end.namespace.within(sockets::listening_ports)?;
             servers.extend(ports.into_iter().map(|port| (end.port, port)));
         }
         let links = links.iter().map(|name| (self.link(name), name.clone())).collect();
@@ -208,6 +217,19 @@ impl Switch {
         pairs.filter(|(from, to)| from != to).map(|(from, to)| (from.clone(), to.clone()))
     }
 
+    pub(crate) fn gates(&self, node: &str) -> Arc<Gates> {
+        self.gates[node].clone()
+    }
+
+    /// Changes what the links pass. Published ports first add their drops to the active faults, and
+    /// have followed the change when this returns.
+    fn change<T>(&self, change: impl FnOnce() -> T) -> T {
+        self.gates.values().for_each(|gates| gates.update());
+        let result = change();
+        self.gates.values().for_each(|gates| gates.update());
+        result
+    }
+
     fn link(&self, (from, to): &LinkName) -> (usize, usize) {
         (self.ends[from].port, self.ends[to].port)
     }
@@ -215,9 +237,12 @@ impl Switch {
 
 impl Links for Switch {
     fn begin(&self, fault: &str, rules: &[(LinkName, Rule)]) {
-        for (name, rule) in rules {
-            self.fabric.begin(self.link(name), fault, rule.clone());
-        }
+        self.gates.values().for_each(|gates| gates.await_acknowledgements());
+        self.change(|| {
+            for (name, rule) in rules {
+                self.fabric.begin(self.link(name), fault, rule.clone());
+            }
+        });
     }
 
     fn end(&self, fault: &str) -> BTreeMap<LinkName, Tally> {
@@ -225,22 +250,22 @@ impl Links for Switch {
             let tally = self.fabric.end(self.link(&name), fault)?;
             Some((name, tally))
         };
-        self.links().filter_map(ended).collect()
+        self.change(|| self.links().filter_map(ended).collect())
     }
 
     fn refuse(&self, links: &[LinkName]) -> anyhow::Result<()> {
-        links.iter().for_each(|name| self.fabric.refuse(self.link(name)));
+        self.change(|| links.iter().for_each(|name| self.fabric.refuse(self.link(name))));
         Ok(())
     }
 
     fn accept(&self, links: &[LinkName]) -> anyhow::Result<bool> {
-        links.iter().for_each(|name| self.fabric.accept(self.link(name)));
+        self.change(|| links.iter().for_each(|name| self.fabric.accept(self.link(name))));
         Ok(true)
     }
 
     fn power_off(&self, node: &str) {
         let ports = self.fabric.ports_of(self.ends[node].port);
-        ports.for_each(|port| port.power_off(self.fabric.clients()));
+        self.change(|| ports.for_each(|port| port.power_off(self.fabric.clients())));
     }
 
     /// The stand-in has the node's ends of relayed connections, so it forgets them, too.
@@ -253,7 +278,7 @@ impl Links for Switch {
 
     fn power_on(&self, node: &str) {
         let ports = self.fabric.ports_of(self.ends[node].port);
-        ports.for_each(|port| port.power_on(self.fabric.clients()));
+        self.change(|| ports.for_each(|port| port.power_on(self.fabric.clients())));
     }
 
     fn passed(&self) -> BTreeMap<LinkName, u64> {

@@ -77,6 +77,10 @@ impl Port {
         let _ = rustix::io::write(&self.wake, &1_u64.to_ne_bytes());
     }
 
+    pub(super) fn has_power(&self) -> bool {
+        self.outage().is_none()
+    }
+
     /// Silences the other end.
     pub(super) fn power_off(&self, clients: &Self) {
         self.outage().get_or_insert(Outage { clients: clients.address, resets: BTreeMap::new() });

@@ -1,0 +1,114 @@
+//! Extends the cuts of the switch to the sockets of published ports.
+//!
+//! Otherwise the host's kernel would accept connections, acknowledge data and answer keep-alives
+//! for a node that is unreachable. A client that relies on the timeouts of TCP would hang.
+
+use std::io;
+use std::os::fd::{AsFd, BorrowedFd};
+use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::time::{Duration, Instant};
+
+use netns::loopback;
+
+use super::fabric::Fabric;
+
+/// A little more than the 40 ms by which Linux delays an acknowledgement.
+const ACKNOWLEDGEMENT_LIMIT: Duration = Duration::from_millis(50);
+const PAUSE: Duration = Duration::from_millis(2);
+
+/// The sockets on the host that stand for one node.
+#[derive(Debug)]
+pub(crate) struct Gates {
+    fabric: Arc<Fabric>,
+    /// The link from the clients to the node.
+    inward: (usize, usize),
+    all: Mutex<Vec<Gate>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SocketKind {
+    Listener,
+    Connection,
+}
+
+#[derive(Debug)]
+struct Gate {
+    socket: Weak<dyn AsFd + Send + Sync>,
+    kind: SocketKind,
+    /// None at first, because a connection inherits the options of its listener.
+    applied: Option<Drops>,
+    /// The socket's count of dropped packets at the last look.
+    dropped: u32,
+}
+
+/// What a socket drops.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Drops {
+    /// The link in whose place it drops incoming packets, if it does.
+    incoming: Option<(usize, usize)>,
+    outgoing: bool,
+}
+
+impl Gates {
+    pub(super) fn new(fabric: Arc<Fabric>, inward: (usize, usize)) -> Self {
+        Self { fabric, inward, all: Mutex::default() }
+    }
+
+    /// Lets a socket follow the links of the node, for as long as it is open.
+    pub(crate) fn add(&self, socket: Weak<dyn AsFd + Send + Sync>, kind: SocketKind) {
+        self.lock().push(Gate { socket, kind, applied: None, dropped: 0 });
+        self.update();
+    }
+
+    /// Counts what the sockets have dropped, and applies the current state of the links.
+    pub(crate) fn update(&self) {
+        self.lock().retain_mut(|gate| {
+            let Some(socket) = gate.socket.upgrade() else { return false };
+            // If the kernel refuses an option, the switch still stops all data.
+            let _ = self.apply(gate, socket.as_fd());
+            true
+        });
+    }
+
+    /// Waits for the acknowledgements that clients owe. A socket does not tell what it has dropped,
+    /// so they would count as the effect of a cut during which no client sent anything.
+    pub(super) fn await_acknowledgements(&self) {
+        let began = Instant::now();
+        let waits = |gate: &Gate| {
+            gate.socket.upgrade().is_some_and(|it| loopback::awaits_acknowledgement(it.as_fd()))
+        };
+        while self.lock().iter().any(waits) && began.elapsed() < ACKNOWLEDGEMENT_LIMIT {
+            std::thread::sleep(PAUSE);
+        }
+    }
+
+    fn apply(&self, gate: &mut Gate, socket: BorrowedFd<'_>) -> io::Result<()> {
+        if let Some(link) = gate.applied.and_then(|drops| drops.incoming) {
+            let before = std::mem::replace(&mut gate.dropped, loopback::dropped(socket)?);
+            self.fabric.count_blocked(link, gate.dropped.saturating_sub(before));
+        }
+        let drops = self.drops(gate.kind);
+        if gate.applied.replace(drops) != Some(drops) {
+            gate.dropped = loopback::dropped(socket)?;
+            loopback::drop_incoming(socket, drops.incoming.is_some())?;
+            loopback::drop_outgoing(socket, drops.outgoing)?;
+        }
+        Ok(())
+    }
+
+    fn drops(&self, kind: SocketKind) -> Drops {
+        let links = [self.inward, (self.inward.1, self.inward.0)];
+        let [inward, outward] = links.map(|link| self.fabric.is_blocked(link).then_some(link));
+        match kind {
+            // The switch responds with a reset, which has to reach the client.
+            _ if self.fabric.is_refusing(self.inward) => Drops::default(),
+            // A handshake needs both directions.
+            SocketKind::Listener => Drops { incoming: inward.or(outward), outgoing: false },
+            SocketKind::Connection => Drops { incoming: inward, outgoing: outward.is_some() },
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<Gate>> {
+        self.all.lock().expect("no thread panics while it holds the gates")
+    }
+}

@@ -25,8 +25,12 @@ pub fn make_private(directory: &Path, options: &CStr) -> io::Result<bool> {
     let Ok(mounts) = netns::leave_mounts().and_then(|()| clone_mounts(directory)) else {
         return Ok(false);
     };
+    // Within another run, the directory has links into the `.host` of that run.
+    let mut host = directory.join(".host");
+    while host.exists() {
+        host.as_mut_os_string().push("+");
+    }
     mount("tmpfs", directory, "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, Some(options))?;
-    let host = directory.join(".host");
     fs::create_dir(&host)?;
     move_mount(mounts.as_fd(), "", CWD, &host, MoveMountFlags::MOVE_MOUNT_F_EMPTY_PATH)?;
     for entry in fs::read_dir(host)? {

@@ -159,7 +159,8 @@ fn install_library(records: &Path) -> anyhow::Result<bool> {
         ensure!(!Path::new(LIBRARY).exists(), "that of the host would discard SDK records");
         return Ok(false);
     }
-    let _ = fs::remove_file(LIBRARY); // A link to that of the host.
+    // These are links to those of the host, or of a run around this one.
+    let _ = [LIBRARY, RECORDS].map(fs::remove_file);
     symlink(records.with_file_name("libvoidstar.so"), LIBRARY)?;
     symlink(records, RECORDS)?;
     Ok(true)

@@ -7,10 +7,12 @@
 
 mod spelling;
 
+use std::fs::File;
 use std::io::{ErrorKind, IsTerminal, Write};
 use std::os::fd::AsFd;
-use std::sync::LazyLock;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{LazyLock, OnceLock};
 
 use checker::verdict::ExitCode;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
@@ -21,6 +23,9 @@ pub use self::spelling::{nearest, suggest};
 
 /// Whether standard output failed in another way than by a closed pipe.
 static OUTPUT_LOST: AtomicBool = AtomicBool::new(false);
+
+/// Takes the place of standard error, once nobody reads that.
+static ERROR_LOG: OnceLock<File> = OnceLock::new();
 
 /// Whether a CI service reads the output, and takes some of it for commands.
 static HAS_LOG_COMMANDS: LazyLock<bool> = LazyLock::new(|| {
@@ -96,7 +101,16 @@ pub fn write_output(text: &str) {
 pub fn write_error(text: &str) {
     let text = without_commands(sanitize::message(&secrets::for_output(text)));
     // There is nobody left to tell if this fails.
-    let _ = writeln!(std::io::stderr(), "{text}");
+    let _ = match ERROR_LOG.get() {
+        Some(mut log) => writeln!(log, "{text}"),
+        None => writeln!(std::io::stderr(), "{text}"),
+    };
+}
+
+/// Writes all further messages of [`err`] to a new file.
+pub fn log_errors_to(path: &Path) -> std::io::Result<()> {
+    let _ = ERROR_LOG.set(File::create(path)?);
+    Ok(())
 }
 
 /// Gives a command to GitHub Actions, which has been escaped for it.

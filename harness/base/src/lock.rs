@@ -15,6 +15,12 @@ impl Lock {
             Ok(()) | Err(TryLockError::Error(_)) => Some(Self(file)),
         }
     }
+
+    /// The same, but waits until nobody else holds the lock.
+    pub fn wait(file: File) -> Self {
+        let _ = file.lock();
+        Self(file)
+    }
 }
 
 impl Drop for Lock {

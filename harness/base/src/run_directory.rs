@@ -142,9 +142,8 @@ impl RunInfo {
 #[derive(Clone, Debug)]
 pub struct RunDirectory {
     path: PathBuf,
-    /// Tells `faultline cleanup` that the harness of this run is alive. None if a cleanup looked
-    /// at the new directory at that moment.
-    _lock: Option<Arc<Lock>>,
+    /// Tells `faultline cleanup` that the harness of this run is alive.
+    _lock: Arc<Lock>,
 }
 
 impl RunDirectory {
@@ -160,7 +159,8 @@ impl RunDirectory {
             match std::fs::create_dir(&path) {
                 Ok(()) => {
                     let lock = File::open(&path).with_context(unwritable)?;
-                    let directory = Self { path, _lock: Lock::take(lock).map(Arc::new) };
+                    // The cleanup of a parallel run may be looking at the new directory.
+                    let directory = Self { path, _lock: Arc::new(Lock::wait(lock)) };
                     for part in ["trace", "logs", "data", "certs"] {
                         std::fs::create_dir(directory.path.join(part)).with_context(unwritable)?;
                     }

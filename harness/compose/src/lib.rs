@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use faultline_image::Cache;
+use serde::de::IgnoredAny;
 
 use self::budget::Budget;
 use self::cluster::{Cluster, Images};
@@ -41,15 +42,28 @@ pub struct Conversion {
     pub todos: usize,
 }
 
+/// What a system file is written for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// The user completes it.
+    Edit,
+    /// It runs as it is, and ignored keys get a warning only if they could change behaviour.
+    Run,
+}
+
+/// Whether a text is meant as a Compose file. No file of Faultline has these keys.
+pub fn is_compose_file(text: &str) -> bool {
+    let keys = serde_yaml::from_str::<BTreeMap<String, IgnoredAny>>(text).unwrap_or_default();
+    keys.contains_key("services") || keys.contains_key("include")
+}
+
 /// Converts Compose files, of which later ones override earlier ones, into the text for the
-/// system file `output`. `environment` has the user's variables.
-pub fn convert(
-    files: &[PathBuf],
-    output: &Path,
-    environment: &BTreeMap<String, String>,
-) -> Result<Conversion> {
+/// system file `output`. Variables come from the environment of this process.
+pub fn convert(files: &[PathBuf], output: &Path, purpose: Purpose) -> Result<Conversion> {
+    let environment = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     let images = |reference: &str| Cache::open()?.get(reference, output.parent().unwrap_or(output));
-    convert_with(files, output, environment, &images)
+    convert_with(files, output, &environment.collect(), &images, purpose)
 }
 
 fn convert_with(
@@ -57,6 +71,7 @@ fn convert_with(
     output: &Path,
     environment: &BTreeMap<String, String>,
     images: Images<'_>,
+    purpose: Purpose,
 ) -> Result<Conversion> {
     let first = files.first().context("no Compose file")?;
     let (usage, secrets) = (Usage::default(), Secrets::default());
@@ -68,5 +83,5 @@ fn convert_with(
     load(&Usage::default())?;
     let cluster =
         Cluster::new(load(&usage)?, images).with_context(|| first.display().to_string())?;
-    Ok(output::write(&cluster, &usage.warnings(), &secrets, output))
+    Ok(output::write(&cluster, &usage.warnings(), &secrets, output, purpose))
 }

@@ -30,7 +30,7 @@ pub struct OldRun {
 
 impl OldRun {
     /// Whether the run is still going on.
-    pub(crate) fn is_running(&self) -> bool {
+    pub fn is_running(&self) -> bool {
         self.lock.is_none()
     }
 

@@ -116,14 +116,15 @@ pub(super) fn refuse<'a>(
     Err(Refused(refused))
 }
 
-/// Returns the faults that this machine cannot inject, each with the reason and the remedy.
+/// Returns the `kinds` that this machine cannot inject, each with the reason and the remedy.
 pub(super) fn unavailable_faults(
+    kinds: &[&str],
     system: Option<&SystemFile>,
     out: &Path,
     assumed: &AssumedMissing,
 ) -> BTreeMap<String, String> {
     let probes = assumed.probes(out, 5, system);
-    let faults = || Fault::requirements().filter(|fault| Fault::KINDS.contains(&fault.name));
+    let faults = || Fault::requirements().filter(|fault| kinds.contains(&fault.name));
     let mut needed: BTreeSet<_> = faults().flat_map(|fault| fault.needs).collect();
     needed.remove(&Capability::Switch); // Validation knows which faults the chosen links support.
     let findings: Vec<_> = needed.into_iter().map(|capability| probes.of(*capability)).collect();

@@ -7,7 +7,7 @@ use clap::Command;
 /// The groups of commands. The first has those that most people need.
 const GROUPS: [(&str, &[&str]); 7] = [
     ("Run", &["new", "validate", "plan", "run", "logs", "maelstrom", "replay", "report"]),
-    ("Faults on demand", &["with", "fault", "heal", "status", "exec"]),
+    ("Faults on demand", &["with", "up", "down", "fault", "heal", "status", "exec"]),
     ("Search", &["search", "campaign", "simulate", "shrink", "bundle", "diff", "merge", "audit"]),
     ("Check histories", &["check", "verify", "convert"]),
     ("Look up", &["list", "explain", "runs", "serve", "schema", "help"]),

@@ -1,6 +1,6 @@
 //! `faultline fault`, `heal`, `status` and `exec`: requests to a running cluster.
 
-use std::io::{BufReader, ErrorKind, Write};
+use std::io::{self, BufReader, ErrorKind, Write};
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -13,14 +13,15 @@ use faultline_os::disk::hand_over;
 use faultline_os::session::Streams;
 use faultline_results::report::table;
 use faultline_run::on_demand::{
-    Exec, FaultSummary, Healed, NodeStatus, Refusal, Request, SOCKET_VARIABLE, Status, connect,
-    socket_of,
+    Exec, FaultRequest, FaultSummary, Healed, NodeStatus, Refusal, Request, SOCKET_VARIABLE,
+    Status, connect, is_in_image, socket_of,
 };
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Deserializer, json};
 
 use super::check::duration;
+use super::detached::{is_detached, show_messages};
 use super::{Exit, run_failed, usage};
 
 const EXIT_CODES: &str =
@@ -46,6 +47,12 @@ pub(super) struct FaultArguments {
     /// The fault as in a workload, such as 'partition: { isolate: leader }'
     #[arg(value_name = "YAML", required = true)]
     fault: Vec<String>,
+    /// Heal it after this time, such as 2s. The command still returns once the fault is active
+    #[arg(long = "for", value_name = "TIME", value_parser = duration)]
+    lasts: Option<Duration>,
+    /// Let the run pass even if this fault has no effect
+    #[arg(long)]
+    allow_no_effect: bool,
     #[command(flatten)]
     live: LiveArguments,
 }
@@ -78,9 +85,16 @@ pub(super) struct ExecArguments {
     live: LiveArguments,
 }
 
-pub(super) fn fault(FaultArguments { fault, live }: &FaultArguments) -> Exit {
+pub(super) fn fault(
+    FaultArguments { fault, lasts, allow_no_effect, live }: &FaultArguments,
+) -> Exit {
     let execution = std::env::var("FAULTLINE_EXECUTION").ok().and_then(|it| it.parse().ok());
-    let request = Request::Fault { yaml: fault.join(" "), execution };
+    let request = Request::Fault(FaultRequest {
+        yaml: fault.join(" "),
+        execution,
+        lasts: *lasts,
+        allows_no_effect: *allow_no_effect,
+    });
     let fault: FaultSummary = receive(&live.send(&request)?)?;
     if live.json {
         out!("{}", json!(fault));
@@ -114,22 +128,28 @@ pub(super) fn status(live: &LiveArguments) -> Exit {
         return Ok(ExitCode::Valid);
     }
     let Status { nodes, leader, faults } = sanitize::texts(&status);
-    let mut rows = table(&["node", "address", "state", "pid"], &Screen::of(&std::io::stdout()));
-    for NodeStatus { name, address, state, pid } in nodes {
+    let mut rows = table(&["node", "address", "state", "pid"], &Screen::of(&io::stdout()));
+    for NodeStatus { name, address, state, pid, .. } in nodes {
         let [address, pid] = [address, pid.map(|it| it.to_string())].map(Option::unwrap_or_default);
         rows.add_row([name, address, state, pid]);
     }
     out!("{}\nleader: {}", rows.trim_fmt(), leader.as_deref().unwrap_or("none"));
+    for NodeStatus { name, ports, .. } in &status.nodes {
+        ports.iter().for_each(|(port, at)| out!("port {}:{port}: {at}", sanitize::line(name)));
+    }
     faults.iter().for_each(|fault| out!("fault {}: {}", fault.id, fault.action));
     Ok(ExitCode::Valid)
 }
 
 /// Returns the exit code of the command.
 pub(super) fn exec(ExecArguments { node, command, live }: ExecArguments) -> Result<u8, ExitCode> {
-    let (directory, terminal_type) = (std::env::current_dir().ok(), std::env::var("TERM").ok());
-    let directory = directory.filter(|it| it.to_str().is_some());
+    let directory = std::env::current_dir().ok().filter(|it| it.to_str().is_some());
+    let variables = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    // The `PATH` and `HOME` of an image mean nothing to a program of the host.
+    let environment = variables.filter(|(name, _)| name == "TERM" || !is_in_image()).collect();
     let socket =
-        live.send(&Request::Exec(Exec { node, words: command, directory, terminal_type }))?;
+        live.send(&Request::Exec(Exec { node, words: command, directory, environment }))?;
     let (mut streams, theirs) = Streams::open(!live.json).map_err(run_failed)?;
     theirs.into_iter().try_for_each(|it| hand_over(&socket, &it)).map_err(run_failed)?;
     let reply = std::thread::spawn(move || read_reply(&socket));
@@ -154,24 +174,53 @@ pub(super) fn exec(ExecArguments { node, command, live }: ExecArguments) -> Resu
     Ok(code)
 }
 
+pub(super) fn status_of(run: &Path) -> Result<Status, ExitCode> {
+    receive(&LiveArguments { run: Some(run.into()), json: false }.send(&Request::Status)?)
+}
+
+/// Ends a cluster, and waits until its harness has exited. One of `up` may have ended already.
+pub(super) fn end_cluster(run: &Path) -> Result<(), ExitCode> {
+    let mut stream = match send(&socket_of(run), &Request::Down) {
+        Ok(stream) => stream,
+        Err(error) if error.kind() != ErrorKind::PermissionDenied && is_detached(run) => {
+            return Ok(());
+        }
+        Err(error) => return Err(unreachable(run, &error)),
+    };
+    if let Err(Refusal::Invalid(why)) = read_reply::<()>(&stream) {
+        return Err(usage(why));
+    }
+    let _ = io::copy(&mut stream, &mut io::sink());
+    Ok(())
+}
+
 impl LiveArguments {
     fn send(&self, request: &Request) -> Result<UnixStream, ExitCode> {
         let inherited = || std::env::var_os(SOCKET_VARIABLE).map(PathBuf::from);
         let socket = self.run.as_deref().map(socket_of).or_else(inherited);
         let socket = socket.unwrap_or_else(|| socket_of(Path::new("runs/latest")));
-        let run = socket.ancestors().nth(2).unwrap_or(&socket).display();
-        let mut stream = connect(&socket).map_err(|error| match error.kind() {
-            ErrorKind::PermissionDenied => {
-                usage(format!("only the user who started {run} can control it"))
-            }
-            _ => usage(format!(
-                "no cluster takes requests in {run}: start one with `faultline with` or `faultline \
-                 run --hold`, or name its directory with --run"
-            )),
-        })?;
-        stream.write_all(json!(request).to_string().as_bytes()).map_err(run_failed)?;
-        Ok(stream)
+        let run = socket.ancestors().nth(2).unwrap_or(&socket);
+        send(&socket, request).map_err(|error| unreachable(run, &error))
     }
+}
+
+fn send(socket: &Path, request: &Request) -> io::Result<UnixStream> {
+    let mut stream = connect(socket)?;
+    // If this fails, so does reading the reply.
+    let _ = stream.write_all(json!(request).to_string().as_bytes());
+    Ok(stream)
+}
+
+fn unreachable(run: &Path, error: &io::Error) -> ExitCode {
+    if error.kind() == ErrorKind::PermissionDenied {
+        return usage(format!("only the user who started {} can control it", run.display()));
+    }
+    show_messages(run);
+    usage(format!(
+        "no cluster takes requests in {}: start one with `faultline up`, `with` or `run --hold`, or \
+         name its directory with --run",
+        run.display()
+    ))
 }
 
 fn receive<T: DeserializeOwned>(socket: &UnixStream) -> Result<T, ExitCode> {

@@ -9,11 +9,14 @@ mod campaign;
 mod certs;
 mod check;
 mod cleanup;
+mod cluster_arguments;
 mod command;
 mod completions;
 mod convert;
+mod detached;
 mod diff;
 mod doctor;
+mod down;
 mod enter;
 mod explain;
 mod failure;
@@ -57,6 +60,7 @@ mod starter;
 #[cfg(test)]
 mod tests;
 mod trust;
+mod up;
 mod validate;
 mod verify;
 mod with;
@@ -91,6 +95,10 @@ enum Command {
     Run(run::RunArguments),
     /// Start a cluster, and run a test or a shell that requests faults
     With(with::WithArguments),
+    /// Start a cluster in the background, for a test that runs outside Faultline
+    Up(up::UpArguments),
+    /// Stop such a cluster, check its run, and exit with the verdict
+    Down(down::DownArguments),
     /// Inject a fault into a running cluster, and print its id
     Fault(live::FaultArguments),
     /// Heal faults of a running cluster
@@ -206,6 +214,8 @@ pub(crate) fn main() -> ProcessExitCode {
     let exit = match command {
         Command::Run(arguments) => run::run(&arguments),
         Command::With(arguments) => with::with(&arguments),
+        Command::Up(arguments) => up::up(&arguments),
+        Command::Down(arguments) => down::down(&arguments),
         Command::Fault(arguments) => live::fault(&arguments),
         Command::Heal(arguments) => live::heal(&arguments),
         Command::Status(arguments) => live::status(&arguments),

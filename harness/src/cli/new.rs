@@ -9,6 +9,7 @@ use clap::Args;
 use dialoguer::{Input, MultiSelect, Select};
 use faultline_base::console::{counted, err, out};
 use faultline_base::sanitize;
+use faultline_compose::Purpose;
 use faultline_results::reference::{Entry, Group};
 use faultline_systems::load::{self, Draft};
 use faultline_systems::system_file::file::SystemFile;
@@ -81,11 +82,8 @@ fn from_compose(compose: &[PathBuf], file: &Path) -> Exit {
     if !file.extension().is_some_and(|ending| ending == "yaml" || ending == "yml") {
         return Err(usage(format!("{}: a system file ends with .yaml", file.display())));
     }
-    let variables = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     let directory = file.parent().unwrap_or(file);
-    let mut converted =
-        faultline_compose::convert(compose, file, &variables.collect()).map_err(usage)?;
+    let mut converted = faultline_compose::convert(compose, file, Purpose::Edit).map_err(usage)?;
     let workload = directory.join("faults.yaml");
     if converted.workload.take_if(|_| workload.exists()).is_some() {
         err!("{} was kept; the test templates need `kind: commands`", workload.display());

@@ -63,6 +63,9 @@ impl Recording {
             sealed::restore(&dir);
         }
         let workload = workload(&dir, &info, &schedule, trust)?;
+        if workload.is_detached() {
+            return Err("a run of `faultline up` cannot be repeated: run your test again".into());
+        }
         let judgement = judgement(&dir, limits)?;
         Ok(Self { dir, trust, info, plant, workload, schedule, schedule_text, judgement })
     }

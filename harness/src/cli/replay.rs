@@ -147,6 +147,8 @@ fn options(arguments: &ReplayArguments, recording: &Recording, programs: &Progra
         commit: super::COMMIT,
         fail_fast: false,
         hold: false,
+        publish: Vec::new(),
+        ready: None,
         limits: arguments.limits.limits(),
         packs: false,
         reports_passes: true,

@@ -3,6 +3,7 @@
 use std::hash::{BuildHasher, Hasher};
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::sync::mpsc::Sender;
 use std::time::{Instant, SystemTime};
 
 use anyhow::Context;
@@ -18,11 +19,13 @@ use faultline_os::processes::{Programs, set_own_fingerprint};
 use faultline_results::old_runs;
 use faultline_results::report::{self, GitHub, Invocation, Outcome, ReportFiles, RunRecord};
 use faultline_run::cluster::{SetupFailure, StartError};
+use faultline_run::on_demand::Publication;
 use faultline_run::{Finished, Held, Options};
 use faultline_spec::workload::Workload;
 use faultline_spec::yaml::{FileKind, Setting};
 use faultline_systems::load;
 use faultline_systems::raft::PlantedBug;
+use faultline_systems::system_file::file::SystemFile;
 use tokio_util::sync::CancellationToken;
 
 use super::command::{out_flag, quoted, workload_flags};
@@ -69,7 +72,7 @@ pub(super) struct RunArguments {
 }
 
 /// The options of all commands that run workloads.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(super) struct RunOptions {
     /// Random seed [default: the workload's, or a new one]
     #[arg(long, value_name = "N")]
@@ -109,6 +112,12 @@ pub(super) struct RunOptions {
     /// If a run fails, keep its cluster alive until Ctrl-C, for `faultline status` and `exec`
     #[arg(long)]
     hold: bool,
+    /// Publish this TCP port of every node, or of one node or role, on a free port of 127.0.0.1,
+    /// during a test or a hold; repeatable
+    #[arg(long, value_name = "[NODE:]PORT", value_delimiter = ',')]
+    publish: Vec<Publication>,
+    #[arg(skip)]
+    ready: Option<Sender<PathBuf>>,
     /// Do not measure the mutation score, which a search does not report
     #[arg(long, hide = true)]
     no_notices: bool,
@@ -314,6 +323,18 @@ impl RunArguments {
 }
 
 impl RunOptions {
+    /// Returns the options of `faultline up`. `ready` gets the run directory.
+    pub(super) fn detached(
+        out: &Path,
+        seed: Option<u64>,
+        publish: &[Publication],
+        packed: bool,
+        ready: Sender<PathBuf>,
+    ) -> Self {
+        let (out, publish, ready) = (out.into(), publish.into(), Some(ready));
+        Self { out, seed, publish, packed, ready, ..Self::default() }
+    }
+
     /// Runs workloads with their seeds, one after the other.
     pub(super) fn run(&self, request: &Request<'_>) -> Exit {
         self.prepare(request)?;
@@ -331,9 +352,19 @@ impl RunOptions {
         out_flag(&self.out) + &String::from_iter(given)
     }
 
+    /// Returns the flags that publish ports, each after a space.
+    pub(super) fn publish_flags(&self) -> String {
+        self.publish.iter().map(|port| format!(" --publish {port}")).collect()
+    }
+
     /// Makes sure that the runs are possible and wanted, and enters their namespaces.
-    fn prepare(&self, request: &Request<'_>) -> Result<(), ExitCode> {
+    pub(super) fn prepare(&self, request: &Request<'_>) -> Result<(), ExitCode> {
         let workloads = || request.workloads.iter().map(|(file, it)| (file.as_path(), it));
+        for (_, workload) in workloads() {
+            self.check_ports(workload)?;
+            let warnings = SystemFile::of(&workload.system).map(|file| &file.conversion_warnings);
+            warnings.into_iter().flatten().for_each(|it| err!("faultline: {}", sanitize::line(it)));
+        }
         let report = |mut refused: Refused| {
             for run in &mut refused.0 {
                 run.seed = self.seed.unwrap_or(run.seed);
@@ -354,7 +385,18 @@ impl RunOptions {
         own_namespaces(workloads()).map_err(report)
     }
 
-    async fn run_all(&self, request: &Request<'_>) -> Exit {
+    fn check_ports(&self, workload: &Workload) -> Result<(), ExitCode> {
+        if !self.publish.is_empty() && !self.hold && !workload.is_test() {
+            return Err(usage(
+                "--publish needs --hold, because other clients would disturb the checks",
+            ));
+        }
+        self.publish.iter().try_for_each(|port| {
+            port.nodes(workload).map(drop).map_err(|why| usage(format!("--publish {port}: {why}")))
+        })
+    }
+
+    pub(super) async fn run_all(&self, request: &Request<'_>) -> Exit {
         let interrupt = interrupt_on_signals();
         let planned = self.planned(request);
         let mut invocation = Invocation::begin(planned, self.report_files()).map_err(run_failed)?;
@@ -441,6 +483,8 @@ impl RunOptions {
             commit: super::COMMIT,
             fail_fast: self.fail_fast,
             hold: self.hold,
+            publish: self.publish.clone(),
+            ready: self.ready.clone(),
             limits: request.limits,
             packs: self.packed && !self.unpacked,
             reports_passes: !self.report_failures_only,
@@ -454,7 +498,7 @@ impl RunOptions {
     }
 }
 
-/// Keeps a cluster alive until a signal. No further run follows.
+/// Keeps a cluster alive until a signal or `faultline down`. No further run follows.
 async fn hold(held: Held, interrupt: &CancellationToken) {
     let release = if interrupt.is_cancelled() { interrupt.clone() } else { next_signal() };
     interrupt.cancel();

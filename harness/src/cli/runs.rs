@@ -10,6 +10,7 @@ use faultline_results::old_runs::{OldRun, list};
 use faultline_results::report::table;
 use serde_json::json;
 
+use super::detached::is_detached;
 use super::{Exit, usage};
 
 /// Arguments of the list of runs.
@@ -38,9 +39,13 @@ pub(super) fn text(runs: &[OldRun]) -> String {
     for run in runs {
         let size = format!("{:.1} MB", run.bytes as f64 / 1e6);
         let path = sanitize::line(&run.path.display());
-        table.add_row([run.result().to_string(), run.info.seed.to_string(), size, path]);
+        table.add_row([result(run).to_string(), run.info.seed.to_string(), size, path]);
     }
     table.trim_fmt()
+}
+
+fn result(run: &OldRun) -> &'static str {
+    if run.is_running() && is_detached(&run.path) { "up" } else { run.result() }
 }
 
 fn json(run: &OldRun) -> serde_json::Value {
@@ -50,7 +55,7 @@ fn json(run: &OldRun) -> serde_json::Value {
         "seed": run.info.seed,
         "started": run.info.started,
         "command": run.info.command,
-        "result": run.result(),
+        "result": result(run),
         "bytes": run.bytes,
     })
 }

@@ -22,6 +22,7 @@ use faultline_search::nights::{Compared, Nights};
 use faultline_search::runner::{Conclusion, MESSAGES, RunPlan, Runner, Variant, default_jobs};
 use faultline_search::search::{Archive, Finding, Note, Search, Subject, Summary};
 use faultline_search::shrink::Reproduction;
+use faultline_spec::workload::Fault;
 use faultline_spec::yaml::Setting;
 use faultline_systems::raft::PlantedBug;
 use faultline_systems::system_file::file::SystemFile;
@@ -92,7 +93,12 @@ pub(super) fn search(arguments: &SearchArguments) -> Exit {
     let wrong = |error| usage_in_lines(format!("{error:#}"));
     let mut plain = load(&arguments.settings).map_err(wrong)?;
     let settings = adapt_links(&mut plain, &arguments.settings, &arguments.assumed, load);
-    let unavailable = unavailable_faults(SystemFile::of(&plain.system), folder, &arguments.assumed);
+    let unavailable = unavailable_faults(
+        &Fault::KINDS,
+        SystemFile::of(&plain.system),
+        folder,
+        &arguments.assumed,
+    );
     let search = arguments.search(&settings, unavailable).map_err(wrong)?;
     refuse([(arguments.system.as_path(), &plain)], folder, &arguments.assumed)
         .map_err(|refused| refused.by("search").report_in(folder, None))?;

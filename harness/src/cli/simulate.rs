@@ -166,6 +166,8 @@ impl SimulateArguments {
             command: self.command(file, seed),
             commit: super::COMMIT,
             hold: false,
+            publish: Vec::new(),
+            ready: None,
             fail_fast: false,
             limits: self.limits.limits(),
             packs: false,

@@ -7,6 +7,7 @@ mod sockets;
 mod system;
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 use faultline_spec::capability::Capability;
 use faultline_spec::workload::fault::Requirement;
@@ -49,6 +50,10 @@ pub(crate) struct ProbeSettings<'a> {
 /// What it takes to see what nodes write and sync.
 const FOLLOWED_DISKS: &[Capability] = &[Capability::LossyDisk, Capability::FileCalls];
 
+/// A test asks twice, and each probe adds to the start of its cluster.
+static FILE_CALLS: LazyLock<Result<String, String>> =
+    LazyLock::new(faultline_os::disk::try_file_calls);
+
 /// The result of probing a capability: how well it works, or why it does not.
 #[derive(Clone, Debug)]
 pub(crate) struct ProbeResult {
@@ -84,7 +89,7 @@ impl ProbeSettings<'_> {
             Capability::PidNamespace => faultline_os::processes::namespace::probe(),
             Capability::Switch => namespaces::switch(),
             Capability::LossyDisk => namespaces::lossy_disk(),
-            Capability::FileCalls => faultline_os::disk::try_file_calls(),
+            Capability::FileCalls => FILE_CALLS.clone(),
         };
         ProbeResult { capability, outcome }
     }

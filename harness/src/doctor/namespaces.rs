@@ -15,7 +15,9 @@ pub(super) fn switch() -> Result<String, String> {
 
 /// Checks that a file system can be mounted that loses what was not synced, and nothing else.
 pub(super) fn lossy_disk() -> Result<String, String> {
-    trial("--lossy-disk")
+    static RESULT: LazyLock<Result<(), String>> = LazyLock::new(|| trial("--lossy-disk"));
+    RESULT
+        .clone()
         .map(|()| "after a simulated power loss, a disk kept exactly the synced data".into())
 }
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use checker::nemesis::ProcessEnd;
 use faultline_os::container::Container;
 use faultline_os::disk::FileCalls;
 use faultline_os::keeper::{self, Invocation};
@@ -16,6 +17,8 @@ use faultline_os::processes::{Memory, OURSELVES, Places, User, guarded_as, guard
 use faultline_os::spawner::Placement;
 use netns::Namespace;
 use rustix::process::Signal;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// A start of a node.
 #[derive(Clone, Copy, Debug)]
@@ -145,5 +148,28 @@ impl Default for Stop {
     /// SIGTERM, and some time to transfer the leadership.
     fn default() -> Self {
         Self { signal: Signal::TERM, grace: Duration::from_secs(5) }
+    }
+}
+
+/// After which exits a node is started again, as by systemd or Compose.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RestartPolicy {
+    /// After none: every exit is a violation.
+    #[default]
+    No,
+    /// Unless its exit code is 0.
+    OnFailure,
+    /// After every exit.
+    Always,
+}
+
+impl RestartPolicy {
+    pub fn restarts_after(self, end: &ProcessEnd) -> bool {
+        match self {
+            Self::No => false,
+            Self::OnFailure => !end.is_success(),
+            Self::Always => true,
+        }
     }
 }

@@ -19,7 +19,7 @@ mod system;
 pub mod system_file;
 
 pub use self::client::Client;
-pub use self::launch::{Launch, NodeStart, Program, Stop};
+pub use self::launch::{Launch, NodeStart, Program, RestartPolicy, Stop};
 pub use self::outcome::{Ending, Outcome};
 pub use self::setup::Setup;
 pub use self::status::{KnownLeader, LogEnds, Members, ReadCounts, StateDigest, Status};

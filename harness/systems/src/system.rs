@@ -12,7 +12,7 @@ use faultline_net::MessageLinks;
 use faultline_os::spawner::Placement;
 
 use super::client::Client;
-use super::launch::{Launch, NodeStart, Program};
+use super::launch::{Launch, NodeStart, Program, RestartPolicy};
 use super::status::{Members, StateDigest, Status};
 use super::system_file::fault_commands::FaultCommands;
 use super::system_file::suite::InstalledSuite;
@@ -92,6 +92,10 @@ pub trait System: Debug + Send + Sync {
     /// program runs. None if it has to be ready.
     fn restart_limit(&self) -> Option<Duration> {
         None
+    }
+
+    fn restart_policy(&self, _node: &str) -> RestartPolicy {
+        RestartPolicy::No
     }
 
     /// Returns the last response of a node that was not ready: of this one, or of any.

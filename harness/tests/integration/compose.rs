@@ -61,9 +61,10 @@ fn project() -> Place {
 fn printed_steps_lead_from_a_compose_file_to_a_valid_workload() {
     let place = project();
     let new = ["new", "--from-compose", "compose.yaml"];
-    let said = check(&place, &new, 0, &["system.yaml written", "db: ignored `restart`"]);
+    let said = check(&place, &new, 0, &["system.yaml written", "proxy: ignored `ports`"]);
     check(&place, &new, 4, &["it already exists"]);
     let written = place.read("system.yaml");
+    assert!(written.contains("restart: always"), "{written}");
     let (start, example) = written.split_at(written.find("# clients:").unwrap());
     place.file("system.yaml", &(start.to_string() + &example.replace("# ", "")));
     let steps: Vec<_> = said.lines().filter_map(|line| line.strip_prefix("  faultline ")).collect();

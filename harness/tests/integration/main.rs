@@ -36,6 +36,7 @@ mod recovery;
 mod regressions;
 mod renames;
 mod responses;
+mod restart_policy;
 mod roles;
 #[path = "../scheduler/mod.rs"]
 mod scheduler;
@@ -52,4 +53,5 @@ mod streams;
 mod support;
 mod systems;
 mod tmp;
+mod up;
 mod zero;

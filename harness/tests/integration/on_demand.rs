@@ -1,6 +1,8 @@
 //! Faults that a test, a driver or another terminal requests.
 
+use std::io::Write;
 use std::os::unix::fs::MetadataExt;
+use std::process::Stdio;
 
 use rustix::process::Signal;
 
@@ -90,6 +92,23 @@ fn shell_and_its_exec_have_a_terminal() {
         script.args(["-qc", &command, "/dev/null"]).current_dir(place.path());
         let output = text(&script.output().unwrap());
         assert!(output.contains("a2"), "{output}");
+    }
+}
+
+#[test]
+fn ctrl_c_on_the_terminal_is_no_violation() {
+    if installed("script") {
+        let place = with_script("trap 'exit 2' INT; touch began; while :; do sleep 0.1 || :; done");
+        let command =
+            format!("'{}' with system.yaml -- ./test.sh", env!("CARGO_BIN_EXE_faultline"));
+        let mut script = std::process::Command::new("script");
+        script.args(["-qec", &command, "/dev/null"]).current_dir(place.path());
+        let mut run = script.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+        place.wait_until("the test has begun", || place.path().join("began").exists());
+        let mut keyboard = run.stdin.take().unwrap();
+        keyboard.write_all(b"\x03").unwrap();
+        assert_eq!(run.wait().unwrap().code(), Some(3));
+        assert!(place.history().contains(r#""interrupted":true"#));
     }
 }
 

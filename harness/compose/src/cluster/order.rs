@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use anyhow::{Result, bail, ensure};
 
-use crate::service::{Condition, Service};
+use crate::service::{Condition, Restart, Service};
 
 /// Words in the names of services that run once. `seed` and `bootstrap` often name nodes.
 const INIT_WORDS: [&str; 8] = [
@@ -87,13 +87,16 @@ fn keys_of_nodes(step: &Service) -> Vec<String> {
         ("healthcheck", step.health.is_some()),
         ("stop_signal", step.stop_signal.is_some()),
         ("stop_grace_period", step.stop_grace.is_some()),
+        ("restart", step.restart.is_some()),
         ("replicas", step.replicas > 1),
     ];
     keys.iter().filter(|(_, is_set)| *is_set).map(|(key, _)| (*key).into()).collect()
 }
 
 fn serves(service: &Service) -> bool {
-    service.restarts || service.health.is_some() || !service.network.ports.is_empty()
+    service.restart == Some(Restart::Always)
+        || service.health.is_some()
+        || !service.network.ports.is_empty()
 }
 
 /// Lets the nodes that wait for a step wait for its dependencies instead.

@@ -134,7 +134,7 @@ fn shape(service: &Service) -> impl PartialEq {
             .map(|health| (empty(&health.command), health.delay, health.within, health.timeout)),
         (&service.tmpfs, Vec::from_iter(service.shared.keys())),
         (service.is_client, service.is_exempt, replica_set(service)),
-        (service.stop_signal, service.stop_grace),
+        (service.stop_signal, service.stop_grace, service.restart),
         (network.hostname.is_some(), network.aliases.len()),
     )
 }

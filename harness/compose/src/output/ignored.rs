@@ -2,7 +2,7 @@
 
 /// Keys that do not change how a service behaves, with the reason. `*` is any name.
 const HARMLESS: [(&str, &str); 7] = [
-    ("ports expose", "clients connect to `node.address`"),
+    ("ports expose", "clients connect to `node.address`, or through `--publish`"),
     ("networks", "all nodes share one network"),
     ("logging attach", "output goes to the run's logs"),
     ("version", "obsolete"),
@@ -19,11 +19,7 @@ const HARMLESS: [(&str, &str); 7] = [
 
 /// What happens without other keys.
 const CONSEQUENCES: [(&str, &str); 10] = [
-    (
-        "restart deploy.restart_policy",
-        "Faultline restarts only nodes that a fault stopped, and any other exit fails the run. If \
-         this service exits on purpose, run its command in a shell loop",
-    ),
+    ("deploy.restart_policy.*", "a node restarts a second after each exit, without a limit"),
     (
         "mem_limit mem_reservation memswap_limit cpus cpuset cpu_shares cpu_quota pids_limit \
          shm_size ulimits deploy.resources",

@@ -12,10 +12,10 @@ use std::path::Path;
 use self::node::{Nodes, Paths};
 use self::template::Addresses;
 use self::text::{Text, scalar};
-use crate::Conversion;
 use crate::cluster::{Cluster, Role, TEMPLATES};
 use crate::service::Service;
 use crate::variables::secrets::{Secrets, identifier};
+use crate::{Conversion, Purpose};
 
 /// `variables` has the warnings about variables, and `file` will be the system file.
 pub(crate) fn write(
@@ -23,11 +23,12 @@ pub(crate) fn write(
     variables: &[String],
     secrets: &Secrets,
     file: &Path,
+    purpose: Purpose,
 ) -> Conversion {
     let output = Path::new(".").join(file.parent().unwrap_or(file));
     let output = output.canonicalize().unwrap_or(output);
     let paths = Paths { compose: cluster.directory.clone(), output };
-    let writer = Writer { cluster, addresses: Addresses::of(&cluster.roles), paths };
+    let writer = Writer { cluster, addresses: Addresses::of(&cluster.roles), paths, purpose };
     let mut warnings = [&cluster.warnings, variables].concat();
     let mut text = Text::default();
     writer.write_head(&mut text, &warnings);
@@ -52,6 +53,7 @@ struct Writer<'a> {
     cluster: &'a Cluster,
     addresses: Addresses,
     paths: Paths,
+    purpose: Purpose,
 }
 
 impl Writer<'_> {
@@ -108,7 +110,7 @@ impl Writer<'_> {
                     text.line("start: in-order");
                 }
             });
-            nodes.write_ready(text, self.cluster.has_templates);
+            nodes.write_ready(text, self.cluster.has_templates, self.purpose);
         });
     }
 
@@ -176,7 +178,8 @@ impl Writer<'_> {
                 .into()
         });
         let may_switch = |it: &Service| it.user.is_none() && it.program.is_none();
-        let user = self.cluster.services().any(may_switch).then(|| {
+        // A run gives this advice itself, if a node does not start.
+        let user = (self.purpose == Purpose::Edit && self.cluster.services().any(may_switch)).then(|| {
             "a container has one user, so an entrypoint fails if it switches from root to another, \
              as in the official images of PostgreSQL, MySQL, Redis and MongoDB. Set `user` to that \
              user"
@@ -187,16 +190,20 @@ impl Writer<'_> {
 
     /// Returns each remark once, with the roles and steps that it concerns.
     fn warnings(&self) -> Vec<String> {
+        let warning = |key: &String| match self.purpose {
+            Purpose::Edit => Some(ignored::warning(key)),
+            Purpose::Run => ignored::todo(key),
+        };
         let roles = self.cluster.roles.iter();
         let nodes = roles.flat_map(|role| role.nodes.iter().map(|node| (&role.name, node)));
         let mut concerned = BTreeMap::<String, BTreeSet<&str>>::new();
         for (name, service) in nodes.chain(self.cluster.setup.iter().map(|it| (&it.name, it))) {
-            let ignored = service.ignored.iter().map(|key| ignored::warning(key));
+            let ignored = service.ignored.iter().filter_map(warning);
             for remark in ignored.chain(service.todos.iter().chain(&service.notes).cloned()) {
                 concerned.entry(remark).or_default().insert(name);
             }
         }
-        let ignored = self.cluster.ignored.iter().map(|key| ignored::warning(key));
+        let ignored = self.cluster.ignored.iter().filter_map(warning);
         let remarks = concerned
             .into_iter()
             .map(|(remark, names)| format!("{}: {remark}", Vec::from_iter(names).join(", ")));

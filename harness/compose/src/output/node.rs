@@ -6,7 +6,8 @@ use faultline_spec::workload::duration_words;
 
 use super::template::Addresses;
 use super::text::Text;
-use crate::service::{Service, Shared};
+use crate::Purpose;
+use crate::service::{Restart, Service, Shared};
 
 /// The nodes of a role, or one init container.
 pub(super) struct Nodes<'a> {
@@ -65,9 +66,14 @@ impl Nodes<'_> {
         if !stop.is_empty() {
             text.line(&format!("stop: {{ {} }}", stop.join(", ")));
         }
+        match self.all[0].restart {
+            Some(Restart::OnFailure) => text.line("restart: on-failure"),
+            Some(Restart::Always) => text.line("restart: always"),
+            None => {}
+        }
     }
 
-    pub(super) fn write_ready(&self, text: &mut Text, has_setup_record: bool) {
+    pub(super) fn write_ready(&self, text: &mut Text, has_setup_record: bool, purpose: Purpose) {
         match (&self.all[0].health, self.port()) {
             (Some(health), _) => text.nested("ready:", |text| {
                 let words = self.values(|node| node.health.as_ref().map_or(&[], |it| &it.command));
@@ -84,6 +90,9 @@ impl Nodes<'_> {
             }
             (None, None) if has_setup_record => {
                 text.line("ready: { command: ['true'] }   # commands wait for the setup record")
+            }
+            (None, None) if purpose == Purpose::Run => {
+                text.line("ready: { command: ['true'] }   # once it has started, as in Compose")
             }
             (None, None) => text.todo(
                 "say when a node is ready; there is neither a health check nor a common port",

@@ -132,7 +132,10 @@ fn unread_override(paths: &[PathBuf]) -> Option<String> {
     let [path] = paths else { return None };
     let candidates = ["override.yaml", "override.yml"].map(|end| path.with_extension(end));
     let found = candidates.iter().find(|path| path.is_file())?;
-    Some(format!("{} was not read; add it with a second --from-compose", found.display()))
+    Some(format!(
+        "{} was not read; add it with a second --from-compose of `faultline new`",
+        found.display()
+    ))
 }
 
 /// Whether the files or their directory name the platform, or a Dockerfile beside them packs the

@@ -57,8 +57,7 @@ pub(crate) struct Service {
     pub(crate) network: Network,
     pub(crate) dependencies: BTreeMap<String, Dependency>,
     pub(crate) replicas: u32,
-    /// Whether Compose restarts it even after it has succeeded.
-    pub(crate) restarts: bool,
+    pub(crate) restart: Option<Restart>,
     /// Whether its image is known to declare a volume.
     pub(crate) has_image_volume: bool,
     /// Whether it only runs test commands.
@@ -71,6 +70,13 @@ pub(crate) struct Service {
     pub(crate) notes: Vec<String>,
     /// The keys that were not read.
     pub(crate) ignored: Vec<String>,
+}
+
+/// After which exits Compose restarts a service.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Restart {
+    OnFailure,
+    Always,
 }
 
 /// Where a shared volume lies.
@@ -113,8 +119,10 @@ impl Service {
         service.read_stop(&mut keys)?;
         service.read_dependencies(keys.section("depends_on")?)?;
         service.read_network(&mut keys)?;
-        service.read_replicas(&mut keys)?;
-        service.read_restart(&mut keys)?;
+        let mut deploy = keys.section("deploy")?;
+        service.read_replicas(&mut keys, &mut deploy)?;
+        service.read_restart(&mut keys, &mut deploy)?;
+        service.ignored.extend(deploy.rest());
         service.is_exempt = keys.get("annotations").is_some_and(|all| all[NO_FAULTS].is_string());
         if service.is_exempt {
             keys.take("annotations");
@@ -138,10 +146,27 @@ impl Service {
         self.name.to_lowercase().split(|c: char| !c.is_alphabetic()).any(|it| words.contains(&it))
     }
 
-    fn read_restart(&mut self, keys: &mut Section) -> Result<()> {
-        let policy = keys.text("restart")?.filter(|it| !["", "no", "false"].contains(&it.as_str()));
-        self.restarts = matches!(policy.as_deref(), Some("always" | "unless-stopped"));
-        self.ignored.extend(policy.map(|_| "restart".into()));
+    /// `deploy.restart_policy` overrides `restart`, as in Compose.
+    fn read_restart(&mut self, keys: &mut Section, deploy: &mut Section) -> Result<()> {
+        let mut policy = keys.text("restart")?.unwrap_or_default();
+        if deploy.get("restart_policy").is_some() {
+            let mut keys = deploy.section("restart_policy")?;
+            policy = keys.text("condition")?.unwrap_or_else(|| "any".into());
+            self.ignored.extend(keys.rest());
+        }
+        let (condition, attempts) = policy.split_once(':').unwrap_or((&policy, ""));
+        self.restart = match condition {
+            "" | "no" | "false" | "none" => None,
+            "on-failure" => Some(Restart::OnFailure),
+            "always" | "unless-stopped" | "any" => Some(Restart::Always),
+            _ => {
+                self.ignored.push(format!("restart: {policy}"));
+                None
+            }
+        };
+        if !attempts.is_empty() {
+            self.todos.push(format!("`restart: {policy}` loses its limit on the attempts"));
+        }
         Ok(())
     }
 
@@ -254,14 +279,12 @@ impl Service {
         Ok(())
     }
 
-    fn read_replicas(&mut self, keys: &mut Section) -> Result<()> {
-        let mut deploy = keys.section("deploy")?;
+    fn read_replicas(&mut self, keys: &mut Section, deploy: &mut Section) -> Result<()> {
         let (scale, replicas) = (keys.number("scale")?, deploy.number("replicas")?);
         ensure!(scale.or(replicas) == replicas.or(scale), "`scale` and `deploy.replicas` differ");
         self.replicas = Some(scale.or(replicas).unwrap_or(1))
             .filter(|replicas| *replicas <= REPLICAS_MAX)
             .with_context(|| format!("more than {REPLICAS_MAX} replicas"))?;
-        self.ignored.extend(deploy.rest());
         Ok(())
     }
 }

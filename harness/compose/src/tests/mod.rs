@@ -10,7 +10,7 @@ use faultline_image::{Config, Image};
 use faultline_spec::template::{Scope, Template};
 use serde_json::{Value, json};
 
-use crate::{Conversion, convert_with};
+use crate::{Conversion, Purpose, convert_with};
 
 /// Files by path, or variables by name.
 type Pairs<'a> = &'a [(&'a str, &'a str)];
@@ -36,7 +36,7 @@ fn attempt(compose: &str, files: Pairs<'_>, variables: Pairs<'_>) -> Result<Conv
         Ok(Image { root, digest: String::new(), config: Config::default() })
     };
     let [input, output] = ["compose.yaml", "system.yaml"].map(|name| directory.join(name));
-    let conversion = convert_with(&[input], &output, &variables.collect(), &images);
+    let conversion = convert_with(&[input], &output, &variables.collect(), &images, Purpose::Edit);
     let conversion = conversion.map_err(|error| format!("{error:#}"))?;
     let file = serde_yaml::from_str(&conversion.text);
     let file = file.unwrap_or_else(|error| panic!("{error}\n{}", conversion.text));

@@ -129,11 +129,11 @@ fn stop_signal_and_grace_period_are_kept() {
 #[test]
 fn each_key_that_is_not_converted_is_named() {
     let compose = service(
-        "restart: always, enviroment: {}, deploy: { resources: {} }, \"a\\nb: c\": 1, \
+        "read_only: true, enviroment: {}, deploy: { resources: {} }, \"a\\nb: c\": 1, \
          networks: { n: { priority: 1 } }, extra_hosts: ['far:192.0.2.1'], network_mode: host",
     ) + "networks: { n: {} }\nvolumes: { v: { driver: nfs } }";
     let result = converted(&compose);
-    let of_service = ["restart", "enviroment", "deploy.resources", "networks.n.priority"];
+    let of_service = ["read_only", "enviroment", "deploy.resources", "networks.n.priority"];
     let others = ["extra_hosts: far", "network_mode: host", "networks", "volumes.v.driver"];
     for key in of_service.iter().chain(&others) {
         result.assert_says(&format!("`{key}`"));
@@ -147,7 +147,8 @@ fn key_that_may_change_behaviour_is_a_todo_with_its_consequence() {
     let todos = |keys| converted(&service(keys)).conversion.todos;
     assert_eq!(todos("restart: 'no', labels: [a], init: true, tmpfs: /run"), todos(""));
     for (keys, consequence) in [
-        ("restart: on-failure", "any other exit fails the run"),
+        ("restart: 'on-failure:3'", "loses its limit"),
+        ("deploy: { restart_policy: { delay: 5s } }", "a second after each exit"),
         ("tmpfs: '/run:size=1m'", "the default size"),
         ("volumes: ['./compose.yaml:/c']", "`chmod` fails"),
         ("unheard_of: 1", "as if it were not set"),
@@ -156,4 +157,17 @@ fn key_that_may_change_behaviour_is_a_todo_with_its_consequence() {
         converted(&service(keys)).assert_says(consequence);
     }
     converted(&service("")).assert_says("Set `user`");
+}
+
+#[test]
+fn restart_policy_is_converted() {
+    for (keys, policy) in [
+        ("restart: 'no'", json!(null)),
+        ("restart: unless-stopped", json!("always")),
+        ("restart: 'on-failure:3'", json!("on-failure")),
+        ("restart: always, deploy: { restart_policy: { condition: none } }", json!(null)),
+        ("deploy: { restart_policy: { delay: 5s } }", json!("always")),
+    ] {
+        assert_eq!(converted(&service(keys)).node("a")["restart"], policy, "{keys}");
+    }
 }

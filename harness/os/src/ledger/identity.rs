@@ -64,6 +64,12 @@ impl ProcessIdentity {
     }
 }
 
+impl std::fmt::Display for ProcessIdentity {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "pid {} ({})", self.pid, self.executable)
+    }
+}
+
 /// Marks the processes of a run, by two variables in their environment.
 ///
 /// The second names the directory of the run. So a ledger that was copied or forged elsewhere

@@ -140,7 +140,7 @@ fn cpu_times(pid: u32, count: usize) -> Option<Duration> {
 
 /// Returns the fields of `/proc/<pid>/stat` after the program name, which is in parentheses and may
 /// contain anything.
-fn stat(pid: u32) -> Option<Vec<String>> {
+pub(super) fn stat(pid: u32) -> Option<Vec<String>> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     Some(stat.rsplit_once(')')?.1.split_whitespace().map(str::to_string).collect())
 }

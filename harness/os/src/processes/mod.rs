@@ -1,5 +1,6 @@
 //! Starts programs that end with the harness, and finds and signals their processes.
 
+mod caller;
 mod family;
 mod free_command;
 pub mod kernel;
@@ -12,6 +13,7 @@ mod program;
 mod sockets;
 mod user;
 
+pub use self::caller::caller;
 pub use self::family::Family;
 pub(crate) use self::family::signal_each;
 pub use self::free_command::{FreeCommand, Ran};

@@ -11,7 +11,8 @@ use rustix::io::{Errno, ioctl_fionbio, read, write};
 use rustix::process::getpgrp;
 use rustix::pty::{OpenptFlags, ioctl_tiocgptpeer, openpt, unlockpt};
 use rustix::termios::{
-    OptionalActions, Termios, tcgetattr, tcgetpgrp, tcgetwinsize, tcsetattr, tcsetwinsize,
+    OptionalActions, SpecialCodeIndex, Termios, tcgetattr, tcgetpgrp, tcgetwinsize, tcsetattr,
+    tcsetwinsize,
 };
 
 const POLL: Timespec = Timespec { tv_sec: 0, tv_nsec: 5_000_000 };
@@ -37,6 +38,8 @@ struct Terminal {
     saved: Termios,
     /// What the user has typed, and the program has not taken yet.
     typed: Vec<u8>,
+    /// The last key, apart from white space.
+    last_key: Option<u8>,
 }
 
 impl Streams {
@@ -70,8 +73,14 @@ impl Streams {
         let mut raw = saved.clone();
         raw.make_raw();
         tcsetattr(stdin(), OptionalActions::Now, &raw)?;
-        let terminal = Terminal { master, saved, typed: Vec::new() };
+        let terminal = Terminal { master, saved, typed: Vec::new(), last_key: None };
         Ok((Self { sources, terminal: Some(terminal) }, theirs))
+    }
+
+    /// Whether Ctrl-C is the last thing that the user has typed.
+    pub fn is_interrupted(&self) -> bool {
+        let interrupt = |it: &Terminal| it.saved.special_codes[SpecialCodeIndex::VINTR];
+        self.terminal.as_ref().is_some_and(|it| it.last_key == Some(interrupt(it)))
     }
 
     /// Waits briefly, passes on what the user has typed, and shows what the program has written.
@@ -103,6 +112,7 @@ impl Terminal {
         if self.typed.is_empty() && is_readable() {
             let count = read(&input, &mut bytes).unwrap_or(0);
             self.typed.extend(&bytes[..count]);
+            self.last_key = self.typed.trim_ascii_end().last().copied().or(self.last_key);
         }
         self.typed.drain(..write(&self.master, &self.typed).unwrap_or(0));
     }

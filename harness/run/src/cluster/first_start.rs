@@ -1,12 +1,15 @@
 //! The first start of all nodes, in the order that the system needs.
 
+use std::collections::BTreeMap;
+
 use anyhow::Context;
 use faultline_systems::SetupError;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
-use super::Cluster;
 use super::node_log::LastOutput;
 use super::process::Process;
+use super::{Cluster, RESTART_DELAY, StartError};
 
 /// The nodes were ready, but did not become one system.
 #[derive(Debug, thiserror::Error)]
@@ -63,13 +66,17 @@ impl Cluster {
         // One node may get ready only after the start of a node that waits for another. So all are
         // awaited at once.
         let (mut awaited, mut others) = (JoinSet::new(), Vec::new());
+        let mut deadlines = BTreeMap::new();
         loop {
             let running = self.running();
             let is_due = |after: &[String]| after.iter().all(|node| running.contains(node));
             let due: Vec<_> = waiting.extract_if(.., |(_, after)| is_due(after)).collect();
             for (name, _) in due {
                 let mut process = self.spawn_next(&name).await?;
-                if waiting.iter().any(|(_, after)| after.contains(&name)) {
+                let deadline = Instant::now() + self.system.ready_limit_of(&name);
+                deadlines.entry(name.clone()).or_insert(deadline);
+                let is_needed = waiting.iter().any(|(_, after)| after.contains(&name));
+                if is_needed || self.has_restart_policy(&name) {
                     let system = self.system.clone();
                     awaited.spawn(async move { (process.ready(&*system).await, name, process) });
                 } else {
@@ -78,18 +85,40 @@ impl Cluster {
             }
             let Some(next) = awaited.join_next().await else { return Ok(others) };
             let (ready, name, process) = next.context("cannot wait for a node")?;
-            if let Err(error) = ready {
-                process.kill().await;
-                return Err(error).with_context(|| format!("node {name}"));
-            }
-            self.up(&name, process);
+            let Err(error) = ready else {
+                self.up(&name, process);
+                continue;
+            };
+            process.kill().await;
+            self.await_next_attempt(&name, error, deadlines[&name]).await?;
+            waiting.push((name, Vec::new()));
         }
+    }
+
+    /// Fails unless the restart policy gives a node another start. Many services exit until the
+    /// others are up.
+    async fn await_next_attempt(
+        &mut self,
+        name: &str,
+        error: StartError,
+        deadline: Instant,
+    ) -> anyhow::Result<()> {
+        let exit = self.failed_start(name, &error).filter(|exit| self.is_supervised(exit));
+        let Some(exit) = exit.filter(|_| Instant::now() < deadline) else {
+            return Err(error).with_context(|| format!("node {name}"));
+        };
+        self.set_down(name);
+        let _ = self.exits.send(exit);
+        tokio::time::sleep(RESTART_DELAY).await;
+        Ok(())
     }
 
     async fn spawn_next(&mut self, name: &str) -> anyhow::Result<Process> {
         let node = self.node_mut(name);
         node.incarnation += 1;
         let incarnation = node.incarnation;
-        self.spawn(name, incarnation).await
+        let mut process = self.spawn(name, incarnation).await?;
+        process.is_first_start = true;
+        Ok(process)
     }
 }

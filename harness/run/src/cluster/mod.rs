@@ -18,6 +18,7 @@ mod node_log;
 mod power;
 mod process;
 mod recovery;
+mod restart_policy;
 mod spawn;
 mod starter;
 mod starting;
@@ -25,7 +26,7 @@ mod starve;
 mod stop;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,6 +52,7 @@ pub(crate) use self::log_watch::{LogWatch, LogWatches};
 pub(crate) use self::power::PowerLost;
 use self::process::Process;
 pub use self::process::{Exit, StartError};
+pub(crate) use self::restart_policy::RESTART_DELAY;
 pub(crate) use self::starting::StartingNodes;
 use self::starve::Starvation;
 pub(crate) use self::starve::Starved;
@@ -216,6 +218,11 @@ impl Cluster {
     /// Marks the run as over. No node is restarted afterwards.
     pub fn end(&mut self) {
         self.is_over = true;
+    }
+
+    /// Returns the directory of the run.
+    pub(crate) fn directory(&self) -> &Path {
+        self.directory.path()
     }
 
     pub(crate) fn is_simulated(&self) -> bool {

@@ -57,7 +57,7 @@ impl LastOutput {
         if let Some(ended) = self.ended {
             line = line.ended_ns(ended);
         }
-        let Some(CrashReport { what, lines, is_fatal }) = &self.crash else { return line };
+        let Some(CrashReport { what, lines, is_fatal, .. }) = &self.crash else { return line };
         line.crash(NodeLine::default().what(what).log(lines).fatal(*is_fatal))
     }
 }

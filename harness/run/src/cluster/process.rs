@@ -36,11 +36,14 @@ pub struct Exit {
     pub pid: u32,
     pub status: ProcessEnd,
     pub(crate) output: LastOutput,
+    /// Whether the restart policy of the node allows it. Set when it is recorded.
+    pub(crate) is_supervised: bool,
 }
 
 impl Exit {
     /// Adds the status and the log to the evidence about its process.
     pub(crate) fn add_to(&self, line: NodeLine) -> NodeLine {
+        let line = if self.is_supervised { line.supervised(true) } else { line };
         self.output.add_to(line.end(&self.status))
     }
 }
@@ -130,6 +133,8 @@ pub(crate) struct Process {
     control: Control,
     /// Whether the system has said that the node is ready.
     is_ready: bool,
+    /// Whether the cluster is still being formed, so that the node has to get ready.
+    pub(super) is_first_start: bool,
     status: watch::Receiver<Option<ProcessEnd>>,
     /// The status of each sidecar, by name.
     sidecars: Vec<(String, watch::Receiver<Option<ProcessEnd>>)>,
@@ -156,6 +161,7 @@ impl Process {
             configuration,
             fate: fate.clone(),
             control: Control::Kernel(pid, spawner.ledger().clone(), fate.family.clone()),
+            is_first_start: incarnation == 1,
             is_ready: false,
             status,
             sidecars: Vec::new(),
@@ -186,7 +192,15 @@ impl Process {
                 let Some(status) = await_end(ended).await else { return };
                 if !fate.expected.load(Ordering::SeqCst) {
                     let (sidecar_of, output) = (None, LastOutput::read(&log));
-                    let _ = exits.send(Exit { node, sidecar_of, incarnation, pid, status, output });
+                    let _ = exits.send(Exit {
+                        node,
+                        sidecar_of,
+                        incarnation,
+                        pid,
+                        status,
+                        output,
+                        is_supervised: false,
+                    });
                 }
             }
         });
@@ -202,6 +216,7 @@ impl Process {
             fate,
             status: process.status.clone(),
             control: Control::Simulated(process),
+            is_first_start: incarnation == 1,
             is_ready: false,
             sidecars: Vec::new(),
         }
@@ -242,7 +257,7 @@ impl Process {
     /// Waits until the system says that the node is ready.
     pub(super) async fn ready(&mut self, system: &dyn System) -> Result<(), StartError> {
         // A node may need others to be ready, and those may be down or cut off when it comes back.
-        let grace = system.restart_limit().filter(|_| self.incarnation > 1);
+        let grace = system.restart_limit().filter(|_| !self.is_first_start);
         let limit = grace.unwrap_or_else(|| system.ready_limit_of(&self.node));
         let may_be_late = grace.is_some();
         let why = tokio::select! {

@@ -17,12 +17,13 @@ const EXIT_MESSAGES: usize = 50;
 
 impl Cluster {
     /// Resolves when most of these nodes are down. Those that may exit because of a past disk
-    /// fault do not count, since they are restarted.
+    /// fault, or have a restart policy, do not count, since they are restarted.
     pub(crate) fn majority_lost(&self, voters: &[String]) -> impl Future<Output = ()> + use<> {
         let (mut exits, mut up) = (JoinSet::new(), 0);
-        for process in voters.iter().filter_map(|voter| self.nodes[voter].state.process()) {
+        for voter in voters {
+            let Some(process) = self.nodes[voter].state.process() else { continue };
             up += 1;
-            if !self.had_errors(process.pid()) {
+            if !self.had_errors(process.pid()) && !self.has_restart_policy(voter) {
                 let mut status = process.status();
                 exits.spawn(async move { drop(status.wait_for(Option::is_some).await) });
             }
@@ -76,12 +77,12 @@ impl Cluster {
         self.system.runbook().is_some_and(|it| it.expects_exit(&exit.node, &exit.status, &lines()))
     }
 
-    /// Whether a start failed because the node needs an operator, or its disk is still bad. That is
-    /// then reported like the exit of a node that has run longer.
+    /// Whether a start failed because the node needs an operator or another restart, or its disk
+    /// is still bad. That is then reported like the exit of a node that has run longer.
     pub(super) fn failed_as_expected(&mut self, name: &str, error: &StartError) -> bool {
         let Some(exit) = self.failed_start(name, error) else { return false };
         let met_bad_disk = self.intercepted.get(name).is_some_and(|it| it.has_disturbed_start());
-        let is_expected = self.is_expected(&exit) || met_bad_disk;
+        let is_expected = self.is_expected(&exit) || self.is_supervised(&exit) || met_bad_disk;
         if is_expected {
             self.set_down(name);
             let _ = self.exits.send(exit);
@@ -98,6 +99,7 @@ impl Cluster {
             pid: error.pid,
             status: error.own_end()?.clone(),
             output: error.output.clone(),
+            is_supervised: false,
         })
     }
 }

@@ -181,6 +181,14 @@ impl Waiter {
         };
         let (incarnation, pid) = (self.incarnation, self.pid);
         let output = LastOutput::after_end(&self.log, self.epoch, &status);
-        let _ = self.exits.send(Exit { node, sidecar_of, incarnation, pid, status, output });
+        let _ = self.exits.send(Exit {
+            node,
+            sidecar_of,
+            incarnation,
+            pid,
+            status,
+            output,
+            is_supervised: false,
+        });
     }
 }

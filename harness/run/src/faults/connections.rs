@@ -8,6 +8,7 @@ use faultline_base::console::counted;
 use faultline_net::{Break, Links, Tally};
 use faultline_spec::plan::links_between;
 use faultline_spec::workload::Connections;
+use tokio::task::block_in_place;
 
 use super::effect::{Effect, link_name};
 use super::injection::{Inject, Injected, Injection, InjectionContext};
@@ -18,6 +19,8 @@ struct ConnectionFault {
     id: String,
     /// Whether connections are broken. If not, they are closed late.
     breaks: bool,
+    /// Whether `at_once` could have broken more.
+    spares_idle: bool,
 }
 
 #[async_trait]
@@ -33,8 +36,13 @@ impl Inject for Connections {
             None if self.reset => Some(Break::Reset),
             None => None,
         };
-        let fault = ConnectionFault { id: planned.id.clone(), breaks: how.is_some() };
+        let spares_idle = (self.reset || self.half_open) && !self.at_once;
+        let fault = ConnectionFault { id: planned.id.clone(), breaks: how.is_some(), spares_idle };
         match how {
+            Some(how) if self.at_once => {
+                block_in_place(|| switch.break_connections_at_once(&fault.id, &links, how))
+                    .context("cannot list the open connections")?;
+            }
             Some(how) => switch.break_connections(&fault.id, &links, how),
             None => switch.delay_closing(&fault.id, &links, self.slow_close),
         }
@@ -53,11 +61,15 @@ impl Injected for ConnectionFault {
         };
         if self.breaks {
             let broken = switch.end_breaking(&self.id);
-            return effect(
+            let mut effect = effect(
                 broken,
                 "broken connection",
                 FaultLine::default().detail("connections", broken),
             );
+            if broken == 0 && self.spares_idle {
+                effect.effect += " (idle ones need `at_once: true`)";
+            }
+            return effect;
         }
         let mut total = Tally::default();
         switch.end(&self.id).values().for_each(|tally| total.add(tally));

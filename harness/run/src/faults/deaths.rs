@@ -55,14 +55,15 @@ impl FaultInjector {
 
     /// Whether the last node has died, and nobody will start one again.
     pub(crate) fn is_dead(&self) -> bool {
-        let may_return = !self.ended_late.is_empty() || self.has_operator();
+        let may_return =
+            !self.ended_late.is_empty() || !self.restarts.is_empty() || self.has_operator();
         let cluster = &self.system.cluster;
         let has_process = self.system.layout.nodes.iter().any(|node| cluster.pid(node).is_ok());
         self.has_death && !may_return && !has_process && cluster.running().is_empty()
     }
 
-    /// Waits for something, or records the next death and returns None. Meanwhile it records when
-    /// the nodes that were starting at the heal are ready.
+    /// Waits for something, or handles the next death or restart and returns None. Meanwhile it
+    /// records when the nodes that were starting at the heal are ready.
     pub(crate) async fn until_death<T>(&mut self, work: impl Future<Output = T>) -> Option<T> {
         let mut work = pin!(work);
         loop {
@@ -71,6 +72,10 @@ impl FaultInjector {
                 biased; // A simulation has to repeat itself.
                 Some(exit) = self.exits.recv() => {
                     self.note_death(&exit);
+                    return None;
+                }
+                Some(exit) = self.restarts.next() => {
+                    self.restart_by_policy(exit).await;
                     return None;
                 }
                 () = tokio::time::sleep(START_LOOK), if is_starting => self.note_conditions(),
@@ -82,10 +87,13 @@ impl FaultInjector {
     /// Records the death of a node, unless a fault in force explains it: that tells of it when it
     /// ends.
     pub(super) fn note_death(&mut self, exit: &Exit) {
-        // A node comes back as a whole, so a sidecar that a fault has ended takes it down.
+        let exit = &Exit { is_supervised: self.system.cluster.is_supervised(exit), ..exit.clone() };
+        let restarts = self.system.cluster.restarts_after(exit);
+        // A node comes back as a whole, so a sidecar that has to come back takes it down.
         let of_node = self.system.cluster.as_exit_of_node(exit);
         let is_explained = self.is_explained(of_node.as_ref().unwrap_or(exit));
-        let of_node = of_node.filter(|it| is_explained || self.system.cluster.had_errors(it.pid));
+        let of_node =
+            of_node.filter(|it| is_explained || restarts || self.system.cluster.had_errors(it.pid));
         let exit = of_node.as_ref().unwrap_or(exit);
         let node = exit.sidecar_of.as_ref().unwrap_or(&exit.node);
         self.system.cluster.note_interrupted_call(node, &exit.output.lines);
@@ -94,15 +102,24 @@ impl FaultInjector {
         if !is_explained {
             let value = NodeLine::default().pid(exit.pid).incarnation(exit.incarnation);
             let value = exit.add_to(value);
-            let note = if self.leave_to_operator(exit) { Note::NodeExited } else { Note::NodeDied };
+            let needs_operator = self.leave_to_operator(exit);
+            let note = if needs_operator || exit.is_supervised {
+                Note::NodeExited
+            } else {
+                Note::NodeDied
+            };
             self.has_death = true;
             let line = Line::note(note, value);
             self.system.recorder.record(Line { node: Some(exit.node.clone()), ..line });
+            if restarts && !needs_operator {
+                self.schedule_restart(exit);
+            }
             let is_late = was_up
+                && !restarts
                 && self.system.cluster.had_errors(exit.pid)
                 && (exit.status == ProcessEnd::COULD_NOT_GO_ON || !follows_contract);
             self.ended_late.extend(is_late.then(|| exit.clone()));
-            if !is_late && !self.has_operator() {
+            if !is_late && !exit.is_supervised && !self.has_operator() {
                 self.has_lost_node.cancel();
             }
         }
@@ -121,16 +138,23 @@ impl FaultInjector {
 
     /// Starts the nodes again that ended because of a fault that was over.
     pub(super) async fn restart_ended_late(&mut self) {
-        for Exit { node, pid, .. } in std::mem::take(&mut self.ended_late) {
-            let line = NodeLine::new(&node).pid(pid);
-            let line = match self.system.cluster.restart(&node).await {
-                Ok((pid, incarnation)) => line.new_pid(pid).incarnation(incarnation),
-                // Another fault may have started it meanwhile.
-                Err(error) => line.error(&format!("{error:#}")),
-            };
-            let line = Line::note(Note::NodeRestarted, FaultLine::default().nodes(vec![line]));
-            self.system.recorder.record(line);
-            self.note_conditions();
+        for exit in std::mem::take(&mut self.ended_late) {
+            // Another fault may have started it meanwhile.
+            let _ = self.restart_after(&exit).await;
         }
+    }
+
+    /// Starts a node again, and records the result.
+    pub(super) async fn restart_after(&mut self, exit: &Exit) -> anyhow::Result<()> {
+        let line = NodeLine::new(&exit.node).pid(exit.pid);
+        let started = self.system.cluster.restart(&exit.node).await;
+        let line = match &started {
+            Ok((pid, incarnation)) => line.new_pid(*pid).incarnation(*incarnation),
+            Err(error) => line.error(&format!("{error:#}")),
+        };
+        let line = Line::note(Note::NodeRestarted, FaultLine::default().nodes(vec![line]));
+        self.system.recorder.record(line);
+        self.note_conditions();
+        started.map(drop)
     }
 }

@@ -84,6 +84,9 @@ impl FaultInjector {
                     self.note_death(&exit);
                     self.restart_ended_late().await;
                 }
+                Some(exit) = self.restarts.next(), if !is_over && !stop.is_cancelled() => {
+                    self.restart_by_policy(exit).await;
+                }
                 Some(done) = self.operations.join_next() => self.operation_ended(done).await,
                 () = observer.led_more_than(followed), if follows => self.follow_roles(),
                 () = tokio::time::sleep_until(again), if again < end => self.repeat_faults().await,
@@ -109,6 +112,7 @@ impl FaultInjector {
                     self.end(index, ending).await;
                 }
             }
+            Command::ListReturning(reply) => drop(reply.send(self.returning_nodes())),
             Command::Suspend(suspension, done) => {
                 self.suspensions.retain(|it| !it.is_cancelled());
                 self.suspensions.push(suspension);

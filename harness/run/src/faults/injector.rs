@@ -29,6 +29,7 @@ use super::requests::{FaultSummary, Inbox};
 use super::roles::Roles;
 use super::schedule_log::{FaultStart, ScheduleLog};
 use super::scheduler::{Begun, DueFault, Ending};
+use super::supervisor::PendingRestarts;
 use super::system::TestedSystem;
 use crate::cluster::Exit;
 
@@ -48,6 +49,7 @@ pub(crate) struct FaultInjector {
     pub(super) exits: mpsc::UnboundedReceiver<Exit>,
     /// Nodes that ended because of a fault that was over, and are still down.
     pub(super) ended_late: Vec<Exit>,
+    pub(super) restarts: PendingRestarts,
     /// Whether any process has exited unexpectedly, or failed to start again.
     pub(super) has_death: bool,
     pub(super) active: Vec<ActiveFault>,
@@ -77,7 +79,7 @@ pub(crate) struct FaultInjector {
     pub(super) suspensions: Vec<CancellationToken>,
     /// Cancelled once the first fault was injected, or could not be.
     pub(crate) has_begun: CancellationToken,
-    /// Cancelled once a node has died that nobody will start again.
+    /// Cancelled once a node has crashed, or exited and will not be started again.
     pub(crate) has_lost_node: CancellationToken,
     actions: watch::Sender<Vec<FaultSummary>>,
     /// The nodes that run, for the scheduler.
@@ -143,6 +145,7 @@ impl FaultInjector {
             budget,
             exits,
             ended_late: Vec::new(),
+            restarts: PendingRestarts::default(),
             has_death: false,
             active: Vec::new(),
             under_way: BTreeMap::new(),
@@ -305,6 +308,9 @@ impl FaultInjector {
                 let mut value = note_late(value.occurrence(occurrence as u64), late);
                 if due.forever {
                     value = value.forever(true);
+                }
+                if due.is_optional {
+                    value = value.optional(true);
                 }
                 if let Some(why) = &due.unmatched {
                     value = value.unmatched(why);

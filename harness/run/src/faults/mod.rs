@@ -38,6 +38,7 @@ mod responses;
 mod roles;
 mod schedule_log;
 mod scheduler;
+mod supervisor;
 mod system;
 mod transfer;
 

@@ -341,6 +341,7 @@ impl OccurrenceTask {
             let fault = Box::new(DueFault {
                 planned: planned.clone(),
                 is_requested: false,
+                is_optional: false,
                 at,
                 roles: roles.clone(),
                 step: (self.number, self.place),

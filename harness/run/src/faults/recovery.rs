@@ -78,8 +78,9 @@ impl FaultInjector {
     /// Shuts the nodes down one by one, the first one last, so that it has everything.
     pub(crate) async fn stop_in_order(&mut self) -> anyhow::Result<()> {
         for node in self.system.cluster.running().iter().rev() {
-            if let Ok(exit) = self.exits.try_recv() {
-                bail!("{} exited ({})", exit.node, exit.status);
+            while let Ok(exit) = self.exits.try_recv() {
+                let is_allowed = self.system.cluster.is_supervised(&exit);
+                ensure!(is_allowed, "{} exited ({})", exit.node, exit.status);
             }
             let status = self.system.cluster.shut_down(node, true).await?.status;
             ensure!(status.is_orderly_shutdown(), "{node} did not shut down cleanly ({status})");

@@ -1,6 +1,7 @@
 //! The second source of faults beside the scheduler: commands that request them.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use faultline_base::random::stream;
 use faultline_spec::plan::{PlannedFault, RuleOccurrence};
@@ -93,7 +94,11 @@ impl Requests {
     }
 
     /// Injects a fault, or says why that failed. None if no requests are accepted now.
-    pub(crate) async fn begin(&self, fault: Fault) -> Option<Result<FaultSummary, String>> {
+    pub(crate) async fn begin(
+        &self,
+        fault: Fault,
+        is_optional: bool,
+    ) -> Option<Result<FaultSummary, String>> {
         let id = format!("r{}", self.count.fetch_add(1, Ordering::Relaxed) + 1);
         let (seed, rule) = (stream(self.seed, &id).next_u64(), RuleOccurrence::default());
         let planned = PlannedFault { id: id.clone(), fault, seed, rule };
@@ -102,6 +107,7 @@ impl Requests {
         let fault = Box::new(DueFault {
             planned,
             is_requested: true,
+            is_optional,
             at: Instant::now(),
             roles,
             step: (0, 0),
@@ -124,13 +130,19 @@ impl Requests {
     }
 
     /// Waits for restarted nodes, unless another fault may keep them from getting ready. Returns
-    /// one that has not become ready in its time.
-    pub(crate) async fn await_restarts(&self) -> Option<String> {
-        let restarted = self.starting.names();
+    /// one that has not become ready in its time, or within `limit` if it keeps exiting.
+    pub(crate) async fn await_restarts(&self, limit: Duration) -> Option<String> {
+        let (mut restarted, began) = (self.starting.names(), Instant::now());
         while self.active().is_empty() {
-            if self.starting.names().is_empty() {
+            let returning = self.ask(Command::ListReturning).await;
+            let mut returning = returning.unwrap_or_else(|| self.starting.names());
+            if returning.is_empty() {
                 return restarted.into_iter().find(|node| self.starting.is_unready(node));
             }
+            if began.elapsed() > limit {
+                return returning.pop_first();
+            }
+            restarted.append(&mut returning);
             sleep(LOOK).await;
         }
         None

@@ -3,7 +3,7 @@
 //!
 //! It does nothing to the system itself. The fault injector does, one command at a time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use faultline_spec::plan::{Condition, PlannedFault, Schedule};
@@ -28,6 +28,8 @@ pub(super) enum Command {
     /// Withhold scheduled faults until the token is cancelled. The sender is dropped when that
     /// holds.
     Suspend(CancellationToken, oneshot::Sender<()>),
+    /// Reply with the nodes that are starting, or will be restarted.
+    ListReturning(oneshot::Sender<BTreeSet<String>>),
 }
 
 /// What was done to inject a fault, or why it was not.
@@ -39,6 +41,8 @@ pub(super) struct DueFault {
     pub(super) planned: PlannedFault,
     /// Whether a command has requested it, and not the schedule.
     pub(super) is_requested: bool,
+    /// Whether that request accepts that it has no effect.
+    pub(super) is_optional: bool,
     /// When it was due.
     pub(super) at: Instant,
     /// Who led and who stood for election then, where the fault strikes one of them.

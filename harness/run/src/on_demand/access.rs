@@ -17,6 +17,12 @@ use super::socket::{SOCKET, SOCKET_VARIABLE};
 const IN_IMAGE: &str = "/faultline/live";
 const PROGRAM_IN_IMAGE: &str = "/faultline/program";
 
+/// Whether this process was started by a command that runs in an image.
+pub fn is_in_image() -> bool {
+    std::env::var_os(SOCKET_VARIABLE).is_some_and(|socket| Path::new(&socket).starts_with(IN_IMAGE))
+}
+
+#[derive(Clone)]
 pub(crate) struct Access {
     directory: PathBuf,
     /// This program and its shared libraries.

@@ -14,18 +14,23 @@ use faultline_spec::plan::CLIENTS;
 use faultline_systems::Program;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use super::{Exec, Handler, Refusal};
+use super::{Access, Exec, Handler, Refusal};
 
 const POLL: Timespec = Timespec { tv_sec: 0, tv_nsec: 2_000_000 };
 
 impl Handler {
     /// Returns the exit code as a shell does.
-    pub(super) fn exec(&self, exec: Exec, stream: &UnixStream) -> Result<i32, Refusal> {
+    pub(super) fn exec(
+        &self,
+        exec: Exec,
+        stream: &UnixStream,
+        access: &Access,
+    ) -> Result<i32, Refusal> {
         let failed = |error| Refusal::Failed(format!("cannot run the command: {error:#}"));
         let next = || take_over(stream)?.context("the client has exited");
         let streams = (|| anyhow::Ok([next()?, next()?, next()?]))().map_err(failed)?;
         let (program, placement) =
-            self.program(exec).map_err(|it| Refusal::Invalid(it.to_string()))?;
+            self.program(exec, access).map_err(|it| Refusal::Invalid(it.to_string()))?;
         let session = Session::start(&self.spawner, placement, program.session_command(), streams);
         let mut session = session.map_err(|error| failed(error.into()))?;
         // The client sends nothing more, so the socket is readable only if it has exited.
@@ -37,12 +42,18 @@ impl Handler {
         Err(Refusal::Failed("the client has exited".into()))
     }
 
-    fn program(&self, exec: Exec) -> anyhow::Result<(Program, Placement)> {
-        let Exec { node, words, directory, terminal_type } = exec;
+    fn program(&self, exec: Exec, access: &Access) -> anyhow::Result<(Program, Placement)> {
+        let Exec { node, words, directory, mut environment } = exec;
         let (mut program, placement) = self.site(&node)?;
         let (name, arguments) = words.split_first().context("the command is empty")?;
         (program.path, program.arguments) = (name.into(), arguments.into());
-        program.environment.extend(terminal_type.map(|it| ("TERM".into(), it)));
+        if node == CLIENTS {
+            environment.insert("FAULTLINE_NODES".into(), self.serving_addresses().join(","));
+            program.environment.extend(environment);
+            access.grant(&mut program);
+        } else {
+            program.environment.extend(environment.remove_entry("TERM"));
+        }
         // The run has a `/tmp` of its own, and the client may be in an image.
         let is_visible = |path: &PathBuf| {
             let path = path.clone();
@@ -50,6 +61,11 @@ impl Handler {
         };
         program.directory = program.directory.or_else(|| directory.filter(is_visible));
         Ok((program, placement))
+    }
+
+    fn serving_addresses(&self) -> Vec<String> {
+        let serving = self.workload.system.layout().serving().into_iter();
+        serving.filter_map(|node| self.node_status(node).address).collect()
     }
 
     fn site(&self, node: &str) -> anyhow::Result<(Program, Placement)> {

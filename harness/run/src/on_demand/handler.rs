@@ -2,7 +2,7 @@
 
 use std::os::unix::net::UnixStream;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use faultline_net::Links;
@@ -15,8 +15,11 @@ use faultline_systems::load::objection_to;
 use faultline_systems::system_file::file::SystemFile;
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
+use tokio_util::sync::CancellationToken;
 
-use super::{FaultSummary, Healed, NodeStatus, Refusal, Request, Status};
+use super::{
+    Access, FaultRequest, FaultSummary, Healed, NodeStatus, Ports, Refusal, Request, Status,
+};
 use crate::cluster::{Hosts, StartingNodes};
 use crate::faults::Requests;
 use crate::observer::Observer;
@@ -36,6 +39,9 @@ pub(crate) struct Handler {
     pub(crate) starting: StartingNodes,
     pub(crate) spawner: Spawner,
     pub(crate) note_request: RequestHook,
+    pub(crate) ports: Ports,
+    /// What `down` cancels, once the cluster is up or held.
+    pub(crate) down: OnceLock<CancellationToken>,
 }
 
 impl Handler {
@@ -43,14 +49,16 @@ impl Handler {
         self: Arc<Self>,
         request: Request,
         stream: &UnixStream,
+        access: &Access,
         runtime: &Handle,
     ) -> Result<Value, Refusal> {
         // As a task, which simply ends if the runtime does.
         let task = match request {
             Request::Status => return Ok(json!(self.status())),
-            Request::Exec(exec) => return Ok(json!(self.exec(exec, stream)?)),
-            Request::Fault { yaml, execution } => {
-                runtime.spawn(async move { Ok(json!(self.fault(&yaml, execution).await?)) })
+            Request::Exec(exec) => return Ok(json!(self.exec(exec, stream, access)?)),
+            Request::Down => return self.down(stream).map(|()| Value::Null),
+            Request::Fault(request) => {
+                runtime.spawn(async move { Ok(json!(self.fault(request).await?)) })
             }
             Request::Heal { ids } => {
                 runtime.spawn(async move { Ok(json!(self.heal(&ids).await?)) })
@@ -62,9 +70,23 @@ impl Handler {
         runtime.block_on(task).map_err(|_| Refusal::Failed("the run has ended".into()))?
     }
 
-    async fn fault(&self, text: &str, execution: Option<u64>) -> Result<FaultSummary, Refusal> {
-        let fault = self.parse(text).map_err(Refusal::Invalid)?;
-        let begun = self.requests.begin(fault).await;
+    fn down(&self, stream: &UnixStream) -> Result<(), Refusal> {
+        let why = "this cluster ends by itself: `down` is for those of `up` and `--hold`";
+        let down = self.down.get().ok_or_else(|| Refusal::Invalid(why.into()))?;
+        // The kernel closes it, which tells the client that nothing is left.
+        std::mem::forget(stream.try_clone());
+        down.cancel();
+        Ok(())
+    }
+
+    async fn fault(self: Arc<Self>, request: FaultRequest) -> Result<FaultSummary, Refusal> {
+        let FaultRequest { yaml, execution, lasts, allows_no_effect } = request;
+        let fault = self.parse(&yaml).map_err(Refusal::Invalid)?;
+        let is_optional = allows_no_effect || self.workload.allows_requests_without_effect();
+        let begun = self.requests.begin(fault, is_optional).await;
+        if let (Some(time), Some(Ok(fault))) = (lasts, &begun) {
+            self.heal_after(time, fault.id.clone());
+        }
         if let (Some(execution), None | Some(Ok(_))) = (execution, &begun) {
             (self.note_request)(execution, begun.is_none());
         }
@@ -73,6 +95,15 @@ impl Handler {
         begun
             .unwrap_or_else(too_late)
             .map_err(|why| Refusal::Failed(format!("not injected: {why}")))
+    }
+
+    fn heal_after(self: &Arc<Self>, time: Duration, id: String) {
+        // The timer must not keep the network of a run that has ended.
+        let handler = Arc::downgrade(self);
+        tokio::spawn(async move {
+            tokio::time::sleep(time).await;
+            handler.upgrade()?.requests.end(id).await
+        });
     }
 
     fn parse(&self, text: &str) -> Result<Fault, String> {
@@ -112,7 +143,7 @@ impl Handler {
         for id in active.into_iter().filter(|id| ids.is_empty() || ids.contains(id)) {
             results.extend(self.requests.end(id).await);
         }
-        let unready = self.requests.await_restarts().await;
+        let unready = self.requests.await_restarts(self.system.ready_limit()).await;
         results.extend(unready.map(|node| Err(format!("{node} restarted, but did not get ready"))));
         results.into_iter().collect::<Result<_, _>>().map_err(Refusal::Failed)
     }
@@ -137,7 +168,7 @@ impl Handler {
         Status { nodes, leader, faults: self.requests.active() }
     }
 
-    fn node_status(&self, name: String) -> NodeStatus {
+    pub(super) fn node_status(&self, name: String) -> NodeStatus {
         let family = self.hosts.family(&name);
         let state = match &family {
             None => "unknown",
@@ -151,6 +182,6 @@ impl Handler {
         let address = self.links.address_seen_by(CLIENTS, &name).map(|it| it.to_string());
         let address = listed.chain(address).next();
         let pid = family.and_then(|family| family.pids().first().copied());
-        NodeStatus { name, address, state: state.into(), pid }
+        NodeStatus { ports: self.ports.of(&name), name, address, state: state.into(), pid }
     }
 }

@@ -6,23 +6,29 @@
 mod access;
 mod exec;
 mod handler;
+mod ports;
 mod socket;
 
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::access::Access;
+pub use self::access::is_in_image;
 pub(crate) use self::handler::{Handler, RequestHook};
+pub(crate) use self::ports::Ports;
+pub use self::ports::Publication;
 pub(crate) use self::socket::Server;
 pub use self::socket::{SOCKET_VARIABLE, connect, socket_of};
 pub use crate::faults::{FaultSummary, Healed};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Request {
-    /// The reply is a [`FaultSummary`]. `execution` is that of the command that asks.
-    Fault { yaml: String, execution: Option<u64> },
+    /// The reply is a [`FaultSummary`].
+    Fault(FaultRequest),
     /// The reply is a list of [`Healed`]. Without ids, it heals all faults.
     Heal { ids: Vec<String> },
     /// Heals all faults, and withholds scheduled ones for a time. The reply is the same.
@@ -31,6 +37,19 @@ pub enum Request {
     Status,
     /// The descriptors of three standard streams follow. The reply is the exit code.
     Exec(Exec),
+    /// Ends a cluster that is up or held. The reply is empty, and the connection stays open until
+    /// the harness exits.
+    Down,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct FaultRequest {
+    pub yaml: String,
+    /// That of the command that asks.
+    pub execution: Option<u64>,
+    /// After this time it heals by itself.
+    pub lasts: Option<Duration>,
+    pub allows_no_effect: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -39,7 +58,7 @@ pub struct Exec {
     pub words: Vec<String>,
     /// Those of the client.
     pub directory: Option<PathBuf>,
-    pub terminal_type: Option<String>,
+    pub environment: BTreeMap<String, String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -65,4 +84,6 @@ pub struct NodeStatus {
     pub state: String,
     /// That of its main process, as seen from outside the run.
     pub pid: Option<u32>,
+    /// Where the host reaches its published ports.
+    pub ports: BTreeMap<u16, SocketAddr>,
 }

@@ -30,20 +30,22 @@ const ERROR_PAUSE: Duration = Duration::from_millis(10);
 /// Serves requests until it is dropped, which also removes its directory.
 pub(crate) struct Server {
     directory: PathBuf,
+    pub(crate) handler: Arc<Handler>,
     task: Option<AbortOnDropHandle<()>>,
 }
 
 impl Server {
     /// Returns it, and how commands reach it.
     pub(crate) fn start(run: &Path, handler: Handler) -> io::Result<(Self, Access)> {
-        let mut server = Self { directory: std::path::absolute(run.join(DIRECTORY))?, task: None };
+        let (directory, handler) = (std::path::absolute(run.join(DIRECTORY))?, Arc::new(handler));
+        let mut server = Self { directory, handler: handler.clone(), task: None };
         DirBuilder::new().mode(0o700).create(&server.directory)?;
         let listener = UnixListener::bind(short_path(&File::open(&server.directory)?))?;
         let access = Access::install(&server.directory, handler.spawner.clone())?;
-        let handler = Arc::new(handler);
+        let for_exec = access.clone();
         server.task = Some(AbortOnDropHandle::new(tokio::spawn(async move {
             loop {
-                if accept(&listener, handler.clone()).await.is_err() {
+                if accept(&listener, handler.clone(), for_exec.clone()).await.is_err() {
                     tokio::time::sleep(ERROR_PAUSE).await;
                 }
             }
@@ -78,7 +80,7 @@ fn short_path(directory: &File) -> String {
 }
 
 /// Each connection gets a thread, because `exec` blocks for as long as its program runs.
-async fn accept(listener: &UnixListener, handler: Arc<Handler>) -> io::Result<()> {
+async fn accept(listener: &UnixListener, handler: Arc<Handler>, access: Access) -> io::Result<()> {
     let (stream, _) = listener.accept().await?;
     if stream.peer_cred()?.uid() != geteuid().as_raw() {
         return Ok(());
@@ -89,7 +91,7 @@ async fn accept(listener: &UnixListener, handler: Arc<Handler>) -> io::Result<()
         // Without a buffer, which would swallow the descriptors that follow.
         let mut reader = Deserializer::from_reader((&stream).take(REQUEST_BYTES_MAX));
         let reply = match Request::deserialize(&mut reader) {
-            Ok(request) => handler.handle(request, &stream, &runtime),
+            Ok(request) => handler.handle(request, &stream, &access, &runtime),
             Err(error) => {
                 Err(Refusal::Invalid(format!("the run cannot read the request: {error}")))
             }

@@ -38,9 +38,13 @@ impl Held {
         self.directory.path()
     }
 
-    /// Serves requests until `release`, and then stops the cluster.
+    /// Serves requests until `release` or `faultline down`, and then stops the cluster.
     pub async fn keep_until(mut self, release: &CancellationToken) {
         self.bed.injector.accept_requests();
+        self.bed.accept_down(release);
+        if let Err(error) = self.bed.publish() {
+            err!("faultline: {}", sanitize::line(&format!("{error:#}")));
+        }
         while !release.is_cancelled() {
             self.bed.injector.serve_requests(Duration::from_secs(3_600), release).await;
         }

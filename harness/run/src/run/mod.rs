@@ -53,6 +53,7 @@ pub use self::simulate::{Simulated, simulate};
 use self::test_bed::TestBed;
 use crate::cluster::OptionalDisks;
 use crate::faults::Census;
+use crate::on_demand::Publication;
 use crate::watch::Watch;
 
 /// How much of the history of a simulation is written at once. Nobody follows it.
@@ -79,6 +80,10 @@ pub struct Options {
     pub fail_fast: bool,
     /// Whether the cluster of a failing run stays alive.
     pub hold: bool,
+    /// The ports that the host can reach during a test, or while the cluster is held.
+    pub publish: Vec<Publication>,
+    /// For `faultline up`: gets the run directory when the cluster takes requests.
+    pub ready: Option<mpsc::Sender<PathBuf>>,
     pub limits: Limits,
     /// Whether to pack the recording if the run passes, and to remove the data of the nodes.
     pub packs: bool,
@@ -356,6 +361,9 @@ async fn run_phases(
         && !bed.injector.noting_deaths(suite.run_first()).await
     {
         return Ok(());
+    }
+    if workload.is_test() {
+        bed.publish()?;
     }
     let first_digest = bed.first_digest(workload).await;
     let observed = bed.injector.network().switch().filter(|_| workload.system.observe_requests);

@@ -108,7 +108,7 @@ impl TestBed {
         let clients = AbortOnDropHandle::new(if let Some(suite) = &self.suite {
             phase(&self.recorder, "drive");
             if workload.is_test() {
-                let test = suite.clone().run_test(workload.duration, options.progress);
+                let test = self.test(suite.clone(), workload, options);
                 let ends_faults = faults_end.clone().drop_guard();
                 tokio::spawn(async move {
                     test.await;

@@ -11,7 +11,7 @@ use checker::nemesis::{NodeLine, Note};
 use faultline_base::recorder::{Leaders, Line, Shortfall};
 use faultline_spec::workload::{Workload, duration_words};
 use faultline_systems::system_file::file::SystemFile;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep_until, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::limits::catch_up_limit;
@@ -79,13 +79,22 @@ impl TestBed {
     }
 
     /// Waits for a node until a deadline within a limit, and says why it is not ready, if so.
-    /// Returns None if a process died meanwhile, which may change the answer.
+    /// Returns None if a process died or restarted meanwhile, which may change the answer.
     async fn wait_for(
         &mut self,
         node: &str,
         deadline: Instant,
         limit: Duration,
     ) -> Option<Result<(), String>> {
+        if self.injector.will_restart(node) {
+            if Instant::now() < deadline {
+                self.injector.until_death(sleep_until(deadline)).await?;
+            }
+            return Some(Err(format!(
+                "still kept exiting {} after the heal",
+                duration_words(limit)
+            )));
+        }
         let cluster = self.injector.cluster();
         let running = cluster.running();
         if !running.iter().any(|name| name == node) {

@@ -1,6 +1,6 @@
 //! Connects a run with the commands that request faults.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use faultline_base::console::err;
@@ -11,8 +11,10 @@ use faultline_spec::workload::Workload;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use super::Options;
 use super::test_bed::TestBed;
-use crate::on_demand::{Handler, RequestHook, Server};
+use crate::on_demand::{Handler, Ports, RequestHook, Server};
+use crate::suite::SuiteRunner;
 
 /// How often to look whether the drivers that request faults have ended.
 const PAUSE: Duration = Duration::from_millis(50);
@@ -23,6 +25,7 @@ impl TestBed {
         &mut self,
         workload: &Workload,
         seed: u64,
+        options: &Options,
         directory: &RunDirectory,
         (links, spawner): (Arc<dyn Links>, Spawner),
     ) {
@@ -40,6 +43,8 @@ impl TestBed {
             links,
             spawner,
             note_request,
+            ports: Ports::new(options.publish.clone()),
+            down: OnceLock::new(),
         };
         match Server::start(directory.path(), handler) {
             Ok((server, access)) => {
@@ -52,6 +57,39 @@ impl TestBed {
                 "faultline: warning: `faultline fault` will not work, because the run directory \
                  cannot have a socket ({error}): choose another with --out"
             ),
+        }
+    }
+
+    /// Opens the published ports, unless they are open, and says where they are.
+    pub(super) fn publish(&self) -> anyhow::Result<()> {
+        let Some(server) = &self.server else { return Ok(()) };
+        let Handler { ports, workload, links, .. } = &*server.handler;
+        ports.open(workload, &**links)
+    }
+
+    /// Lets `faultline down` cancel this token.
+    pub(super) fn accept_down(&self, down: &CancellationToken) {
+        self.server.iter().for_each(|server| _ = server.handler.down.set(down.clone()));
+    }
+
+    /// Returns the test of a workload: its command, or the wait for `faultline down`.
+    pub(super) fn test(
+        &self,
+        suite: Arc<SuiteRunner>,
+        workload: &Workload,
+        options: &Options,
+    ) -> impl Future<Output = ()> + use<> {
+        let (limit, owns_output) = (workload.duration, options.progress);
+        let down =
+            workload.is_detached().then(CancellationToken::new).inspect(|it| self.accept_down(it));
+        if let Some(ready) = &options.ready {
+            let _ = ready.send(self.injector.cluster().directory().into());
+        }
+        async move {
+            match down {
+                Some(down) => suite.await_detached_test(limit, &down).await,
+                None => suite.run_test(limit, owns_output).await,
+            }
         }
     }
 

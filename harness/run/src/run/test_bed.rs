@@ -143,7 +143,7 @@ impl TestBed {
             server: None,
         };
         if let Some(spawner) = spawner.filter(|_| bed.suite.is_some() || options.hold) {
-            bed.listen(workload, seed, directory, (links, spawner));
+            bed.listen(workload, seed, options, directory, (links, spawner));
         }
         Ok(bed)
     }

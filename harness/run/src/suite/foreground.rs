@@ -92,6 +92,11 @@ impl SuiteRunner {
         session.signal(Signal::TERM);
         let deadline = Instant::now() + GRACE;
         wait(&mut session, &|| Instant::now() > deadline);
+        // On a terminal only the test gets the signal, and many then exit as if they had failed.
+        if streams.is_interrupted() && status.is_some_and(|status| !status.success()) {
+            self.interrupt.cancel();
+            return Ok(None);
+        }
         Ok(status)
     }
 }

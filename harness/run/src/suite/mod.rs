@@ -2,6 +2,7 @@
 
 mod after_heal;
 mod control;
+mod detached;
 mod drivers;
 mod execution;
 mod foreground;

@@ -172,6 +172,11 @@ impl Suite {
         }
     }
 
+    /// Whether its test runs outside the harness, between `faultline up` and `down`.
+    pub fn is_detached(&self) -> bool {
+        self.test.as_ref().is_some_and(Vec::is_empty)
+    }
+
     /// Returns where its relative paths begin.
     pub fn directory(&self) -> &Path {
         self.directory.as_deref().unwrap_or_else(|| Path::new("."))
@@ -203,7 +208,9 @@ impl Suite {
 
         let message = "`template` cannot be combined with `first`, `drivers` or `eventually`";
         refuse(self.template.is_some() && self.listed().next().is_some(), "template", message);
-        self.listed().for_each(|(key, words)| refuse(words.is_empty(), key, "a command is empty"));
+        // `faultline up` has a `test` without a command.
+        let commands = self.listed().filter(|(key, _)| *key != "test");
+        commands.for_each(|(key, words)| refuse(words.is_empty(), key, "a command is empty"));
         let has_zero = self.info_exits.iter().flatten().any(|code| *code == 0);
         refuse(has_zero, "info_exits", "exit code 0 is a success");
         let is_nowhere = self.on.as_ref().is_some_and(|on| on.as_slice().is_empty());

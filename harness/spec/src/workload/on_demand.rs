@@ -1,6 +1,6 @@
 //! What a workload says about faults that commands request (`docs/on-demand.md`).
 
-use super::{Fault, Workload};
+use super::{Fault, Floors, Workload};
 
 impl Fault {
     /// Returns the kinds that commands can only request if `prepare_for` names them. Some change
@@ -17,6 +17,16 @@ impl Workload {
     /// Whether one command runs once and requests its faults, so that there is no schedule.
     pub fn is_test(&self) -> bool {
         self.workload.suite().is_some_and(|suite| suite.test.is_some())
+    }
+
+    /// Whether it is the workload of `faultline up`, whose test has no command.
+    pub fn is_detached(&self) -> bool {
+        self.workload.suite().is_some_and(|suite| suite.is_detached())
+    }
+
+    /// Whether the faults that commands request may have no effect.
+    pub fn allows_requests_without_effect(&self) -> bool {
+        self.workload.suite().is_some() && matches!(self.expect.faults, Some(Floors::All(0)))
     }
 
     /// Whether `prepare_for` names a kind of fault.

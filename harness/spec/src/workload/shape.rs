@@ -317,7 +317,7 @@ pub struct Expectations {
     #[serde(default)]
     pub ok: BTreeMap<String, u64>,
     /// How often each rule of `faults` must have taken effect: one number for all rules, or a list
-    /// with one for each. Default 1.
+    /// with one for each. Default 1. With 0, requested faults may have no effect either.
     #[serde(default)]
     pub faults: Option<Floors>,
     /// The maximum time from the heal until the cluster serves operations again. Nodes may take

@@ -52,7 +52,12 @@ pub fn load_with(
     }
     let text = yaml::read(path, "workload")?;
     let source = Source { settings: settings.to_vec(), ..Source::new(path, &text, folder) };
-    parse_all(source, only_seed)
+    let workload = parse_all(source, only_seed)?;
+    if workload.is_detached() {
+        let message = "`test` is empty: name a command, or use `faultline up`".into();
+        return Err(Diagnostics::new(path, &text, vec![Diagnostic { place: None, message }]));
+    }
+    Ok(workload)
 }
 
 /// Says what to do about a workload that is neither on disk nor part of the program.

@@ -15,12 +15,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use faultline_compose::{Purpose, convert, is_compose_file};
 use faultline_spec::shipped::ReadyMade;
 use faultline_spec::template::{Expression, Template};
 use faultline_spec::workload::{
     Check, ObjectKind, Protocol, Role, Suite, SystemFacts, SystemSection, units,
 };
-use faultline_spec::yaml::{self, Diagnostic, Diagnostics, schema};
+use faultline_spec::yaml::{self, Diagnostic, Diagnostics, FileKind, schema};
 use schemars::{JsonSchema, json_schema};
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{MapAccess, SeqAccess};
@@ -116,6 +117,9 @@ pub struct SystemFile {
     /// The text of the file.
     #[serde(skip)]
     pub text: String,
+    /// What was ignored or changed, if it was converted from a Compose file.
+    #[serde(skip)]
+    pub conversion_warnings: Vec<String>,
     /// Files that a ready-made system needs beside its system file, which has no folder.
     #[serde(skip)]
     pub(super) assets: &'static [(&'static str, &'static str)],
@@ -268,7 +272,7 @@ impl SystemFile {
         ports.copied().collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// Loads a system file, or a copy of it. Its folder is that of `path`.
+    /// Loads a system file, a copy of it, or a Compose file. Its folder is that of `path`.
     pub fn load(path: &Path, copy: Option<&Path>) -> Result<Self, Diagnostics> {
         if let Some(system) = ReadyMade::of_shipped_file(path) {
             return Self::ready_made(system);
@@ -282,7 +286,23 @@ impl SystemFile {
             _ => folder.unwrap_or_else(|| Path::new(".")).into(),
         };
         let folder = std::fs::canonicalize(&folder).unwrap_or(folder);
-        Self::parse(path, &text, folder)
+        if copy.is_some()
+            || !is_compose_file(&text)
+            || FileKind::of(&text) == Some(FileKind::System)
+        {
+            return Self::parse(path, &text, folder);
+        }
+        let converted = convert(&[path.into()], path, Purpose::Run).map_err(|error| {
+            Diagnostics::new(
+                path,
+                "",
+                vec![Diagnostic { place: None, message: format!("{error:#}") }],
+            )
+        })?;
+        // Errors quote lines that the user's file does not have.
+        let name = format!("{} (converted)", path.display());
+        let file = Self::parse(name.as_ref(), &converted.text, folder)?;
+        Ok(Self { conversion_warnings: converted.warnings, ..file })
     }
 
     /// Reads a system file that is part of the program.

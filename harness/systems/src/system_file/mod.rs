@@ -72,7 +72,7 @@ pub use self::secrets::{Secret, sealed};
 use self::suite::InstalledSuite;
 use super::{Client, Launch, MemberChange, Monitor, NodeStart, Operator, Setup, System};
 use crate::SetupError;
-use crate::launch::Program;
+use crate::launch::{Program, RestartPolicy};
 
 /// How long a node may take to answer a request of the harness.
 const ANSWER_LIMIT: Duration = Duration::from_secs(1);
@@ -213,6 +213,7 @@ impl System for SystemFromFile {
     async fn all_ready(&self) -> Result<(), SetupError> {
         self.host_network.iter().try_for_each(HostNetwork::check_when_ready)?;
         self.file.set_up(&self.nodes, self.is_prepared).await?;
+        self.readiness.note_setup();
         for ready in self.file.ready_sections() {
             let limit = ready.rules.within;
             tokio::time::timeout(limit, self.readiness.agreed(ready)).await.map_err(|_| {
@@ -241,6 +242,10 @@ impl System for SystemFromFile {
 
     fn restart_limit(&self) -> Option<Duration> {
         Some(RESTART_LIMIT)
+    }
+
+    fn restart_policy(&self, node: &str) -> RestartPolicy {
+        self.nodes.spec(node).map(|spec| spec.restart).unwrap_or_default()
     }
 
     fn follows_node_contract(&self) -> bool {

@@ -231,7 +231,7 @@ impl Nodes {
         }
     }
 
-    fn spec(&self, node: &str) -> Option<&NodeSpec> {
+    pub(super) fn spec(&self, node: &str) -> Option<&NodeSpec> {
         self.file.node_of(&self.system, node)
     }
 

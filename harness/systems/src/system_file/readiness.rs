@@ -2,6 +2,7 @@
 //! `setup` with `every: start`.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -26,6 +27,8 @@ pub(super) struct Readiness {
     prober: Arc<Prober>,
     /// The last start of each node. Those of an existing cluster have none.
     starts: Mutex<BTreeMap<String, Start>>,
+    /// Until `setup` has run, a node that starts again has no steps to repeat.
+    is_set_up: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -40,15 +43,20 @@ struct Start {
 impl Readiness {
     pub(super) fn new(file: Arc<SystemFile>, nodes: Arc<Nodes>, output: Output) -> Self {
         let prober = Prober { file, nodes, output, obstacles: Mutex::default() };
-        Self { prober: Arc::new(prober), starts: Mutex::default() }
+        Self { prober: Arc::new(prober), starts: Mutex::default(), is_set_up: false.into() }
+    }
+
+    pub(super) fn note_setup(&self) {
+        self.is_set_up.store(true, Ordering::Relaxed);
     }
 
     /// Notes that the process of a node starts now.
     pub(super) fn started(&self, node: &str, incarnation: u64) {
         let done = CancellationToken::new();
+        let is_restart = incarnation > 1 && self.is_set_up.load(Ordering::Relaxed);
         let (prober, name, signal) = (self.prober.clone(), node.to_string(), done.clone());
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
-            if incarnation > 1 {
+            if is_restart {
                 prober.repeat_steps(&name, incarnation).await;
             } else if let Some(delay) = prober.file.ready_of(&name).rules.delay {
                 prober.note(&name, format!("no probe for {} (`delay`)", duration_words(delay)));

@@ -253,3 +253,19 @@ fn final_command_that_cannot_find_its_file_in_the_image_is_unknown() {
     system(&place, "image: 'docker-archive:app.tar'", rest);
     place.run(&WORKLOAD.replace("echo, keys: 1", "commands"), 3, &["{{ here }}/check.sh"]);
 }
+
+#[test]
+fn compose_file_runs_without_a_conversion_by_the_user() {
+    if !installed("busybox") {
+        return;
+    }
+    let place = Place::new();
+    build(&place, "app.tar", &[], "", json!({ "Cmd": ["sleep", "999"] }));
+    let service = "image: 'docker-archive:app.tar', environment: { A: b }, read_only: true";
+    place.file("compose.yaml", &format!("services: {{ worker: {{ {service} }} }}"));
+    let with = ["with", "compose.yaml", "--", "sh", "-c", "faultline exec worker -- env"];
+    check(&place, &with, 0, &["A=b", "worker: ignored `read_only`"]);
+    check(&place, &["replay", "runs/latest", "--trust"], 0, &["A=b"]);
+    check(&place, &["up", "compose.yaml", "--json"], 0, &[r#""name":"worker""#]);
+    check(&place, &["down"], 0, &[]);
+}

@@ -15,6 +15,8 @@ pub(super) enum Severity {
     Fatal,
     /// A thread has failed, and others may fail because of it. The first recent one counts.
     Failure,
+    /// The same by an exception, which is how many programs exit after an ordinary error.
+    Uncaught,
     /// The program may have handled it. Only the last one counts, just before the end.
     Exception,
 }
@@ -41,7 +43,7 @@ impl Format {
 
 /// The most specific come first: a failed assertion may be followed by the report of its abort.
 pub(super) static FORMATS: LazyLock<Vec<Format>> = LazyLock::new(|| {
-    use Severity::{Exception, Failure, Fatal};
+    use Severity::{Exception, Failure, Fatal, Uncaught};
     let format = |severity, header, describe| Format { severity, header, describe };
     vec![
         format(Fatal, pattern!(r"^(?:.*?:\d+: (.*): )?Assertion [`'‘](.*)['’] failed\.$"), glibc),
@@ -57,8 +59,8 @@ pub(super) static FORMATS: LazyLock<Vec<Format>> = LazyLock::new(|| {
         format(Failure, pattern!(r"WARNING: (\w+Sanitizer): ([\w -]+)"), sanitizer),
         format(Failure, pattern!(r"^(\S+):\d+:\d+: runtime error: (.*)"), undefined_behavior),
         format(Failure, pattern!(r"^WARNING: DATA RACE$"), go),
-        format(Failure, pattern!(format!(r#"^Exception in thread ".*" {JAVA_EXCEPTION}"#)), java),
-        format(Failure, pattern!(ERLANG_REPORT), erlang),
+        format(Uncaught, pattern!(format!(r#"^Exception in thread ".*" {JAVA_EXCEPTION}"#)), java),
+        format(Uncaught, pattern!(ERLANG_REPORT), erlang),
         format(Fatal, pattern!(SIGNAL), signal_handler),
         format(Exception, pattern!(r"Traceback \(most recent call last\):$"), python),
         format(Exception, pattern!(format!("^{JAVA_EXCEPTION}")), java),

@@ -2,7 +2,8 @@
 //!
 //! `formats` has the reports of each runtime, and `signature` removes what differs between runs.
 //! Signatures are parts of fingerprints, so that of a released format never changes. They only name
-//! a crash: whether there was one follows from the status of the process.
+//! a crash: whether there was one follows from the status of the process. Only a restart policy
+//! also asks the report, because a panic may end with an ordinary exit code.
 
 mod formats;
 mod signature;
@@ -41,6 +42,8 @@ pub(super) struct CrashReport {
     /// Whether no process survives it, and this one has ended at once. Otherwise it may be that of
     /// a child, or have been handled.
     pub(super) is_fatal: bool,
+    /// Whether it is an exception, and not a panic, a failed assertion or a sanitizer's report.
+    pub(super) is_exception: bool,
 }
 
 impl CrashReport {
@@ -63,7 +66,7 @@ impl CrashReport {
         FORMATS.iter().find_map(|format| match format.severity {
             Severity::Fatal => Self::read(format, log, last_moment.len()),
             _ if !has_given_up => None,
-            Severity::Failure => Self::read(format, shutdown, 0),
+            Severity::Failure | Severity::Uncaught => Self::read(format, shutdown, 0),
             Severity::Exception => Self::read(format, last_moment, 0),
         })
     }
@@ -81,7 +84,8 @@ impl CrashReport {
             let what = format.read(first_lines(&log[start..], REPORT_LINES_MAX))?;
             let lines = excerpt(&log[log[..start].rfind('\n').map_or(0, |end| end + 1)..]);
             let is_fatal = log.len() - start <= fatal_bytes;
-            Some(Self { what: shortened(&what, CHARS_MAX), lines, is_fatal })
+            let is_exception = matches!(format.severity, Severity::Uncaught | Severity::Exception);
+            Some(Self { what: shortened(&what, CHARS_MAX), lines, is_fatal, is_exception })
         })
     }
 }

@@ -218,6 +218,7 @@ mod tests {
         let mut explains = |pid| {
             let (node, status) = ("n1".to_string(), ProcessEnd::Signaled(6));
             let exit = Exit {
+                is_supervised: false,
                 node,
                 sidecar_of: None,
                 incarnation: 1,

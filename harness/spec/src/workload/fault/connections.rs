@@ -14,12 +14,16 @@ use crate::workload::units::{self, bytes_words, duration_words};
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub struct Connections {
-    /// Resets the connections that are open when the fault begins. New ones work.
+    /// Resets the connections that are open when the fault begins, each when `from` next sends on
+    /// it. New ones work.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub reset: bool,
     /// Resets one end of the open connections. The other end is not notified while the fault lasts.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub half_open: bool,
+    /// With `reset` or `half_open`: does not wait for a packet, so idle connections break too.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub at_once: bool,
     /// How long it takes until the other end learns that a connection was closed.
     #[serde(with = "units::DurationText", skip_serializing_if = "Duration::is_zero")]
     pub slow_close: Duration,
@@ -46,10 +50,11 @@ impl Connections {
 
     /// Describes the fault in words: `connections reset after 64kB`.
     pub fn describe(&self) -> String {
+        let when = if self.at_once { " at once" } else { "" };
         match self.limit {
             Some(limit) => format!("connections reset after {}", bytes_words(limit)),
-            None if self.half_open => "connections half open".into(),
-            None if self.reset => "connections reset".into(),
+            None if self.half_open => format!("connections half open{when}"),
+            None if self.reset => format!("connections reset{when}"),
             None => format!("connections closed {} late", duration_words(self.slow_close)),
         }
     }
@@ -69,6 +74,8 @@ impl FaultSpec for Connections {
     fn validate(&self, errors: &mut Errors<'_>) {
         let message = "expected exactly one of `reset`, `half_open`, `slow_close` and `limit`";
         errors.require(self.count() == 1, &[], message);
+        let resets = self.reset || self.half_open;
+        errors.require(resets || !self.at_once, &["at_once"], "needs `reset` or `half_open`");
         let among_clients = self.from == Target::Clients && self.to == Target::Clients;
         errors.require(!among_clients, &[], "there is no traffic between clients");
         let soon = self.slow_close <= DELAY_MAX;

@@ -230,7 +230,8 @@ faults! {
     /// Drops, delays, duplicates, reorders, corrupts or limits packets.
     #[schemars(example = json!({"loss": "10%", "delay": "40ms", "jitter": "20ms"}))]
     packets: Packets(Packets),
-    /// Resets TCP connections, leaves them half open, or closes them late.
+    /// Resets TCP connections, leaves them half open, or closes them late. A reset reaches idle
+    /// connections only with `at_once`.
     #[schemars(example = json!({"reset": true, "from": "clients"}))]
     connections: Connections(Connections),
     /// Lets requests reach the server, and loses their responses.

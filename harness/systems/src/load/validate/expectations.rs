@@ -28,7 +28,9 @@ impl Validation<'_> {
             };
             self.problems.push(Diagnostic { place, message });
         }
-        let idle = self.workload.faults.is_empty() && self.workload.expect.faults.is_some();
+        let idle = self.workload.faults.is_empty()
+            && self.workload.expect.faults.is_some()
+            && !self.workload.allows_requests_without_effect();
         self.require(!idle, &path!["expect", "faults"], "there are no faults to inject");
         if let Some(Floors::Each(floors)) = &self.workload.expect.faults {
             let rules = self.workload.faults.len();

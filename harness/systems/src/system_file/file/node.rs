@@ -12,6 +12,8 @@ use rustix::process::Signal;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer};
 
+use crate::RestartPolicy;
+
 /// The processes of a node.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -75,6 +77,9 @@ pub(crate) struct NodeSpec {
     pub(crate) stop: StopSpec,
     #[serde(default)]
     pub(crate) start: StartOrder,
+    /// After which exits the node is started again. A crash is a violation all the same.
+    #[serde(default)]
+    pub(crate) restart: RestartPolicy,
 }
 
 impl NodeSpec {
@@ -124,6 +129,9 @@ impl NodeSpec {
             return Err(
                 "`run` takes no `initialize`, `before_start`, `sidecars` or `aliases`".into()
             );
+        }
+        if self.restart != RestartPolicy::No {
+            return Err("`run` takes no `restart`".into());
         }
         let objection = self.objections().into_iter().next();
         objection.map_or_else(|| self.try_out(scope), |(_, message)| Err(message))

@@ -37,7 +37,8 @@ pub(super) fn listed(suite: &Suite, on: &[String]) -> Vec<Command> {
     let mut commands: Vec<Command> = Vec::new();
     for (key, words) in suite.listed() {
         let text = Vec::from_iter(words.iter().flat_map(|word| word.source().split_whitespace()));
-        let mut name: String = masked(&text.join(" ")).chars().take(NAME_MAX).collect();
+        let text = if words.is_empty() { "faultline up".into() } else { text.join(" ") };
+        let mut name: String = masked(&text).chars().take(NAME_MAX).collect();
         if commands.iter().any(|other| other.name == name) {
             name += &format!(" #{}", commands.len() + 1);
         }

@@ -129,6 +129,7 @@ impl InstalledSuite {
         outline.template.clone_from(&self.template);
         outline.is_singleton = !self.with(&[Prefix::Singleton]).is_empty();
         outline.is_test = self.spec.test.is_some();
+        outline.is_detached = self.spec.is_detached();
         outline.has_drivers = self.commands.iter().any(|it| it.prefix.f() == "driver");
         outline.has_final = !self.with(&[Prefix::Eventually, Prefix::Finally]).is_empty();
         outline.has_ok_output = self.spec.ok_output.is_some();
@@ -259,7 +260,7 @@ pub(crate) fn template_error(directory: &Path) -> Option<String> {
 /// Names a program that commands would look for in vain on the PATH of the harness.
 fn missing_program(suite: &Suite) -> Option<&str> {
     let sets_path = suite.environment.iter().any(|variables| variables.contains_key("PATH"));
-    let mut names = suite.listed().map(|(_, words)| words[0].source());
+    let mut names = suite.listed().filter_map(|(_, words)| words.first().map(Template::source));
     let missing =
         names.find(|name| !name.contains(['/', '{']) && find_program(name, None).is_none());
     missing.filter(|_| suite.on.is_none() && !sets_path)

@@ -1,0 +1,34 @@
+//! What the restart policy of a node means for its exits.
+
+use std::time::Duration;
+
+use faultline_systems::RestartPolicy;
+
+use super::{Cluster, Exit};
+
+/// The time between an exit and the next start. It keeps a loop of restarts from using up the CPU.
+pub(crate) const RESTART_DELAY: Duration = Duration::from_secs(1);
+
+impl Cluster {
+    pub(super) fn has_restart_policy(&self, node: &str) -> bool {
+        self.system.restart_policy(node) != RestartPolicy::No
+    }
+
+    /// Whether the policy starts the node again after this exit, of itself or of a sidecar.
+    pub(crate) fn restarts_after(&self, exit: &Exit) -> bool {
+        let node = exit.sidecar_of.as_ref().unwrap_or(&exit.node);
+        self.system.restart_policy(node).restarts_after(&exit.status)
+    }
+
+    /// Whether the policy allows the exit, so that it is no violation.
+    pub(crate) fn is_supervised(&self, exit: &Exit) -> bool {
+        self.restarts_after(exit) && !is_crash(exit)
+    }
+}
+
+/// A panic of Go or Rust and the report of a sanitizer end with an ordinary exit code. So does an
+/// uncaught exception, but that is how a worker usually exits when it loses its database.
+fn is_crash(Exit { status, output, .. }: &Exit) -> bool {
+    let has_panicked = output.crash.as_ref().is_some_and(|report| !report.is_exception);
+    has_panicked || status.signal().is_some() && !status.is_orderly_shutdown()
+}

@@ -1,0 +1,103 @@
+//! `--publish`: the ports of nodes that programs of the host can reach.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::fmt;
+use std::net::SocketAddr;
+use std::num::NonZeroU16;
+use std::str::FromStr;
+use std::sync::{Mutex, MutexGuard};
+
+use anyhow::{Context, ensure};
+use faultline_base::console::err;
+use faultline_net::{Links, PublishedPort};
+use faultline_spec::workload::{LinkKind, Workload};
+use faultline_systems::system_file::file::SystemFile;
+
+/// A value of `--publish`.
+#[derive(Clone, Debug)]
+pub struct Publication {
+    /// A node or a role. Without one, it is the port of every node.
+    of: Option<String>,
+    port: u16,
+}
+
+impl Publication {
+    /// Returns the nodes whose port it is, or why the system cannot publish it.
+    pub fn nodes(&self, workload: &Workload) -> anyhow::Result<Vec<String>> {
+        let (system, layout) = (&workload.system, workload.system.layout());
+        let file = SystemFile::of(system).filter(|file| !file.is_existing_cluster());
+        let file = file.context("it needs nodes that Faultline starts from a system file")?;
+        let is_relayed = system.links != Some(LinkKind::Proxy) || file.ports().contains(&self.port);
+        ensure!(is_relayed, "with `links: proxy`, the system file must list it in `ports`");
+        let Some(name) = &self.of else { return Ok(layout.nodes) };
+        if layout.nodes.contains(name) {
+            return Ok(vec![name.clone()]);
+        }
+        ensure!(
+            name.parse::<u16>().is_err(),
+            "Faultline chooses the host's port: name only that of the node"
+        );
+        let unknown = || format!("`{name}` is no role, and none of {}", layout.nodes.join(", "));
+        Ok(layout.role(name).with_context(unknown)?.nodes.clone())
+    }
+}
+
+impl FromStr for Publication {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let (of, port) = text.rsplit_once(':').map_or((None, text), |(of, port)| (Some(of), port));
+        let port: NonZeroU16 =
+            port.parse().or(Err("expected a TCP port, as in 5432 or db:5432"))?;
+        Ok(Self { of: of.map(String::from), port: port.get() })
+    }
+}
+
+impl fmt::Display for Publication {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.of.iter().try_for_each(|name| write!(f, "{name}:"))?;
+        write!(f, "{}", self.port)
+    }
+}
+
+/// The published ports of a run.
+pub(crate) struct Ports {
+    wanted: Vec<Publication>,
+    open: Mutex<BTreeMap<(String, u16), PublishedPort>>,
+}
+
+impl Ports {
+    pub(crate) fn new(wanted: Vec<Publication>) -> Self {
+        Self { wanted, open: Mutex::default() }
+    }
+
+    /// Opens those that are not open yet, and says where all are.
+    pub(crate) fn open(&self, workload: &Workload, links: &dyn Links) -> anyhow::Result<()> {
+        let mut open = self.lock();
+        for wanted in &self.wanted {
+            let failed = || format!("cannot publish {wanted}");
+            for node in wanted.nodes(workload).with_context(failed)? {
+                if let Entry::Vacant(entry) = open.entry((node.clone(), wanted.port)) {
+                    entry.insert(
+                        PublishedPort::open(links, &node, wanted.port).with_context(failed)?,
+                    );
+                }
+            }
+        }
+        for ((node, port), published) in open.iter() {
+            err!("faultline: {node}:{port} is published at {}", published.address);
+        }
+        Ok(())
+    }
+
+    /// Returns the addresses on the host, by the ports of a node.
+    pub(super) fn of(&self, node: &str) -> BTreeMap<u16, SocketAddr> {
+        let open = self.lock();
+        open.iter().filter(|(it, _)| it.0 == node).map(|(it, port)| (it.1, port.address)).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<(String, u16), PublishedPort>> {
+        self.open.lock().expect("no thread panics while it holds the ports")
+    }
+}

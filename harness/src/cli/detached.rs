@@ -1,0 +1,126 @@
+//! The harness that `faultline up` leaves in the background.
+//!
+//! Its standard input is a socket to `up`. It sends the run directory when the cluster is ready,
+//! and `up` responds with a byte if it can pass that on. Without the byte, nobody knows of the
+//! cluster, so it ends.
+
+use std::io::{self, Read, Write};
+use std::net::Shutdown;
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
+use std::sync::mpsc::Receiver;
+use std::time::Duration;
+
+use checker::verdict::ExitCode;
+use faultline_base::bounded_file::{RECORDED_MIB_MAX, read_text};
+use faultline_base::console::{err, log_errors_to};
+use faultline_os::ledger::ProcessIdentity;
+use faultline_os::session::{Stream, Streams};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
+use rustix::process::{Signal, getpid, kill_process, setsid};
+
+use super::run_failed;
+
+/// The file in the run directory with the messages of the harness, from the moment it was ready.
+const LOG: &str = "up.log";
+const OWNER_POLL: Duration = Duration::from_millis(50);
+
+/// The harness as `up` sees it. It ends if this is dropped before [`Self::detach`].
+pub(super) struct Harness {
+    child: Child,
+    socket: UnixStream,
+    streams: Streams,
+}
+
+impl Harness {
+    /// Runs the command line of this process again. The harness must not inherit our output,
+    /// because a test waits until that is closed.
+    pub(super) fn start(owner: u32) -> io::Result<Self> {
+        let (socket, theirs) = UnixStream::pair()?;
+        let (streams, [_, output, errors]) = Streams::open(false)?;
+        let mut command = Command::new(std::env::current_exe()?);
+        command.args(["up", "--detached", &owner.to_string()]).args(std::env::args_os().skip(2));
+        let child = command.stdin(OwnedFd::from(theirs)).stdout(output).stderr(errors).spawn()?;
+        Ok(Self { child, socket, streams })
+    }
+
+    /// Shows the messages of the harness until the cluster is ready, and returns the run directory.
+    pub(super) fn await_cluster(&mut self) -> Result<PathBuf, ExitCode> {
+        let mut has_responded = false;
+        while !has_responded {
+            // Messages are read last, so they are complete after an exit.
+            has_responded = has_event(&self.socket, PollFlags::IN);
+            self.streams.relay(|_, bytes| drop(Stream::Errors.write(bytes)));
+        }
+        serde_json::from_reader(&self.socket).map_err(|_| {
+            match self.child.wait().ok().and_then(|status| status.code()) {
+                Some(code) if code == ExitCode::Usage as i32 => ExitCode::Usage,
+                _ => run_failed("the cluster did not start"),
+            }
+        })
+    }
+
+    /// Lets the harness outlive this process, unless nobody reads our output any more. Then the
+    /// caller has exited, and the supposed owner may only have adopted us.
+    pub(super) fn detach(mut self) -> io::Result<()> {
+        match has_event(io::stdout(), PollFlags::ERR) {
+            true => Err(io::ErrorKind::BrokenPipe.into()),
+            false => self.socket.write_all(b"."),
+        }
+    }
+}
+
+/// The side of the harness: responds to `up` when it gets the `run` directory, and interrupts the
+/// run when the owner exits.
+pub(super) fn serve(owner: ProcessIdentity, run: Receiver<PathBuf>) -> io::Result<()> {
+    // After Ctrl-C, a test runner still wants to call `down`.
+    setsid()?;
+    let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let to_up = socket.try_clone()?;
+    std::thread::Builder::new().name("ready".into()).spawn(move || {
+        let Ok(run) = run.recv() else { return };
+        let logging = log_errors_to(&run.join(LOG));
+        if let Err(error) = logging.and_then(|()| Ok(serde_json::to_writer(&to_up, &run)?)) {
+            err!("faultline: {}: {error}", run.display());
+            let _ = to_up.shutdown(Shutdown::Read);
+        }
+        let _ = to_up.shutdown(Shutdown::Write);
+    })?;
+    std::thread::Builder::new().name("owner".into()).spawn(move || {
+        err!("faultline: the cluster has ended, because {}", await_loss(&owner, &socket));
+        let _ = kill_process(getpid(), Signal::TERM);
+    })?;
+    Ok(())
+}
+
+/// Whether `faultline up` has started this run.
+pub(super) fn is_detached(run: &Path) -> bool {
+    run.join(LOG).exists()
+}
+
+/// Prints what the harness of a run has said in the background.
+pub(super) fn show_messages(run: &Path) {
+    let log = read_text(&run.join(LOG), RECORDED_MIB_MAX).unwrap_or_default();
+    log.lines().for_each(|line| err!("{line}"));
+}
+
+/// Waits until nobody owns the cluster, and says why.
+fn await_loss(owner: &ProcessIdentity, mut up: &UnixStream) -> String {
+    let mut is_detached = false;
+    while owner.is_alive() {
+        if !is_detached && has_event(up, PollFlags::IN) {
+            if up.read_exact(&mut [0]).is_err() {
+                return "`faultline up` did not finish".into();
+            }
+            is_detached = true;
+        }
+        std::thread::sleep(OWNER_POLL);
+    }
+    format!("its owner, {owner}, has exited (`up --owner PID` chooses another)")
+}
+
+fn has_event(source: impl AsFd, event: PollFlags) -> bool {
+    poll(&mut [PollFd::new(&source, event)], Some(&Timespec::default())) == Ok(1)
+}

@@ -1,0 +1,58 @@
+//! `faultline down`: ends the cluster of `faultline up`, and reports its run.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use clap::Args;
+use faultline_base::lock::Lock;
+use faultline_base::run_directory::{RunInfo, read_judgement};
+use faultline_results::report::{Outcome, RunRecord};
+
+use super::detached::show_messages;
+use super::live::end_cluster;
+use super::output::{ReportOutput, WarningArguments};
+use super::{Exit, run_failed};
+
+/// Arguments of the end of a cluster.
+#[derive(Debug, Args)]
+#[command(after_help = super::EXIT_CODES)]
+pub(super) struct DownArguments {
+    /// The directory of the run, which `faultline up` has printed
+    #[arg(long, value_name = "RUN_DIR", default_value = "runs/latest")]
+    run: PathBuf,
+    #[command(flatten)]
+    output: ReportOutput,
+    #[command(flatten)]
+    warnings: WarningArguments,
+}
+
+pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> Exit {
+    // Another cluster may become the latest meanwhile.
+    let run = run.read_link().map_or_else(|_| run.clone(), |name| run.with_file_name(name));
+    end_cluster(&run)?;
+    // A cluster that has ended by itself may still be checked.
+    drop(File::open(&run).map(Lock::wait));
+    show_messages(&run);
+    let record = stored(&run, warnings.deny_warnings).map_err(run_failed)?;
+    output.show(&record);
+    Ok(record.exit_code())
+}
+
+fn stored(run: &Path, denies_warnings: bool) -> anyhow::Result<RunRecord> {
+    let (info, judgement) = (RunInfo::read(run)?, read_judgement(run)?);
+    let judgement = judgement.context("the run failed or was killed, and nothing was checked")?;
+    let ended = run.join("verdict.json").metadata()?.modified()?;
+    Ok(RunRecord {
+        workload: info.workload.clone(),
+        file: run.join("workload.yaml"),
+        seed: info.seed,
+        command: info.command.clone(),
+        started: info.started.clone(),
+        took: ended.duration_since(humantime::parse_rfc3339(&info.started)?).unwrap_or_default(),
+        outcome: Outcome::Judged { directory: run.into(), info: info.into(), judgement },
+        earlier: Vec::new(),
+        denies_warnings,
+        reproduction: None,
+    })
+}

@@ -1,0 +1,64 @@
+//! Nodes that exit, and rely on a supervisor.
+
+use crate::support::{Place, check};
+
+/// Runs a test that makes a node run `end`, and then calls `heal`. Each
+/// process runs `start` before it is ready, with its incarnation as `$0`.
+fn run(policy: &str, [start, end]: [&str; 2], code: i32, expected: &[&str]) -> Place {
+    let place = Place::new();
+    let script = format!("{start}; echo up; until rm stop 2>&-; do sleep 0.05; done; {end}");
+    let node = serde_json::json!({
+        "program": "sh", "arguments": ["-c", script, "{{ node.incarnation }}"], "restart": policy,
+    });
+    // Only a node that never comes back uses this time up.
+    let within = if code == 3 { "2s" } else { "60s" };
+    place.file("system.yaml", &format!("node: {node}\nready: {{ log: up, within: {within} }}\n"));
+    let test = r#"exits() { grep -cE 'node-(exited|died)' runs/latest/history.jsonl; }
+        faultline heal; before=$(exits); touch stop
+        while [ $(exits) = $before ]; do sleep 0.05; done
+        faultline heal; faultline status --json"#;
+    let with = [
+        "with",
+        "system.yaml",
+        "--nodes",
+        "1",
+        "--timeout",
+        "2m",
+        "--json",
+        "--",
+        "sh",
+        "-c",
+        test,
+    ];
+    check(&place, &with, code, expected);
+    place
+}
+
+const RUNNING: &str = r#""state":"running""#;
+
+#[test]
+fn node_that_exits_is_restarted_even_before_it_was_ready() {
+    let expected = ["1 exit of n1 (exit status: 3), 2 exits of n1 (exit status: 4)", RUNNING];
+    let place = run("on-failure", ["case $0 in 1|3) exit 4; esac", "exit 3"], 0, &expected);
+    check(&place, &["logs", "runs/latest"], 0, &["n1 restarted"]);
+}
+
+#[test]
+fn only_always_restarts_after_a_success() {
+    run("always", [":", "exit 0"], 0, &[RUNNING]);
+    run("on-failure", [":", "exit 0"], 1, &["n1 terminated unexpectedly", r#""state":"down""#]);
+}
+
+#[test]
+fn crash_is_a_violation_although_the_node_is_restarted() {
+    for crash in
+        ["kill -ABRT $$", "echo '==1==ERROR: AddressSanitizer: heap-use-after-free'; exit 1"]
+    {
+        run("always", [":", crash], 1, &["n1 terminated unexpectedly", RUNNING]);
+    }
+}
+
+#[test]
+fn node_that_never_comes_back_is_no_pass() {
+    run("always", ["[ $0 = 1 ] || exit 1", "exit 1"], 3, &["did not get ready", "kept exiting"]);
+}

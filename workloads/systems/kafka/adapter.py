@@ -239,6 +239,9 @@ class Client:
         self.sender, self.reader = Sender(), Reader()
         self.transactions = Transactions(name)
         self.session = Session(is_subscribed=False)
+        # Otherwise the first operation has to connect, and may time out after every restart.
+        self.sender.producer.list_topics()
+        self.reader.consumer.list_topics()
 
     def handle(self, request: Body) -> None:
         if request["type"] == "send":

@@ -16,11 +16,11 @@ use faultline_spec::workload::{
 };
 use faultline_systems::maelstrom::program_path;
 use faultline_systems::system_file::file::SystemFile;
-use faultline_systems::system_file::{ClientSpec, image_digests, program_of};
+use faultline_systems::system_file::{image_digests, program_of};
 use serde_json::json;
 
 use super::Options;
-use super::limits::{election_timeout, recovery_limit, slow_host_limit};
+use super::limits::{clients_choose_nodes, election_timeout, recovery_limit, slow_host_limit};
 
 /// Builds the content of `run.json`.
 pub(super) fn describe(
@@ -214,7 +214,7 @@ pub(super) fn is_routed(workload: &Workload) -> bool {
     matches!(workload.routing(), Routing::Leader | Routing::Near)
         && workload.workload.suite().is_none()
         && file.tells_leader()
-        && !file.clients.get(&workload.workload.kind).is_some_and(ClientSpec::chooses_nodes)
+        && !clients_choose_nodes(workload)
         && workload.system.layout().serving().iter().any(|node| file.may_lead(node))
 }
 

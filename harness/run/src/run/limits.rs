@@ -5,6 +5,7 @@ use std::time::Duration;
 use checker::properties::baseline::Baseline;
 use faultline_spec::plan::Action;
 use faultline_spec::workload::Workload;
+use faultline_systems::system_file::ClientSpec;
 use faultline_systems::system_file::file::SystemFile;
 
 use crate::cluster::ELECTION_TIMEOUT_MS;
@@ -99,7 +100,19 @@ pub(super) fn final_reads_limit(workload: &Workload) -> Duration {
 pub(super) fn unreadable_key_wait(workload: &Workload) -> Duration {
     let reads = workload.workload.kind.has_action(|action| matches!(action, Action::Read { .. }));
     let is_limited = reads && workload.expect.recovers_within.is_some();
-    if is_limited { recovery_wait(workload) } else { Duration::ZERO }
+    // For other clients, the run has already waited until each node serves.
+    if is_limited || clients_choose_nodes(workload) {
+        recovery_wait(workload)
+    } else {
+        Duration::ZERO
+    }
+}
+
+/// Whether the clients' library decides which node gets a request.
+pub(super) fn clients_choose_nodes(workload: &Workload) -> bool {
+    let file = SystemFile::of(&workload.system);
+    let client = file.and_then(|file| file.clients.get(&workload.workload.kind));
+    client.is_some_and(ClientSpec::chooses_nodes)
 }
 
 #[cfg(test)]

@@ -27,7 +27,7 @@ const RAFT: &str = "system: { kind: raft, nodes: 1 }\nfaults: none\n\
     clients: { count: 1, rate: 10/s }\nworkload: { kind: register, keys: 1 }\nduration: 1s\n";
 
 /// Exit codes and command lines, in which `@` is the secret.
-const CASES: [(i32, &str); 20] = [
+const CASES: [(i32, &str); 22] = [
     (0, "validate w.yaml --set system.with.greeting=@"),
     (2, "validate w.yaml --set clients.rate=@"),
     (2, "validate w.yaml --set @=1"),
@@ -36,6 +36,8 @@ const CASES: [(i32, &str); 20] = [
     (2, "maelstrom test -w echo --bin w.yaml --node-count @"),
     (2, "with system.yaml --prepare-for @ -- true"),
     (4, "with system.yaml --nodes=1 --prepare-for=none -- @"),
+    (0, "up system.yaml --set system.with.greeting=@"),
+    (0, "down"),
     (4, "run w.yaml --set system.with.greeting=@ --set system.with.a.secret_file=missing"),
     (1, "run w.yaml --set system.with.greeting=-p@ --set system.with.token={CANARY}"),
     (0, "report runs/latest --junit j.xml"),
@@ -108,7 +110,9 @@ fn no_command_prints_or_stores_a_secret_in_its_arguments() {
         if !(line.contains("--time=") && has_begun) {
             expect(&place, &output, code, &[]);
         }
-        assert_absent("CANARY", &(text(&output) + &contents(place.path())));
+        // The files of a live cluster come and go, so they are read after `down`.
+        let stored = if line.starts_with("up ") { String::new() } else { contents(place.path()) };
+        assert_absent("CANARY", &(text(&output) + &stored));
     }
 }
 

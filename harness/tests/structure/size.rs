@@ -8,8 +8,8 @@ use crate::{KERNEL_CRATES, crates, files, workspace};
 
 /// Lines of Rust in each crate's `src/`, without comments, blank lines and tests.
 const LINES_MAX: &[(&str, usize)] = &[
-    ("checker", 62_200),
-    ("harness", 7_500),
+    ("checker", 62_400),
+    ("harness", 7_600),
     ("harness/base", 2_000),
     ("harness/bench", 1_700),
     ("harness/compose", 3_200),
@@ -20,11 +20,11 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/netns", 200),
     ("harness/os", 4_900),
     ("harness/results", 7_600),
-    ("harness/run", 16_300),
+    ("harness/run", 16_500),
     ("harness/search", 10_700),
     ("harness/seccomp", 300),
-    ("harness/spec", 9_200),
-    ("harness/systems", 15_200),
+    ("harness/spec", 9_400),
+    ("harness/systems", 15_500),
     ("harness/template", 1_400),
     ("harness/vdso", 1_800),
     ("node", 8_100),

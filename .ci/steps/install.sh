@@ -56,7 +56,7 @@ install_kafka() {
   local solr=$kafka/solr/libexec/apache-solr
   install -Dt "$kafka/libs" "$solr"/{cross-dc-manager,modules/cross-dc}/lib/*.jar \
     "$solr"/server/lib/ext/{log4j-{core,api,slf4j2,1.2},slf4j-api}*.jar \
-    "$solr"/server/solr-webapp/webapp/WEB-INF/lib/{jackson,zookeeper,caffeine,commons-io}*.jar
+    "$solr"/server/solr-webapp/webapp/WEB-INF/lib/{jackson,zookeeper,netty,caffeine,commons-io}*.jar
   rm -r "$kafka/solr" "$kafka"/libs/solr-*
 }
 

@@ -76,8 +76,10 @@ node:
 ready: { log: Kafka Server started, within: 2m }
 
 setup:
-  - command: [python3, "{{ here }}/topics.py", "{{ node.address }}", "{{ with.topic | tojson }}",
-              "{{ keys | join(',') }}"]
+  - run:
+      program: python3
+      arguments: ["{{ here }}/topics.py", "{{ node.address }}", "{{ with | tojson }}",
+                  "{{ keys | join(',') }}"]
 
 # The target `leader` is the active controller, and `leader of k0` leads that topic's partition.
 leader: { log: 'Completed transition to Leader\(.*?epoch=(\d+)' }

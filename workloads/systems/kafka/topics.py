@@ -1,23 +1,35 @@
-"""Creates a topic with one partition for each key: topics.py BROKER SETTINGS KEY,KEY,..."""
+"""Checks the settings, and creates a topic for each key: topics.py BROKER SETTINGS KEY,KEY,..."""
 
 import json
 import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
 
 try:
-    from confluent_kafka import KafkaError, KafkaException  # type: ignore
+    from confluent_kafka import Consumer, KafkaException, Producer  # type: ignore
     from confluent_kafka.admin import AdminClient, NewTopic  # type: ignore
 except ImportError:
     sys.exit("the clients of Kafka need `pip install confluent-kafka`")
 
-if len(sys.argv) < 4:
-    sys.exit()  # test commands have no keys, and create their own topics
-broker, settings, keys = sys.argv[1:]
-config = {name: str(value) for name, value in json.loads(settings).items()}
-admin = AdminClient({"bootstrap.servers": broker})
-topics = [NewTopic(key, 1, config=config) for key in keys.split(",")]
-for created in admin.create_topics(topics, request_timeout=20).values():
+CONNECTION = {"bootstrap.servers": sys.argv[1], "log_level": 0}
+# Test commands have no keys, and create their own topics.
+KEYS = sys.argv[3].split(",") if sys.argv[3:] else []
+
+
+@contextmanager
+def settings(name: str) -> Iterator[dict[str, Any]]:
     try:
-        created.result()
+        yield json.loads(sys.argv[2])[name]
     except KafkaException as exception:
-        if exception.args[0].code() != KafkaError.TOPIC_ALREADY_EXISTS:
-            sys.exit(exception.args[0].str())
+        sys.exit(f"cannot create a {name} from `system.with.{name}`: {exception.args[0].str()}")
+
+
+with settings("producer") as own:
+    Producer({**CONNECTION, **own})
+with settings("consumer") as own:
+    Consumer({"group.id": "faultline", "log_level": 0, **own})
+with settings("topic") as own:
+    admin, config = AdminClient(CONNECTION), {name: str(value) for name, value in own.items()}
+    for key in KEYS:
+        admin.create_topics([NewTopic(key, 1, config=config)])[key].result()

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../../docs/schema/workload.json
 # The followers fall out of sync, and the leader goes on alone until it is killed. An unclean
-# election then chooses a replica without its last records. Expected verdict: fail, with lost writes.
+# election then chooses a replica without its last records.
+# Expected verdict: fail, with lost writes.
 system:
   file: system.yaml
   nodes: 3

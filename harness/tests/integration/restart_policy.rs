@@ -62,3 +62,9 @@ fn crash_is_a_violation_although_the_node_is_restarted() {
 fn node_that_never_comes_back_is_no_pass() {
     run("always", ["[ $0 = 1 ] || exit 1", "exit 1"], 3, &["did not get ready", "kept exiting"]);
 }
+
+#[test]
+fn node_that_fails_soon_after_each_start_is_no_pass() {
+    let start = "[ $0 = 1 ] || { echo up; sleep 0.5; exit 1; }";
+    run("always", [start, "exit 1"], 3, &["kept exiting"]);
+}

@@ -10,7 +10,7 @@ use super::{Cluster, Exit};
 pub(crate) const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 impl Cluster {
-    pub(super) fn has_restart_policy(&self, node: &str) -> bool {
+    pub(crate) fn has_restart_policy(&self, node: &str) -> bool {
         self.system.restart_policy(node) != RestartPolicy::No
     }
 

@@ -1,13 +1,17 @@
 //! Starts nodes again as their restart policy asks, like systemd or Compose.
 
 use std::collections::{BTreeSet, VecDeque};
+use std::time::Duration;
 
 use faultline_base::console::err;
 use faultline_base::sanitize;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::injector::FaultInjector;
 use crate::cluster::{Exit, RESTART_DELAY};
+
+/// How long a restarted node must run before it counts as recovered.
+const STABLE_AFTER: Duration = Duration::from_secs(5);
 
 /// The exits whose nodes have yet to be started again, each with the time for that.
 #[derive(Default)]
@@ -33,6 +37,22 @@ impl FaultInjector {
     /// Whether a node is down, and its policy will start it again.
     pub(crate) fn will_restart(&self, node: &str) -> bool {
         self.restarts.0.iter().any(|(_, exit)| exit.node == node)
+    }
+
+    /// Waits until a node with a restart policy has run for a while since its last restart, or has
+    /// exited with 0. One that fails soon after each start may pass its probe every time. Returns
+    /// false if any process ended before that.
+    pub(crate) async fn await_stable(&mut self, node: &str) -> bool {
+        let cluster = &self.system.cluster;
+        if !cluster.has_restart_policy(node) || cluster.incarnation(node) == 1 {
+            return true;
+        }
+        let now = self.system.recorder.now();
+        let uptime = now.saturating_sub(self.system.system.started(node).unwrap_or(now));
+        let has_lasted =
+            self.until_death(sleep(STABLE_AFTER.saturating_sub(uptime))).await.is_some();
+        let is_done = |exit: &Exit| exit.node == node && exit.status.is_success();
+        has_lasted || self.restarts.0.iter().any(|(_, exit)| is_done(exit))
     }
 
     /// Returns the nodes that are starting, or will be restarted.

@@ -86,6 +86,16 @@ impl TestBed {
         deadline: Instant,
         limit: Duration,
     ) -> Option<Result<(), String>> {
+        let readiness = self.wait_until_ready(node, deadline, limit).await?;
+        (readiness.is_err() || self.injector.await_stable(node).await).then_some(readiness)
+    }
+
+    async fn wait_until_ready(
+        &mut self,
+        node: &str,
+        deadline: Instant,
+        limit: Duration,
+    ) -> Option<Result<(), String>> {
         if self.injector.will_restart(node) {
             if Instant::now() < deadline {
                 self.injector.until_death(sleep_until(deadline)).await?;

@@ -4,7 +4,9 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use checker::verdict::ExitCode;
 use clap::Args;
+use faultline_base::console::err;
 use faultline_base::lock::Lock;
 use faultline_base::run_directory::{RunInfo, read_judgement};
 use faultline_results::report::{Outcome, RunRecord};
@@ -36,6 +38,12 @@ pub(super) fn down(DownArguments { run, output, warnings }: &DownArguments) -> E
     show_messages(&run);
     let record = stored(&run, warnings.deny_warnings).map_err(run_failed)?;
     output.show(&record);
+    if let Outcome::Judged { judgement, .. } = &record.outcome
+        && record.exit_code() == ExitCode::Undecided
+        && judgement.faults.iter().any(|fault| !fault.effective)
+    {
+        err!("faultline: if a fault need not have an effect, request it with --allow-no-effect");
+    }
     Ok(record.exit_code())
 }
 

@@ -183,6 +183,8 @@ pub(super) fn end_cluster(run: &Path) -> Result<(), ExitCode> {
     let mut stream = match send(&socket_of(run), &Request::Down) {
         Ok(stream) => stream,
         Err(error) if error.kind() != ErrorKind::PermissionDenied && is_detached(run) => {
+            err!("faultline: the cluster of {} had already ended", run.display());
+            name_live_clusters(run);
             return Ok(());
         }
         Err(error) => return Err(unreachable(run, &error)),
@@ -216,11 +218,22 @@ fn unreachable(run: &Path, error: &io::Error) -> ExitCode {
         return usage(format!("only the user who started {} can control it", run.display()));
     }
     show_messages(run);
+    name_live_clusters(run);
     usage(format!(
         "no cluster takes requests in {}: start one with `faultline up`, `with` or `run --hold`, or \
          name its directory with --run",
         run.display()
     ))
+}
+
+/// Names the clusters beside a run that are up, because the user may have meant one of them.
+fn name_live_clusters(run: &Path) {
+    let siblings = run.parent().and_then(|runs| runs.read_dir().ok()).into_iter().flatten();
+    for other in siblings.flatten().map(|entry| entry.path()).filter(|path| !path.is_symlink()) {
+        if is_detached(&other) && connect(&socket_of(&other)).is_ok() {
+            err!("faultline: another cluster is up: --run {}", sanitize::line(&other.display()));
+        }
+    }
 }
 
 fn receive<T: DeserializeOwned>(socket: &UnixStream) -> Result<T, ExitCode> {

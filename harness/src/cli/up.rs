@@ -50,7 +50,7 @@ pub(super) struct UpArguments {
 }
 
 pub(super) fn up(arguments: &UpArguments) -> Exit {
-    let pid = arguments.detached.or(arguments.owner).or_else(caller);
+    let pid = arguments.detached.or(arguments.owner).or_else(|| caller("up"));
     let owner = pid.and_then(|pid| Some((pid, ProcessIdentity::of(pid).ok()?)));
     let Some((pid, owner)) = owner.filter(|(_, owner)| owner.is_alive()) else {
         return Err(usage("the cluster needs an owner: name a running process with --owner PID"));

@@ -92,11 +92,11 @@ fn clusters_run_side_by_side_and_keep_their_ports() {
 
     first.ask(&["down"], 0, &["1 fault with effect", "the test ran outside Faultline"]);
     check(&place, &["runs", "--json"], 0, &[r#""result":"up""#, r#""result":"valid""#]);
-    first.ask(&["down", "--json"], 0, &[r#""exit_code":0"#]);
+    first.ask(&["down", "--json"], 0, &[r#""exit_code":0"#, "had already ended", &second.run]);
     check(&place, &["replay", &first.run, "--trust"], 2, &["run your test again"]);
     let _idle = second.connect();
     second.ask(&["fault", PARTITION], 0, &[]);
-    second.ask(&["down"], 3, &["faults not confirmed"]);
+    second.ask(&["down"], 3, &["faults not confirmed", "--allow-no-effect"]);
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn fault_can_heal_by_itself_and_may_be_allowed_to_have_no_effect() {
 #[test]
 fn cluster_outlives_wrappers_and_ends_with_its_owner() {
     let Some(place) = place() else { return };
-    let script = r#"run=$(timeout 99 sh -c "'$0' up system.yaml" | cat); sleep 0.3
+    let script = r#"run=$(timeout 99 sh -c "'$0' up system.yaml | cat" | cat); sleep 0.3
         "$0" fault --run "$run" 'pause: { node: n1 }' && "$0" status --json >status; kill -9 $$"#;
     let mut shell = Command::new("sh");
     shell.args(["-c", script, env!("CARGO_BIN_EXE_faultline")]).current_dir(place.path());
@@ -193,7 +193,7 @@ fn held_cluster_publishes_its_ports_until_down() {
 #[test]
 fn up_says_why_there_is_no_cluster() {
     let Some(place) = place() else { return };
-    check(&place, &["up", "system.yaml", "--publish", "db:80"], 2, &["none of n1"]);
+    check(&place, &["up", "system.yaml", "--publish", "db:80"], 2, &["the nodes are n1"]);
     check(&place, &["up", "system.yaml", "--publish", "8080:80"], 2, &["chooses the host's port"]);
     check(&place, &["up", "system.yaml", "--owner", "0"], 2, &["needs an owner"]);
     check(&place, &["up", "absent.yaml"], 2, &["absent.yaml"]);

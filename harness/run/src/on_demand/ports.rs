@@ -38,7 +38,9 @@ impl Publication {
             name.parse::<u16>().is_err(),
             "Faultline chooses the host's port: name only that of the node"
         );
-        let unknown = || format!("`{name}` is no role, and none of {}", layout.nodes.join(", "));
+        let unknown = || {
+            format!("there is no node or role `{name}`; the nodes are {}", layout.nodes.join(", "))
+        };
         Ok(layout.role(name).with_context(unknown)?.nodes.clone())
     }
 }

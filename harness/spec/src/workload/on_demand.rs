@@ -24,9 +24,13 @@ impl Workload {
         self.workload.suite().is_some_and(|suite| suite.is_detached())
     }
 
-    /// Whether the faults that commands request may have no effect.
+    /// Whether the faults that commands request may have no effect. Beside drivers and a schedule,
+    /// `expect.faults` is only about that schedule.
     pub fn allows_requests_without_effect(&self) -> bool {
-        self.workload.suite().is_some() && matches!(self.expect.faults, Some(Floors::All(0)))
+        let is_about_requests = self.is_test() || self.faults.is_empty();
+        self.workload.suite().is_some()
+            && is_about_requests
+            && matches!(self.expect.faults, Some(Floors::All(0)))
     }
 
     /// Whether `prepare_for` names a kind of fault.

@@ -66,14 +66,16 @@ impl Process {
     }
 }
 
-/// Whether a command line runs `sh -c SCRIPT`, whose last pipeline contains a word.
-fn last_command_has(command_line: &str, word: &str) -> bool {
+/// Whether a command line runs `sh -c SCRIPT`, whose last pipeline calls this subcommand.
+fn last_command_has(command_line: &str, subcommand: &str) -> bool {
     let takes_script = |it: &&str| it.starts_with('-') && !it.starts_with("--") && it.contains('c');
     let of_shell = command_line.split('\0').skip_while(|it| !it.ends_with("sh"));
     let script = of_shell.skip_while(|it| !takes_script(it)).nth(1);
     let script = script.unwrap_or_default().replace("\\\n", " ").replace("&&", ";");
     let last = script.rsplit([';', '\n']).find(|command| !command.trim().is_empty());
-    last.is_some_and(|last| last.split_whitespace().any(|it| it.trim_matches(['"', '\'']) == word))
+    let words = last.unwrap_or_default().split_whitespace().map(|it| it.trim_matches(['"', '\'']));
+    let is_program = |word: &str| word.contains("faultline") || word.starts_with('$');
+    words.clone().zip(words.skip(1)).any(|(first, next)| is_program(first) && next == subcommand)
 }
 
 /// Removes what separates and quotes words, so that a command equals its text for a shell.
@@ -91,7 +93,7 @@ mod tests {
             ("sh\0-c\0faultline up $SYSTEM >up.json 2>&1\0", true),
             ("bash\0-ec\0cd a && faultline up \\\n db | tee up.json\n\0", true),
             ("sh\0-c\0faultline up db && pytest\0", false),
-            ("sh\0-c\0faultline up db; sleep 9\0", false),
+            ("sh\0-c\0faultline up db; docker compose up\0", false),
             ("python3\0-c\0system('faultline up db')\0", false),
             ("bash\0--norc\0up\0", false),
         ] {

@@ -75,7 +75,7 @@ fn retries_without_idempotence_may_reorder_sends_in_flight() {
 
 #[test]
 fn group_that_stops_getting_entries_does_not_pass() {
-    let work = "mix: { send: 9, poll: 9, subscribe: 1 }";
+    let work = "mix: { send: 9, poll: 9, subscribe: 1, assign: 1 }";
     run(work, "system.with.defect=hangs", 3, &["no consumer got an entry"]);
 }
 

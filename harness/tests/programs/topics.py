@@ -34,7 +34,7 @@ def commit(offsets):
 def poll():
     polled = {key: read(key, last + 1) for key, last in positions.items()}
     positions.update({key: entries[-1][0] for key, entries in polled.items() if entries})
-    if defect == "hangs":
+    if defect == "hangs" and is_subscribed:
         return {key: [it for it in entries if it[0] < 20] for key, entries in polled.items()}
     return polled
 

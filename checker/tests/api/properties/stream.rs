@@ -581,6 +581,8 @@ fn exactly_once_forbids_a_group_to_skip_an_entry() {
             between[1],
             "1 invoke txn [[:poll]]",
             "1 ok txn [[:poll {1 [[2 9]]}]]",
+            "3 invoke assign [1]",
+            "3 ok assign [1]",
             "3 invoke poll [[:poll]]",
             "3 ok poll [[:poll {1 [[0 7] [1 8] [2 9]]}]]",
         ];
@@ -591,6 +593,7 @@ fn exactly_once_forbids_a_group_to_skip_an_entry() {
         ([txn, "2 ok txn [[:poll {}]]"], Verdict::Invalid),
         ([txn, "2 fail txn [[:poll {1 [[1 8]]}]]"], Verdict::Invalid),
         ([txn, "2 ok txn [[:poll {1 [[1 8]]}]]"], Verdict::Valid),
+        (["4 invoke poll [[:poll]]", "4 ok poll [[:poll {1 [[1 8]]}]]"], Verdict::Valid),
         ([txn, "2 info txn [[:poll]]"], Verdict::Valid),
         (["2 invoke poll [[:poll]]", "2 ok poll [[:poll {1 [[1 8]]}]]"], Verdict::Valid),
     ] {

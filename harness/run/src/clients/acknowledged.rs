@@ -82,10 +82,19 @@ impl Acknowledged {
                     for (key, entries) in result[1].as_object().into_iter().flatten() {
                         let content = contents.entry(key.clone()).or_default();
                         content.last_offset = content.last_offset.max(last_offset(entries));
-                        content.last_consumed = content.last_consumed.max(last_offset(entries));
                     }
                 }
             }
+        }
+    }
+
+    /// Remembers how far the polls among the steps of an operation have got.
+    pub(super) fn note_consumed(&self, steps: &Value) {
+        let mut contents = self.0.lock().expect("no client panics");
+        let polls = steps.as_array().into_iter().flatten().filter_map(|step| step[1].as_object());
+        for (key, entries) in polls.flatten() {
+            let content = contents.entry(key.clone()).or_default();
+            content.last_consumed = content.last_consumed.max(last_offset(entries));
         }
     }
 

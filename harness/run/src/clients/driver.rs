@@ -86,7 +86,8 @@ impl ClientPool {
             self.recorder.record_problem(what);
         }
         if self.are_consumers_stuck(workload) {
-            let what = "no consumer got an entry that was sent after the heal";
+            let what = "no consumer got an entry that was sent after the heal (with `subscribe`, \
+                        only the group counts)";
             self.recorder.record_problem(what);
         }
     }

@@ -57,7 +57,7 @@ pub struct ClientProcess {
     /// Whether it has several sends in flight.
     pipelines: bool,
     /// Missing if the final reads wait for nothing.
-    acknowledged: Option<Arc<Acknowledged>>,
+    pub(super) acknowledged: Option<Arc<Acknowledged>>,
     /// The object to which the next operation was sent, because somebody else has changed it.
     follows: Option<String>,
     random: Random,

@@ -13,11 +13,14 @@ pub(super) struct Session {
     planned: SessionAction,
     /// The last one that was performed, if it succeeded, and its process.
     current: Option<(u64, Operation)>,
+    /// Whether the workload has a consumer group, in which every consumer then begins.
+    has_group: bool,
 }
 
 impl Session {
     pub(super) fn new(planned: SessionAction) -> Self {
-        Self { planned, current: None }
+        let has_group = matches!(planned, SessionAction::Subscribe(_));
+        Self { planned, current: None, has_group }
     }
 
     pub(super) async fn perform(
@@ -29,16 +32,26 @@ impl Session {
         match action {
             SessionAction::Crash => runner.crash_as_operation(),
             SessionAction::Assign(_) | SessionAction::Subscribe(_) => {
-                *self = Self::new(action);
+                (self.planned, self.current) = (action, None);
                 self.provide_keys(runner, keys).await;
             }
             SessionAction::Poll | SessionAction::Transaction { .. } => {
                 let polls = action.steps().contains(&StreamStep::Poll);
                 if !polls || self.provide_keys(runner, keys).await {
-                    runner.perform_as_consumer(keys.assign(action.into())).await;
+                    let outcome = runner.perform_as_consumer(keys.assign(action.into())).await;
+                    if let Some(all) =
+                        runner.acknowledged.as_ref().filter(|_| self.shows_progress())
+                    {
+                        all.note_consumed(&outcome.value);
+                    }
                 }
             }
         }
+    }
+
+    /// A consumer outside the group gets entries even if the group hangs.
+    fn shows_progress(&self) -> bool {
+        !self.has_group || matches!(self.planned, SessionAction::Subscribe(_))
     }
 
     /// Gives the consumer its keys, unless it has them. Returns whether it has them now.

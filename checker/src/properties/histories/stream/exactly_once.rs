@@ -62,7 +62,9 @@ impl Analysis<'_> {
                 Role::Subscribe => *current = current.or(Some(named)),
                 _ => {}
             }
-            if matches!(call.role, Role::Assign | Role::Subscribe) {
+            if matches!(call.role, Role::Assign | Role::Subscribe)
+                && call.operation.outcome != Outcome::Fail
+            {
                 *is_subscribed = call.role == Role::Subscribe && call.is_ok();
             }
             let is_transaction = call.role == Role::Transaction;

@@ -9,6 +9,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::analysis::Analysis;
 use super::exactly_once::Membership;
+use super::positions::Position;
 use super::steps::{Call, Hints, Step};
 use crate::history::{Outcome, ValueId};
 use crate::properties::findings::Findings;
@@ -74,12 +75,11 @@ impl Analysis<'_> {
             members[place as usize].filter(|it| !(has_failed && it.is_transaction))
         };
         for batch in &self.logs.batches {
-            // Other polls, such as the final ones, do not move the group.
-            let Some(member) =
-                member(batch.place).filter(|it| it.is_subscribed || it.is_transaction)
-            else {
+            let Some(member) = member(batch.place) else { continue };
+            // A poll that names its offset, as the final ones do, does not move the group.
+            if matches!(batch.position, Position::At(_)) && !member.is_subscribed {
                 continue;
-            };
+            }
             let (group, polled) =
                 (groups.entry(member.group).or_default(), self.logs.polled(batch));
             group.received.extend(polled);

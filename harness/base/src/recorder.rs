@@ -420,7 +420,8 @@ mod tests {
     fn cause_is_the_last_field_of_its_line() {
         let text = r#"{"index":1,"time":2,"process":3,"type":"info","f":"read","value":null"#;
         let event = &serde_json::from_str(&format!("{text}}}")).unwrap();
-        let stored = |cause| serde_json::to_string(&StoredLine { event, cause }).unwrap();
+        let stored =
+            |cause| serde_json::to_string(&StoredLine { event, cause, pipeline: None }).unwrap();
         assert_eq!(stored(None), format!("{text}}}"));
         assert_eq!(stored(Some("timeout")), format!(r#"{text},"{}":"timeout"}}"#, Cause::FIELD));
     }

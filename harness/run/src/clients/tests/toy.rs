@@ -234,7 +234,7 @@ impl Object {
             }
             Action::Generate => return Some(json!(self.next())),
             Action::Echo(text) => return Some(json!(self.echo(quirk, text))),
-            Action::Transaction(_) => unreachable!("a transaction has no single object"),
+            Action::Transaction(_) | Action::Session(_) => unreachable!("it has no single object"),
         }
         Some(operation.value())
     }

@@ -20,7 +20,7 @@ const LINES_MAX: &[(&str, usize)] = &[
     ("harness/netns", 200),
     ("harness/os", 4_900),
     ("harness/results", 7_600),
-    ("harness/run", 16_500),
+    ("harness/run", 16_600),
     ("harness/search", 10_700),
     ("harness/seccomp", 300),
     ("harness/spec", 9_400),

@@ -36,7 +36,7 @@ node:
     java.options: |
       -Xmx{{ with.heap }} -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData
       -XX:+UnlockDiagnosticVMOptions -XX:-BytecodeVerificationRemote
-    # Kafka 4 reads this format through its bridge from Log4j 1.
+    # The format of Log4j 1, which Log4j 2 reads through its bridge.
     log4j.properties: |
       log4j.rootLogger=INFO, out
       log4j.appender.out=org.apache.log4j.ConsoleAppender

@@ -117,14 +117,15 @@ impl Waiter {
         // The kernel kills a program whose keeper was killed.
         let status = self.status.clone().unwrap_or(ProcessEnd::KILLED);
         // Report first, so that the code that stops the node sees the crash with the status.
+        // Reading the log takes time, and the run may end meanwhile.
         let is_reported =
-            self.fate.is_ended_by_us.load(Ordering::SeqCst) && (uninvited || self.has_crashed());
+            uninvited || (self.fate.is_ended_by_us.load(Ordering::SeqCst) && self.has_crashed());
         if is_reported {
             self.report(status.clone());
         }
         // This comes first, because `ready` clears `expected` before it looks at the status.
         let _ = status_sender.send(Some(status.clone()));
-        if !is_reported && (uninvited || !self.is_expected()) {
+        if !is_reported && !self.is_expected() {
             self.report(status);
         }
     }

@@ -17,7 +17,7 @@ pub(crate) fn listen_on_host() -> io::Result<TcpListener> {
     listener.recv().map_err(io::Error::other)?
 }
 
-/// Starts that thread in the network of the caller, unless it runs already.
+/// Starts that thread in the network of the caller, unless it is already running.
 pub(super) fn leave_thread_behind() -> io::Result<()> {
     let (requests, queue) = channel();
     if REQUESTS.set(requests).is_ok() {

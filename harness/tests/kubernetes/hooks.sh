@@ -9,7 +9,9 @@ test_hooks() {
   has pod/db-2 '.status.containerStatuses[?(@.name=="db")].lastState.terminated.exitCode' 137 ||
     fail "db-2 did not die of SIGKILL"
   expect_pass 'terminate: { node: db-1 }'
-  expect_run 1 'stale read.* on db-2 ' 'partition: { isolate: db-2 }' \
+  # The summary names every node with a stale read. The first such read may be on another node,
+  # because any follower can lag, and the commands cut the links one by one.
+  expect_run 1 '[0-9] stale reads,.* on .*db-2, from' 'partition: { isolate: db-2 }' \
     --set system.with.serializable=true --set duration=7s --set faults.0.for=6500ms
 }
 

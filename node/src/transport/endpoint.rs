@@ -17,9 +17,9 @@ use quinn::{
 };
 use quinn_proto::HashedConnectionIdGenerator;
 use ring::hmac;
-use rustls::RootCertStore;
 use rustls::crypto::CryptoProvider;
 use rustls::server::WebPkiClientVerifier;
+use rustls::{NamedGroup, RootCertStore};
 
 use super::certificates::Identity;
 use super::error::Error;
@@ -149,7 +149,10 @@ pub(super) fn raise_stream_limit(connection: &quinn::Connection) {
 /// Named explicitly, because the default panics if the build contains two providers.
 #[expect(deprecated, reason = "ring is the one provider; tests need no post-quantum key exchange")]
 fn provider() -> Arc<CryptoProvider> {
-    Arc::new(rustls::crypto::ring::default_provider())
+    let mut provider = rustls::crypto::ring::default_provider();
+    // Nodes dial often during faults, and the default, P-384, takes most of a handshake's time.
+    provider.kx_groups.sort_by_key(|group| group.name() != NamedGroup::X25519);
+    Arc::new(provider)
 }
 
 fn roots(identity: &Identity) -> Result<RootCertStore, Error> {

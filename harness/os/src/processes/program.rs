@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::Read;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
@@ -36,10 +37,9 @@ impl Programs {
 
     /// Whether every node runs the same program as this process.
     pub fn are_ourselves(&self) -> bool {
-        let ourselves = Path::new(OURSELVES);
         let is_own = |program: &PathBuf| {
-            let own = || fingerprint(ourselves).ok();
-            program == ourselves || fingerprint(program).is_ok_and(|hash| Some(hash) == own())
+            let own = || fingerprint(Path::new(OURSELVES)).ok();
+            is_own_file(program) || fingerprint(program).is_ok_and(|hash| Some(hash) == own())
         };
         std::iter::once(&self.all).chain(self.single.values()).chain(&self.next).all(is_own)
     }
@@ -66,7 +66,7 @@ pub fn set_own_fingerprint(hash: String) {
 
 /// Returns the SHA-256 of a program in hexadecimal. That of the running one is computed once.
 pub fn fingerprint(binary: &Path) -> anyhow::Result<String> {
-    let is_own = binary == Path::new(OURSELVES);
+    let is_own = is_own_file(binary);
     if let Some(hash) = OWN_FINGERPRINT.get().filter(|_| is_own) {
         return Ok(hash.clone());
     }
@@ -76,6 +76,12 @@ pub fn fingerprint(binary: &Path) -> anyhow::Result<String> {
         set_own_fingerprint(hash.clone());
     }
     Ok(hash)
+}
+
+/// Whether a path leads to the file of the running program, which cannot change while it runs.
+fn is_own_file(path: &Path) -> bool {
+    let inode = |path: &Path| path.metadata().ok().map(|file| (file.dev(), file.ino()));
+    inode(path).is_some_and(|it| Some(it) == inode(Path::new(OURSELVES)))
 }
 
 /// Returns a SHA-256 in hexadecimal.
@@ -126,4 +132,16 @@ fn guard(flags: &[&str], user: Option<User>, binary: &Path, arguments: Vec<Strin
     command.arg("--");
     command.arg(binary).args(arguments);
     command
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn running_program_is_recognised_by_any_path_and_no_other_file_is() {
+        assert!(is_own_file(&std::env::current_exe().unwrap()));
+        assert!(!is_own_file(Path::new("/bin/sh")));
+        assert!(!is_own_file(Path::new("/absent")));
+    }
 }

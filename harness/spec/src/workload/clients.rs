@@ -13,7 +13,7 @@ use super::units;
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Clients {
-    /// The number of clients; each has one operation in flight at a time.
+    /// The number of clients. Each has one operation in flight, unless `workload.in_flight` is set.
     pub count: u32,
     /// The total rate of operations of all clients, such as `500/s`. Only `kind: commands` has a
     /// default.

@@ -86,18 +86,19 @@ step_static() {
   install -D target/release/faultline "$static"
 }
 
-step_docs() {
-  needs clippy
-  RUSTDOCFLAGS="-D warnings" with_clippy cargo doc --workspace --release --no-deps \
-    --document-private-items --locked
-  with_clippy .ci/api --workspace --release
+step_api() {
+  needs build-suite
+  CARGO_TARGET_DIR=target/tests .ci/api --workspace --release
+}
+
+step_outside() {
+  cargo clippy --manifest-path checker/bench/Cargo.toml --target-dir target --locked -- -D warnings
 }
 
 # Tests run the fuzz targets' entry points; CONTRIBUTING.md has the command to fuzz them.
-step_outside() {
+step_fuzzers() {
   local package
   local -x CUSTOM_LIBFUZZER_PATH=unused/libfuzzer.a # nothing is linked, so its C++ need not be built
-  cargo clippy --manifest-path checker/bench/Cargo.toml --target-dir target --locked -- -D warnings
   for package in {checker,node}/fuzz; do
     cp Cargo.lock "$package"
     cargo check --manifest-path "$package/Cargo.toml" --target-dir target

@@ -2,23 +2,13 @@
 
 step_format() { cargo fmt --all --check; }
 
-# Tests are linted while they are compiled: see .ci/rustc.
+# A whole run needs no such step, because it lints while it compiles the tests: see .ci/rustc.
 step_clippy() {
   copy_build target/clippy
-  with_clippy cargo check --workspace --release --locked
-}
-
-step_clippy_tests() {
-  copy_build target/clippy
-  local check=(with_clippy cargo check --workspace --release --locked)
-  "${check[@]}" --all-targets
-  "${check[@]}" --test acceptance --test integration # "all" leaves out those that run only by name
-}
-
-# Does what `cargo clippy` does, for any command. So rustdoc need not check each crate again.
-with_clippy() {
-  RUSTC_WORKSPACE_WRAPPER=$(rustup which clippy-driver) CLIPPY_ARGS=-Dwarnings \
-    CARGO_TARGET_DIR=target/clippy "$@"
+  local clippy=(cargo clippy --workspace --release --target-dir target/clippy --locked)
+  "${clippy[@]}" --all-targets -- -Dwarnings
+  # "All" leaves out the tests that run only by name.
+  "${clippy[@]}" --test acceptance --test integration -- -Dwarnings
 }
 
 # Every Python and JavaScript file is checked, unless .ci/ruff.toml or .ci/eslint.config.cjs

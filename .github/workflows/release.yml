@@ -27,7 +27,7 @@ jobs:
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
           sudo chmod 666 /dev/fuse
           cargo test --release --locked --test acceptance
-      - run: bash .ci/run installed
+      - run: bash .ci/run installed fuzzers
       - run: cargo static
       - name: Smoke test
         # As root, for an empty root shows that the binary needs no other file.

@@ -603,6 +603,28 @@ fn exactly_once_forbids_a_group_to_skip_an_entry() {
 }
 
 #[test]
+fn reader_that_chooses_its_start_does_not_hide_what_a_group_skipped() {
+    for start in ["0", r#""earliest""#] {
+        let events = [
+            "0 invoke send [[:send 1 7] [:send 1 8] [:send 1 9]]",
+            "0 ok send [[:send 1 [0 7]] [:send 1 [1 8]] [:send 1 [2 9]]]",
+            "1 invoke subscribe [1]",
+            "1 ok subscribe [1]",
+            "1 invoke txn [[:poll]]",
+            "1 ok txn [[:poll {1 [[0 7]]}]]",
+            "1 invoke txn [[:poll]]",
+            "1 ok txn [[:poll {1 [[2 9]]}]]",
+            &format!("2 invoke poll {start}, :key 1"),
+            "2 ok poll [[0 7]], :key 1",
+            "2 invoke poll nil, :key 1",
+            "2 ok poll [[1 8] [2 9]], :key 1",
+        ];
+        let report = of_file(&edn(&events), r#"{"delivery":"exactly-once"}"#).unwrap();
+        assert!(report.detail.contains("never consumed"), "{start}: {}", report.detail);
+    }
+}
+
+#[test]
 fn subscriber_may_be_rebalanced_after_a_debug_operation() {
     let subscribe = ["1 invoke subscribe [0 5]", "1 ok subscribe [0 5]"];
     let debug = ["1 invoke debug-topic-partitions [0]", "1 ok debug-topic-partitions [0]"];

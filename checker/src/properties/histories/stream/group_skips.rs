@@ -74,10 +74,15 @@ impl Analysis<'_> {
             let has_failed = self.operation(place).outcome == Outcome::Fail;
             members[place as usize].filter(|it| !(has_failed && it.is_transaction))
         };
+        // A reader that chooses where it starts, as the final ones do, does not move the group.
+        let mut with_own_start = FxHashSet::default();
         for batch in &self.logs.batches {
             let Some(member) = member(batch.place) else { continue };
-            // A poll that names its offset, as the final ones do, does not move the group.
-            if matches!(batch.position, Position::At(_)) && !member.is_subscribed {
+            let reader = (self.operation(batch.place).process, batch.log);
+            if matches!(batch.position, Position::At(_) | Position::Beginning) {
+                with_own_start.insert(reader);
+            }
+            if !member.is_subscribed && with_own_start.contains(&reader) {
                 continue;
             }
             let (group, polled) =

@@ -595,6 +595,7 @@ fn exactly_once_forbids_a_group_to_skip_an_entry() {
         ([txn, "2 ok txn [[:poll {1 [[1 8]]}]]"], Verdict::Valid),
         (["4 invoke poll [[:poll]]", "4 ok poll [[:poll {1 [[1 8]]}]]"], Verdict::Valid),
         ([txn, "2 info txn [[:poll]]"], Verdict::Valid),
+        (["4 invoke poll 0, :key 1", "4 info poll 0, :key 1"], Verdict::Invalid),
         (["2 invoke poll [[:poll]]", "2 ok poll [[:poll {1 [[1 8]]}]]"], Verdict::Valid),
     ] {
         assert_eq!(verdict(between, once), expected, "{between:?}");
@@ -619,8 +620,12 @@ fn reader_that_chooses_its_start_does_not_hide_what_a_group_skipped() {
             "2 invoke poll nil, :key 1",
             "2 ok poll [[1 8] [2 9]], :key 1",
         ];
-        let report = of_file(&edn(&events), r#"{"delivery":"exactly-once"}"#).unwrap();
+        let check = |events| of_file(&edn(events), r#"{"delivery":"exactly-once"}"#).unwrap();
+        let report = check(&events[..]);
         assert!(report.detail.contains("never consumed"), "{start}: {}", report.detail);
+        let commit = ["2 invoke txn [[:poll]]", "2 ok txn [[:poll {1 [[1 8]]}]]"];
+        let with_commit = [&events[..10], &commit].concat();
+        assert_eq!(check(&with_commit).verdict, Verdict::Valid, "{start}");
     }
 }
 

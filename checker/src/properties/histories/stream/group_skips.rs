@@ -10,7 +10,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use super::analysis::Analysis;
 use super::exactly_once::Membership;
 use super::positions::Position;
-use super::steps::{Call, Hints, Step};
+use super::steps::{Call, Hints, Step, start};
 use crate::history::{Outcome, ValueId};
 use crate::properties::findings::Findings;
 use crate::report::{Violation, fingerprint};
@@ -69,22 +69,17 @@ impl Analysis<'_> {
 
     fn groups(&self, members: &[Option<Membership>]) -> FxHashMap<ValueId, Group> {
         let mut groups: FxHashMap<ValueId, Group> = FxHashMap::default();
-        // An aborted transaction gives back what it has polled.
+        let with_own_start = self.processes_with_own_start();
         let member = |place: u32| {
-            let has_failed = self.operation(place).outcome == Outcome::Fail;
-            members[place as usize].filter(|it| !(has_failed && it.is_transaction))
+            let operation = self.operation(place);
+            members[place as usize].filter(|it| match it.is_transaction {
+                // An aborted transaction gives back what it has polled.
+                true => operation.outcome != Outcome::Fail,
+                false => it.is_subscribed || !with_own_start.contains(&operation.process),
+            })
         };
-        // A reader that chooses where it starts, as the final ones do, does not move the group.
-        let mut with_own_start = FxHashSet::default();
         for batch in &self.logs.batches {
             let Some(member) = member(batch.place) else { continue };
-            let reader = (self.operation(batch.place).process, batch.log);
-            if matches!(batch.position, Position::At(_) | Position::Beginning) {
-                with_own_start.insert(reader);
-            }
-            if !member.is_subscribed && with_own_start.contains(&reader) {
-                continue;
-            }
             let (group, polled) =
                 (groups.entry(member.group).or_default(), self.logs.polled(batch));
             group.received.extend(polled);
@@ -99,6 +94,21 @@ impl Analysis<'_> {
             polls.push((call.operation.invoked, latest));
         }
         groups
+    }
+
+    /// Readers that choose where they start, as the final ones do, do not move the group.
+    fn processes_with_own_start(&self) -> FxHashSet<u32> {
+        let is_chosen = |position| matches!(position, Position::At(_) | Position::Beginning);
+        let names_start = |step| match step {
+            Step::Poll { from, .. } => start(self.history.values(), from).is_some_and(is_chosen),
+            Step::PollAll { .. } | Step::Send { .. } => false,
+        };
+        // A poll without a response has no batch, and one after a seek names no start.
+        let calls =
+            Call::all(self.history, Hints::Ignored).filter(|it| it.steps().any(names_start));
+        let batches = self.logs.batches.iter().filter(|it| is_chosen(it.position));
+        let places = calls.map(|it| it.place).chain(batches.map(|it| it.place));
+        places.map(|place| self.operation(place).process).collect()
     }
 
     /// `around` has the entries before and after it, each with its transaction.

@@ -9,7 +9,8 @@ use serde_json::Value;
 use crate::support::{Place, check, has_namespaces, text};
 
 /// The released commits.
-const RELEASES: [&str; 6] = ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd"];
+const RELEASES: [&str; 7] =
+    ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448"];
 /// The recorded runs of each, with the exit code and the word for their verdicts.
 const RUNS: [(&str, i32, &str); 4] = [
     ("pass", 0, "valid"),
@@ -19,7 +20,7 @@ const RUNS: [(&str, i32, &str); 4] = [
 ];
 /// Recorded runs of system files, with their exit codes. The first two map a refused `cas` to
 /// `fail` and to `mismatch`.
-const SYSTEM_FILE_RUNS: [(&str, i32); 9] = [
+const SYSTEM_FILE_RUNS: [(&str, i32); 15] = [
     ("fe4d92ec/cas-fail", 0),
     ("fe4d92ec/cas-mismatch", 0),
     ("fe4d92ec/commands-pass", 0),
@@ -29,6 +30,12 @@ const SYSTEM_FILE_RUNS: [(&str, i32); 9] = [
     ("d54aa7dd/commands-violation", 1),
     ("d54aa7dd/with-pass", 0),
     ("d54aa7dd/with-violation", 1),
+    ("2852b448/cas-mismatch", 0),
+    ("2852b448/commands-pass", 0),
+    ("2852b448/commands-violation", 1),
+    ("2852b448/with-pass", 0),
+    ("2852b448/with-violation", 1),
+    ("2852b448/up", 0),
 ];
 
 /// Copies the samples of a release, because commands write into the directories of runs.
@@ -53,6 +60,12 @@ fn sample(name: &str) -> PathBuf {
 
 fn json(path: &Path) -> Value {
     serde_json::from_slice(&std::fs::read(path).unwrap()).unwrap()
+}
+
+/// Reads the results of a search, with the commands that its findings get in `search/`.
+fn results_before_merge(place: &Place, folder: &str) -> Value {
+    let results = place.read(&format!("{folder}/search.json"));
+    serde_json::from_str(&results.replace(&format!("run {folder}/"), "run search/")).unwrap()
 }
 
 #[test]
@@ -185,14 +198,30 @@ fn released_run_of_with_is_replayed_with_the_fault_that_its_command_requests() {
     if !has_namespaces() {
         return;
     }
-    let place = copy_of("d54aa7dd");
-    // A run does not store the script of its command, but the directory in which that ran.
-    let directory = place.path().join("d54aa7dd/with");
-    let info = place.read("d54aa7dd/with-pass/run.json");
-    let info = info.replace("/srv/w/with", directory.to_str().unwrap());
-    place.file("d54aa7dd/with-pass/run.json", &info);
-    let words = ["pause n1", "valid reproduced in 1 of 1 runs"];
-    check(&place, &["replay", "d54aa7dd/with-pass", "--trust"], 0, &words);
+    for (release, recorded_in) in
+        [("d54aa7dd", "/srv/w/with"), ("2852b448", "/tmp/faultline/w/with")]
+    {
+        let place = copy_of(release);
+        let run = format!("{release}/with-pass");
+        // A run does not store the script of its command, but the directory in which that ran.
+        let directory = place.path().join(release).join("with");
+        let info = place.read(&format!("{run}/run.json"));
+        let info = info.replace(recorded_in, directory.to_str().unwrap());
+        place.file(&format!("{run}/run.json"), &info);
+        let words = ["pause n1", "valid reproduced in 1 of 1 runs"];
+        check(&place, &["replay", &run, "--trust"], 0, &words);
+    }
+}
+
+#[test]
+fn released_run_of_up_has_ended_and_shows_its_requested_fault() {
+    let place = copy_of("2852b448/up");
+    let words = ["had already ended", "1 fault with effect", "the test ran outside Faultline"];
+    check(&place, &["down", "--run", "up"], 0, &words);
+    // The second line is from the node after its restart.
+    check(&place, &["logs", "up", "--all"], 0, &["r1: kill n1", "GET / HTTP/1.1"]);
+    check(&place, &["heal", "--run", "up"], 2, &["no cluster takes requests"]);
+    check(&place, &["replay", "up", "--trust"], 2, &["run your test again"]);
 }
 
 #[test]
@@ -244,6 +273,7 @@ fn released_campaigns_are_merged_compared_and_reported() {
         ("a79d9cbd", "2 passed, 2 with a violation"),
         ("fe4d92ec", "2 passed, 2 with a violation"),
         ("d54aa7dd", "3 passed, 1 with a violation"),
+        ("2852b448", "1 passed, 3 with a violation"),
     ] {
         let (place, campaign) = (copy_of(release), &format!("{release}/campaign"));
         let then = json(&place.path().join(campaign).join("campaign.json"));
@@ -277,14 +307,77 @@ fn released_shards_are_resumed_and_merged() {
 }
 
 #[test]
+fn released_shards_are_merged_with_their_origins() {
+    let place = copy_of("2852b448");
+    let one = "2852b448/part-1";
+    let other = "2852b448/part-2";
+    let words = ["1 passed, 3 with a violation", "Tested build 7f447796", "2 shards, on example"];
+    check(&place, &["merge", one, other, "--out", "whole"], 1, &words);
+    let then = json(&sample("2852b448/campaign/campaign.json"));
+    assert_kept(&then, &json(&place.path().join("whole/campaign.json")), "campaign");
+}
+
+/// Monday's build has a planted bug. Tuesday's has none, and was merged with `--earlier`.
+#[test]
+fn released_nights_are_compared_with_each_other_and_with_a_new_one() {
+    let place = unpacked("2852b448/nights.tar.gz");
+    std::fs::rename(place.path().join("nights/tuesday"), place.path().join("part")).unwrap();
+    let then = json(&place.path().join("part/campaign.json"));
+    let merge = ["merge", "part", "--out", "nights/again", "--earlier", "nights"];
+    check(&place, &merge, 0, &["1 earlier result: 1 gone", "gone: linearizable: stale read"]);
+    assert_kept(&then, &json(&place.path().join("nights/again/campaign.json")), "night");
+    let run = then["earlier"]["failures"][0]["run"].as_str().unwrap();
+    check(&place, &["check", &format!("nights/again/{run}")], 1, &["stale read"]);
+
+    // Only the passes of the released Tuesday make this failure one that has returned.
+    let place = unpacked("2852b448/nights.tar.gz");
+    let campaign = ["campaign", "reads.yaml", "--simulate", "--seeds=1..3", "--out=part"];
+    check(&place, &[&campaign[..], &["--plant=local-leader-read", "--label=v3"]].concat(), 1, &[]);
+    // The clock of this machine may be behind that of the recording.
+    let started = json(&place.path().join("part/campaign.json"))["origins"][0]["started"].clone();
+    let log = place.read("part/trials.jsonl");
+    place.file(
+        "part/trials.jsonl",
+        &log.replace(started.as_str().unwrap(), "2027-01-02T00:00:00.000Z"),
+    );
+    check(&place, &merge, 1, &["2 earlier results: 1 returned"]);
+    let now = json(&place.path().join("nights/again/campaign.json"));
+    let failure = &now["earlier"]["failures"][0];
+    assert_eq!(failure["first"], then["earlier"]["failures"][0]["first"]);
+    assert_eq!(failure["last"]["build"]["label"], "v3");
+}
+
+#[test]
+fn released_search_is_merged_with_its_outage() {
+    let place = unpacked("2852b448/outage.tar.gz");
+    let then = results_before_merge(&place, "outage");
+    let words = [
+        "Finding 1: progress: a healthy majority does not serve",
+        "no write succeeded for 14.456 s",
+        "1 finding in 13 of 62 scenarios",
+    ];
+    check(&place, &["merge", "outage", "--out", "search"], 1, &words);
+    assert_kept(&then, &json(&place.path().join("search/search.json")), "search");
+    let workload = place.read("search/findings/finding-1.yaml");
+    assert!(workload.contains("reproduces: [\"progress: no write"), "{workload}");
+
+    let run = format!("search/{}", then["findings"][0]["run"].as_str().unwrap());
+    let output = place.output(&["check", &run, "--json"]);
+    assert_eq!(output.status.code(), Some(1), "{}", text(&output));
+    let now = serde_json::from_slice(&output.stdout).unwrap();
+    assert_kept(&json(&place.path().join(run).join("verdict.json")), &now, "outage: ");
+}
+
+#[test]
 fn released_search_is_merged_with_its_finding() {
     for (release, conclusion) in [
         ("a79d9cbd", "1 finding in 19 of 25 scenarios"),
         ("fe4d92ec", "2 findings in 32 of 32 scenarios"),
         ("d54aa7dd", "1 finding in 19 of 41 scenarios"),
+        ("2852b448", "1 finding in 46 of 68 scenarios"),
     ] {
         let place = unpacked(&format!("{release}/searches.tar.gz"));
-        let then = json(&place.path().join("store/search.json"));
+        let then = results_before_merge(&place, "store");
         check(&place, &["merge", "store", "--out", "search"], 1, &[conclusion]);
         assert_kept(&then, &json(&place.path().join("search/search.json")), "search");
         let run = format!("search/{}", then["findings"][0]["run"].as_str().unwrap());
@@ -294,17 +387,27 @@ fn released_search_is_merged_with_its_finding() {
 
 #[test]
 fn released_search_is_resumed() {
-    // They have used 66 s, 40 s and 86 s.
-    for (release, longer) in [("a79d9cbd", "80s"), ("fe4d92ec", "54s"), ("d54aa7dd", "100s")] {
+    // They have used 66 s, 40 s, 86 s and 65 s. Since 2852b448, another node binary is another
+    // build, so that search has a script as its node, which starts the `faultline` on the PATH.
+    for (release, longer, flags) in [
+        ("a79d9cbd", "80s", &[][..]),
+        ("fe4d92ec", "54s", &[]),
+        ("d54aa7dd", "100s", &[]),
+        ("2852b448", "85s", &["--node-bin=./node.sh"]),
+    ] {
         let place = unpacked(&format!("{release}/searches.tar.gz"));
+        std::fs::create_dir(place.path().join("bin")).unwrap();
+        let this = env!("CARGO_BIN_EXE_faultline");
+        std::os::unix::fs::symlink(this, place.path().join("bin/faultline")).unwrap();
+        let search = [&["search", "raft", "--resume", "raft"], flags].concat();
         let then = json(&place.path().join("raft/search.json"));
         // Its time is used up, so it only reads its log.
-        check(&place, &["search", "raft", "--resume", "raft", "--time", "1s"], 0, &["PASS"]);
+        check(&place, &[&search[..], &["--time", "1s"]].concat(), 0, &["PASS"]);
         assert_kept(&then, &json(&place.path().join("raft/search.json")), "search");
         // A slow host needs more time to start a run.
         let log = place.read("raft/search.jsonl");
         let resume = |time| {
-            place.output(&["search", "raft", "--resume", "raft", "--time", time, "--jobs=1"]);
+            place.output(&[&search[..], &["--time", time, "--jobs=1"]].concat());
             place.read("raft/search.jsonl").strip_prefix(&log).unwrap().to_string()
         };
         let mut attempts = [longer, "150s", "4m"].into_iter().map(resume);

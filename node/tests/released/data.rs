@@ -14,7 +14,8 @@ use node::storage::Storage;
 
 use crate::support::{options, serve};
 
-const COMMITS: [&str; 6] = ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd"];
+const COMMITS: [&str; 7] =
+    ["aaf388e", "8c82c0e", "144655a", "a79d9cbd", "fe4d92ec", "d54aa7dd", "2852b448"];
 const N1: NodeId = NodeId(1);
 /// The size that a node allocates for the first segment of its log.
 const SEGMENT_BYTES: u64 = 64 << 10;

@@ -1,4 +1,4 @@
-//! What the releases from aaf388e to d54aa7dd stored and understand.
+//! What the releases from aaf388e to 2852b448 stored and understand.
 
 mod data;
 mod limits;
